@@ -94,6 +94,7 @@ export const quickFiles = {
   "page/page_test.ts": () => import("./page/page_test.ts"),
   "page/photo_dates_test.ts": () => import("./page/photo_dates_test.ts"),
   "photos/gps_test.ts": () => import("./photos/gps_test.ts"),
+  "photos/heic_preview_test.ts": () => import("./photos/heic_preview_test.ts"),
   "photos/zip_test.ts": () => import("./photos/zip_test.ts"),
   "pool_test.ts": () => import("./pool_test.ts"),
   "protocol/change_list_test.ts": () => import("./protocol/change_list_test.ts"),

@@ -44,7 +44,7 @@ const makers = {
   "lab/index.html": () => Deno.readTextFile(join(root, "lib/lab/page/lab.html")),
   "lab/lab.css": async () => {
     const sheets = labStyles.map((path) => Deno.readTextFile(join(root, "lib", path)));
-    return (await Promise.all(sheets)).join("\n");
+    return withoutLightDark((await Promise.all(sheets)).join("\n"));
   },
   "lab/lab.js": () => bundleForBrowsers("lab/page/lab.ts", "iife"),
 } as const;
@@ -90,12 +90,22 @@ export default (name: BrowserFile): string => files[name] ?? "";
 /** One style sheet, without comments, indentation, leading zeros and most line ends: they are a fifth of it. */
 function joinStyles(sheets: readonly string[]): Promise<string> {
   const lines = sheets.join("\n").replace(/\/\*[^]*?\*\/|^\s+/gm, "");
-  return Promise.resolve(
-    lines.replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "").replace(/(?<=[:,]) |(?<=[ :,(])0(?=\.\d)/g, "").replaceAll(
-      " > ",
-      ">",
-    ).replaceAll(" / ", "/"),
-  );
+  const short = lines.replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "")
+    .replace(/(?<=[:,]) |(?<=[ :,(])0(?=\.\d)/g, "").replaceAll(" > ", ">").replaceAll(" / ", "/");
+  return Promise.resolve(withoutLightDark(short));
+}
+
+/**
+ * Replaces `light-dark(A, B)`, which Safari has only since version 17.5, by `var(--l, A) var(--d, B)`. One of the two
+ * variables is undefined, so its colour counts. The other is a space.
+ */
+function withoutLightDark(sheet: string): string {
+  const [light, dark] = ["{--l:initial;--d: }", "{--l: ;--d:initial}"];
+  const switches = `:root${light}@media(prefers-color-scheme:dark){:root:not([data-theme=light])${dark}}` +
+    `:root[data-theme=dark]${dark}`;
+  const colour = /([^(),]+(?:\([^()]*\))?)/.source;
+  const replaced = sheet.replace(new RegExp(`light-dark\\(${colour},${colour}\\)`, "g"), "var(--l,$1) var(--d,$2)");
+  return replaced === sheet ? sheet : switches + replaced;
 }
 
 /** Bundles a script of `lib/` with everything that it imports. */

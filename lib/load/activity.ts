@@ -52,6 +52,8 @@ export type Listener = (event: RingEvent) => void;
 export class Activity {
   /** How often the ring's secret was changed since the start. */
   secretChanges = 0;
+  /** Called for each record that this server stores. Unlike a listener, it causes no events about messages. */
+  onStored: (record: Stored) => void = () => {};
   readonly #listeners = new Set<Listener>();
   readonly #checks = new BoundedMap<string, number>(checksMax);
   /** How many messages were sent, and received, by type. */
@@ -99,6 +101,7 @@ export class Activity {
   }
 
   noteStored(record: Stored, previous: Pick<Stored, "deleted"> | undefined): void {
+    this.onStored(record);
     const isNew = previous === undefined || previous.deleted === true;
     if (this.#listeners.size > 0) this.#emit({ type: "file", record, isNew });
   }

@@ -2,7 +2,8 @@
  * Parts of the page that only some users need. They are in a script of their own, so that the page opens faster:
  * {@linkcode loadOnDemand} in `load_on_demand.ts` loads it.
  */
-export { startDownload } from "./files/download.ts";
+export { Album } from "./photos/album.ts";
+export { refusalOf, startDownload } from "./files/download.ts";
 export { takeInbox } from "./uploads/inbox_dialog.ts";
 export { showLogins } from "./login/logins.ts";
 export { MirrorsView } from "./servers/mirrors_view.ts";

@@ -42,6 +42,7 @@ import { addRoute, describeState } from "../reports/state.ts";
 import { StateView } from "./servers/state_view.ts";
 import { notificationsKey, readStored } from "../browser/stored.ts";
 import { startTheme } from "../browser/theme.ts";
+import { confirmStart } from "../browser/too_old.ts";
 import { TimeSlider } from "./history/time_slider.ts";
 import { Toast } from "./controls/toast.ts";
 import { formatBriefly, formatCount, formatExactly } from "../reports/units.ts";
@@ -183,7 +184,13 @@ find("logins", HTMLButtonElement).addEventListener("click", async () => {
 });
 find("share", HTMLButtonElement).addEventListener("click", () => share({ name: files.folder }));
 find("download-all", HTMLButtonElement).addEventListener("click", () => download(files.wholeList));
-startDropZone((chosen) => addFiles(chosen, files));
+// A browser does not say why a download has failed, and a link may refuse some files.
+document.addEventListener("click", async ({ target }) => {
+  const link = target instanceof Element && ring.status?.isLink ? target.closest("a[download]") : null;
+  const said = link instanceof HTMLAnchorElement && await (await loadOnDemand()).refusalOf(link.href);
+  if (said) toast.show(said);
+});
+startDropZone((chosen) => addFiles(chosen, files.folder));
 openInbox(ringUrl(home));
 showLegend();
 addEventListener("hashchange", showRoute);
@@ -214,6 +221,7 @@ setInterval(() => {
 showRing();
 showRoute();
 ring.start();
+confirmStart();
 receiveShared();
 if (readStored(notificationsKey) !== undefined) loadServerParts();
 
@@ -247,7 +255,7 @@ async function share(
   await openSharing(name, { isPrivate, onAccess: () => files.load() });
 }
 
-async function addFiles(chosen: readonly NamedFile[], place: { folder: string; isEmpty: boolean }): Promise<void> {
+async function addFiles(chosen: readonly NamedFile[], folder: string): Promise<void> {
   const { wanted, note } = chooseFiles(chosen);
   // Returns to the present, because past files cannot be changed.
   timeSlider.close();
@@ -263,7 +271,7 @@ async function addFiles(chosen: readonly NamedFile[], place: { folder: string; i
       await new Promise((resolve) => setTimeout(resolve, refreshMs));
     }
   }
-  await uploads.add(await withDates(placeFiles(wanted, place)), note);
+  await uploads.add(await withDates(placeFiles(wanted, folder)), note);
 }
 
 /** Adds the files that another app has sent with the share menu of the phone, if there are any. */
@@ -274,7 +282,7 @@ async function receiveShared(): Promise<void> {
   if (taken === undefined) return;
   const { folder } = taken;
   location.hash = fileRoute(folder);
-  await addFiles(taken.files.map((file) => ({ name: file.name, file })), { folder, isEmpty: false });
+  await addFiles(taken.files.map((file) => ({ name: file.name, file })), folder);
 }
 
 /** Whether the browser allows notifications: only over HTTPS, and for pages from the same machine. */
@@ -291,7 +299,7 @@ function isCheckShown(): boolean {
 
 /** Shows the part of the page, and the file or server, that the route points to. */
 function showRoute(): Promise<void> | undefined {
-  const { part, rest } = readRoute();
+  const { part, rest, photo } = readRoute();
   for (const tab of find("tabs", HTMLElement).querySelectorAll("a")) {
     setAttributes(tab, { "aria-current": tab.hash === `#/${part}` && "page" });
   }
@@ -301,7 +309,7 @@ function showRoute(): Promise<void> | undefined {
   find("add", HTMLElement).hidden = part !== "servers";
   document.body.classList.toggle("servers-here", part === "servers");
   if (part === "files") {
-    files.show(rest);
+    files.show(rest, photo);
     if (rest !== "" && !rest.endsWith("/")) return filePanel.show(rest, files.entryOf(rest));
   }
   if (part === "servers") loadServerParts();
@@ -353,6 +361,7 @@ function handleMembers(members: readonly Member[], previous: readonly Member[]):
   files.areReadable = !lacksFiles(ring.status);
   files.isForAdding = isAdder(ring.status);
   files.needsLogin = ring.status?.needsLogin === true;
+  if (ring.status?.isLink) files.showForGuest({ root: ring.status.rights?.read[0], owner: ring.status.from ?? "" });
   showRights(ring, files);
   loginMenu.show(ring);
   showWhere();

@@ -11,16 +11,22 @@ export const parts = ["files", "deploys", "history", "servers"] as const;
 
 /**
  * The current route, or that of a link. For files `rest` is the name of a file, or of a folder with a slash at its end.
+ * `photo` is the name of the file in the viewer; empty if that is closed.
  */
-export function readRoute(hash: string = location.hash): { part: Part; rest: string } {
-  const [, name = "", encoded = ""] = /^#\/([a-z]+)\/?(.*)$/.exec(hash) ?? [];
+export function readRoute(hash: string = location.hash): { part: Part; rest: string; photo: string } {
+  const [, name = "", encoded = "", photo = ""] = /^#\/([a-z]+)\/?(.*?)(?:\?photo=(.*))?$/.exec(hash) ?? [];
   const part = parts.find((part) => part === name) ?? "files";
-  return { part, rest: decode(encoded) };
+  return { part, rest: decode(encoded), photo: decode(photo) };
 }
 
 /** @param name of a file or a folder; empty for all files */
 export function fileRoute(name: string): string {
   return `#/files/${encodeName(name)}`;
+}
+
+/** The current route with a file in the viewer; without one if `name` is empty. */
+export function photoRoute(name: string): string {
+  return fileRoute(readRoute().rest) + (name === "" ? "" : `?photo=${encodeName(name)}`);
 }
 
 export function serverRoute(address: string): string {

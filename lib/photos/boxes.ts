@@ -7,7 +7,7 @@
  *
  * Sources: ISO/IEC 14496-12 and 23008-12.
  */
-import { viewOf } from "../protocol/exif.ts";
+import { isRealDate, viewOf } from "../protocol/exif.ts";
 import type { BodyRange } from "../storage/store.ts";
 import { lettersOf, type Window } from "./format.ts";
 import { exifPart, type Part, stepsMax } from "./metadata.ts";
@@ -176,8 +176,8 @@ async function* samplesOf(tree: Tree, table: Box): AsyncGenerator<Part> {
 function dateOfMovie(header: Uint8Array): Part[] {
   const view = viewOf(header);
   const seconds = header[0] === 1 ? Number(view.getBigUint64(4)) : view.getUint32(4);
-  const date = new Date((seconds - epochSeconds) * 1000);
-  return date.getTime() > 0 ? [{ start: 0, end: 0, taken: date.toISOString() }] : [];
+  const taken = new Date((seconds - epochSeconds) * 1000).toJSON();
+  return seconds > 0 && isRealDate(`${taken}`) ? [{ start: 0, end: 0, taken }] : [];
 }
 
 /** Whether a box `meta` is that of a photo. Its first box, `hdlr`, says so. */

@@ -2,13 +2,14 @@
 import { type ClientFile, StatusError } from "../files/backend.ts";
 import { endOf } from "../files/folder.ts";
 import type { Backend } from "../files/server_backend.ts";
-import { dateIn } from "../protocol/exif.ts";
+import { dateIn, isRealDate } from "../protocol/exif.ts";
 import type { BodyReader } from "../storage/store.ts";
 import { Turns } from "../turn.ts";
 import { UnknownLayout } from "./boxes.ts";
 import { formatOf, readRange, signatureBytes, Window, windowBytes } from "./format.ts";
 import { ContentFacts, contentKeyOf, withContent } from "./open_file.ts";
 import { partFinders } from "./gps.ts";
+import { partsOfJpeg } from "./metadata.ts";
 
 /** How many files one page covers, and how many dates are remembered. */
 const pageFiles = 250;
@@ -56,16 +57,26 @@ export class Dates {
 /** When a photo or a film was taken; `undefined` if it does not say. */
 export async function readDate(body: BodyReader): Promise<string | undefined> {
   const format = formatOf(await readRange(body, { start: 0, end: signatureBytes }));
-  // Exif is near the start of a JPEG file, and a PNG file is seldom a photo: neither is read to its end.
-  const findParts = format === undefined || format === "png" ? undefined : partFinders[format];
-  const file = new Window(body, format === "jpeg" ? windowBytes : body.size);
+  // A PNG file is seldom a photo, and would have to be read to its end.
+  if (format === undefined || format === "png") return undefined;
+  const file = new Window(body);
+  const parts = format === "jpeg" ? partsOfJpeg(file, { isHeadOnly: true }) : partFinders[format]?.(file);
+  let inXmp: string | undefined;
   try {
-    for await (const { start, end, isExif, taken } of findParts?.(file) ?? []) {
+    for await (const { start, end, isExif, isSamples, taken } of parts ?? []) {
       const date = isExif ? dateIn(await file.read(start, end - start)) : taken;
       if (date !== undefined) return date;
+      if (!isSamples && end - start <= windowBytes) inXmp ??= dateInXmp(await file.read(start, end - start));
     }
   } catch (error) {
     if (!(error instanceof UnknownLayout)) throw error;
   }
-  return undefined;
+  return inXmp;
+}
+
+/** The date in XMP, as an attribute or as an element. */
+function dateInXmp(bytes: Uint8Array): string | undefined {
+  const pattern = /(?:exif:DateTimeOriginal|photoshop:DateCreated)(?:=["']|>)([\dTZ:.+-]{10,35})/;
+  const [, date = ""] = pattern.exec(new TextDecoder().decode(bytes)) ?? [];
+  return isRealDate(date) ? date : undefined;
 }

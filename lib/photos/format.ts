@@ -30,6 +30,16 @@ export function formatOf(start: Uint8Array): Format | undefined {
   return signatures.find(([, signature]) => signature.test(text))?.[0];
 }
 
+/** How many bytes show whether a picture moves. */
+export const animationBytes = 8192;
+
+/** Whether a WebP, PNG or AVIF file that begins with these bytes moves: a flag, a chunk, or the brand says so. */
+export function isAnimated(start: Uint8Array): boolean {
+  const text = lettersOf(start.subarray(0, animationBytes));
+  if (text.startsWith("WEBPVP8X", 8)) return (text.charCodeAt(20) & 2) !== 0;
+  return text.startsWith("PNG", 1) ? text.includes("\0\0\0\bacTL") : text.startsWith("ftypavis", 4);
+}
+
 /** A few bytes as a text, with one letter for each byte. */
 export function lettersOf(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes);

@@ -36,7 +36,7 @@ const colourSegment = /^(?:JFIF\0|ICC_PROFILE\0|Adobe)/;
  * The metadata of a JPEG file. That is a row of segments: `ff`, a type, and the length. The pixels follow the segment of a
  * scan. After the end, phones append further pictures and short films, which have GPS positions of their own.
  */
-export async function* partsOfJpeg(file: Window): AsyncGenerator<Part> {
+export async function* partsOfJpeg(file: Window, { isHeadOnly = false } = {}): AsyncGenerator<Part> {
   let [at, isInScan] = [2, false];
   for (let step = 0; step < stepsMax; step++) {
     const marker = await findMarker(file, at);
@@ -48,6 +48,7 @@ export async function* partsOfJpeg(file: Window): AsyncGenerator<Part> {
     const [start, name] = [at + 2, lettersOf(head.subarray(4))];
     at = Math.min(at + Math.max(2, 256 * high + low), file.size);
     isInScan = type === jpegTypes.scan;
+    if (isInScan && isHeadOnly) return;
     if (type < jpegTypes.firstOfApp || colourSegment.test(name) || start >= at) continue;
     const isExif = type === jpegTypes.exif && name.startsWith(exifName);
     yield isExif ? exifPart({ start: start + exifName.length, end: at }) : { start, end: at };

@@ -9,7 +9,7 @@ import process from "node:process";
 import { StatusError } from "../files/backend.ts";
 import { logger } from "../log.ts";
 import type { BodyReader, PictureSize } from "../storage/store.ts";
-import { formatOf, readRange, signatureBytes } from "./format.ts";
+import { animationBytes, formatOf, isAnimated, readRange } from "./format.ts";
 import { builtFiles } from "./picture_program.ts";
 import type { Drawing } from "./picture_worker.ts";
 
@@ -95,8 +95,11 @@ export class PictureMaker {
   }
 
   async #draw(photo: BodyReader, size: PictureSize): Promise<Uint8Array> {
-    const format = formatOf(await readRange(photo, { start: 0, end: signatureBytes }));
+    const start = await readRange(photo, { start: 0, end: animationBytes });
+    const format = formatOf(start);
     if (format === undefined || format === "film" || format === "other") return none;
+    // The page then shows the file itself, which moves.
+    if (size === "screen" && isAnimated(start)) return none;
     const waitMs = this.#endedAt + endingMs - performance.now();
     if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs));
     const bytesMax = this.#running?.bytesMax ?? findRoom();

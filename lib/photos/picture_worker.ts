@@ -5,6 +5,7 @@
  * WebAssembly reaches neither files nor the network, so a fault in a decoder stays in this worker.
  */
 import {
+  ColorProfile,
   ColorSpace,
   FilterType,
   ImageMagick,
@@ -16,8 +17,11 @@ import {
   ResourceLimits,
 } from "@imagemagick/magick-wasm";
 import type { PictureSize } from "../storage/store.ts";
+import { shrinkCoarsely } from "./coarse_shrink.ts";
 import type { Format } from "./format.ts";
+import { withPreviewAsPhoto } from "./heic_preview.ts";
 import { builtFiles, findPackagedWasm } from "./picture_program.ts";
+import { srgbProfile } from "./srgb_profile.ts";
 
 /** A request to the worker. */
 export interface Drawing {
@@ -64,7 +68,7 @@ addEventListener("message", async (event) => {
   await (started ??= start());
   let picture = new Uint8Array();
   try {
-    picture = draw(drawing);
+    picture = drawFromPreview(drawing) ?? draw(drawing);
   } catch {
     // A damaged photo and a lack of memory both throw, with errors of many types.
   }
@@ -91,11 +95,26 @@ async function start(): Promise<void> {
   ResourceLimits.disk = 0n;
 }
 
+/** Draws the tile of a HEIC file from its preview, if it has one that counts and can be read. */
+function drawFromPreview(drawing: Drawing): Uint8Array<ArrayBuffer> | undefined {
+  const isWanted = drawing.format === "heic" && drawing.size === "tile";
+  const bytes = isWanted ? withPreviewAsPhoto(drawing.bytes) : undefined;
+  try {
+    return bytes && draw({ ...drawing, bytes });
+  } catch {
+    return undefined;
+  } finally {
+    bytes?.buffer.transfer(0);
+  }
+}
+
 function draw({ bytes, format, size }: Drawing): Uint8Array<ArrayBuffer> {
   const { edge, readEdge, bytesMax } = shapes[size];
   const settings = new MagickReadSettings({ format: decoders[format], frameCount: 1 });
   settings.setDefine("jpeg:size", `${readEdge}x${readEdge}`);
   return ImageMagick.read(bytes, settings, (image) => {
+    // A JPEG file has been shrunk already.
+    if (format !== "jpeg") shrinkCoarsely(image, coarseFactorFor(image, size));
     if (size === "tile") cropToSquare(image);
     shrink(image, edge);
     image.autoOrient();
@@ -110,6 +129,14 @@ function draw({ bytes, format, size }: Drawing): Uint8Array<ArrayBuffer> {
       if (picture.length <= bytesMax) return picture;
     }
   });
+}
+
+/** A tile gets its last pixels from a better filter. A picture for a screen may be up to a quarter smaller, and then needs none. */
+function coarseFactorFor({ width, height }: IMagickImage, size: PictureSize): number {
+  const { edge } = shapes[size];
+  if (size === "tile") return Math.floor(Math.min(width, height) / (1.5 * edge));
+  const ratio = Math.max(width, height) / edge;
+  return ratio / Math.ceil(ratio) >= 0.74 ? Math.ceil(ratio) : Math.floor(ratio);
 }
 
 function cropToSquare(image: IMagickImage): void {
@@ -127,11 +154,23 @@ function shrink(image: IMagickImage, edge: number): void {
   if (factor < 1) image.resize(scaled(image.width), scaled(image.height), FilterType.Triangle);
 }
 
-/** Removes all but the colour profile. So a small picture never has the GPS position of its photo. */
+/**
+ * Removes all but a short colour profile, which keeps the wide colours of phones. So a small picture never has the GPS
+ * position of its photo. The colours of other profiles are converted.
+ */
 function removeMetadata(image: IMagickImage): void {
-  const isRgb = image.colorSpace === ColorSpace.sRGB;
   const profile = image.getProfile("icc")?.data.slice();
+  const isKept = image.colorSpace === ColorSpace.sRGB && profile !== undefined && profile.length <= profileBytesMax;
+  if (profile !== undefined && !isKept) convertColours(image);
   image.strip();
   image.colorSpace = ColorSpace.sRGB;
-  if (isRgb && profile && profile.length <= profileBytesMax) image.setProfile("icc", profile);
+  if (isKept) image.setProfile("icc", profile);
+}
+
+function convertColours(image: IMagickImage): void {
+  try {
+    image.transformColorSpace(new ColorProfile(srgbProfile()));
+  } catch {
+    // The profile is damaged. Browsers ignore it, too.
+  }
 }

@@ -60,7 +60,12 @@ export function dateIn(tiff: Uint8Array): string | undefined {
   const [, year, month, day, time] = /^(\d{4}):(\d\d):(\d\d) ([\d:]{8})/.exec(date) ?? [];
   const [offset = ""] = /^[+-]\d\d:\d\d/.exec(zone) ?? [];
   const taken = `${year}-${month}-${day}T${time}${offset}`;
-  return year !== undefined && Date.parse(taken) > 0 ? taken : undefined;
+  return isRealDate(taken) ? taken : undefined;
+}
+
+/** Whether a text is a valid date. A clock that was never set shows the first moment of 1970. */
+export function isRealDate(text: string): boolean {
+  return /^[12]\d{3}-/.test(text) && !Number.isNaN(Date.parse(text)) && !text.startsWith("1970-01-01T00:00:00");
 }
 
 /**

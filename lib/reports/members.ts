@@ -4,6 +4,7 @@
  * The rules are the same as in the core (`lib/ring/`): of two records of a server, the one with the higher incarnation
  * wins. If both have the same incarnation, the one with the worse status wins.
  */
+import { groupBy } from "./group_by.ts";
 
 export interface Member {
   id: string;
@@ -52,7 +53,7 @@ export function stateOf({ status, full }: Pick<Member, "status" | "full">): Memb
  */
 export function shortNames(members: readonly Member[]): Map<string, string> {
   const addresses = shortAddresses(members);
-  const namesakes = Map.groupBy(members, ({ name }) => name);
+  const namesakes = groupBy(members, ({ name }) => name);
   return new Map(members.map(({ id, name }) => {
     const address = addresses.get(id) ?? "";
     if (name === undefined) return [id, address];

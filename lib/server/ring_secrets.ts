@@ -22,9 +22,7 @@ import { logger } from "../log.ts";
 import type { FrameConnection } from "../protocol/wire/connection.ts";
 import { Secret } from "../protocol/wire/secret.ts";
 import type { RotateAnswer, RotateRequest } from "../ring/request.ts";
-import { syncDirectory } from "../storage/data_directory.ts";
-import { readPrivateFile, writePrivateFile } from "../sync/folder/write_file.ts";
-import { LocalError } from "../sync/local_error.ts";
+import { ifFound, replaceFile } from "../storage/data_directory.ts";
 
 const log = logger("server");
 
@@ -39,7 +37,7 @@ export class RingSecrets {
   /**
    * `given` is the secret that the server was started with. Without a `folder`, a change lasts until the server stops.
    *
-   * @throws {LocalError} if the files in the folder cannot be read.
+   * @throws An error of the system if the files in the folder cannot be read.
    */
   constructor(given: Secret, folder: string | undefined) {
     this.#folder = folder;
@@ -86,8 +84,8 @@ export class RingSecrets {
       else if (!isUsed) this.#use(next);
       return { type, status: 200 };
     } catch (error) {
-      if (!(error instanceof LocalError)) throw error;
-      return { type, status: 503, error: error.message };
+      if (!(error instanceof Error)) throw error;
+      return { type, status: 503, error: `Cannot save the secret: ${error.message}` };
     }
   }
 
@@ -106,27 +104,30 @@ export class RingSecrets {
   }
 
   #read(name: string): readonly string[] {
-    const text = this.#folder === undefined ? undefined : readPrivateFile(`${this.#folder}/${name}`);
+    const text = this.#folder === undefined ? undefined : readIfFound(`${this.#folder}/${name}`);
     return text?.split(/\s+/).filter((line) => line !== "") ?? [];
   }
 
   #write(name: string, lines: readonly string[]): void {
     if (this.#folder === undefined) return;
-    writePrivateFile(`${this.#folder}/${name}`, lines.map((line) => `${line}\n`).join(""));
-    syncDirectory(this.#folder);
+    replaceFile(`${this.#folder}/${name}`, lines.map((line) => `${line}\n`).join(""));
   }
 }
 
 /**
  * Ends a change that a server has missed the end of: it has got the ring's secret by an invitation.
  *
- * @throws {LocalError} if the folder cannot be written to.
+ * @throws An error of the system if the folder cannot be written to.
  */
 export function forgetOtherSecrets(folder: string): void {
   const path = `${folder}/secret-others`;
-  if (readPrivateFile(path)) writePrivateFile(path, "");
+  if (readIfFound(path)) replaceFile(path, "");
 }
 
 function hashOf(secret: Secret): string {
   return secret.prove("ring replaced", []);
+}
+
+function readIfFound(path: string): string | undefined {
+  return ifFound(() => Deno.readTextFileSync(path));
 }

@@ -7,7 +7,7 @@
 import { localAddressOf } from "../ring/address.ts";
 import { system } from "../system/system.ts";
 import { isHost, isHostName, parseHostList, privateHosts } from "./hosts.ts";
-import { ownSocket, runningFile } from "./service_files.ts";
+import { ownSocket, runningFile } from "../system/service_files.ts";
 
 /** The permissions that differ between commands. */
 export interface Reach {

@@ -115,6 +115,18 @@ export function readLock(lock: Deno.FsFile): LockNote {
   return { id, process: process === undefined ? undefined : Number(process) };
 }
 
+/** Replaces a small file in one step that lasts through a crash. Only its owner can read it. */
+export function replaceFile(path: string, text: string): void {
+  const temporary = `${path}.new`;
+  Deno.writeTextFileSync(temporary, text, { mode: 0o600 });
+  {
+    using file = Deno.openSync(temporary, { write: true });
+    file.syncSync();
+  }
+  Deno.renameSync(temporary, path);
+  syncDirectory(dirname(path));
+}
+
 /** Writes the id of the server into the lock file, and the id of the process if it has the store open. */
 export function writeLock(lock: Deno.FsFile, { id, process }: LockNote): void {
   if (id === undefined) return;

@@ -62,6 +62,13 @@ const probe: Access = { methods: allowReading, right: "none", forKeys: true, por
 const pageFile: Access = { methods: allowReading, right: "none", forKeys: true, whileCatchingUp: "all" };
 const forReaders: Access = { methods: allowReading, right: "list", forKeys: true };
 const forWriters: Access = { methods: allowReading, right: "write" };
+/** The handler checks the right, as it also admits the pages of other servers. */
+const forTus: Omit<Route, "path"> = {
+  methods: "any",
+  right: "none",
+  forKeys: true,
+  handle: ({ uploads }, call) => uploads.resume(call),
+};
 const forPhotos: Access = { methods: get, right: "list", forKeys: true };
 const login: Access = { methods: post, right: "none", forKeys: true, needsSecret: true };
 
@@ -138,15 +145,8 @@ export const routes: readonly Route[] = [
     forKeys: true,
     handle: ({ uploads }, call) => uploads.add(call),
   },
-  // Its handler checks the right, as it also admits the pages of other servers.
-  {
-    path: tusPath,
-    isFolder: true,
-    methods: "any",
-    right: "none",
-    forKeys: true,
-    handle: ({ uploads }, call) => uploads.resume(call),
-  },
+  { path: tusPath, isFolder: true, ...forTus },
+  { path: tusPath.slice(0, -1), ...forTus },
   { path: "_ring/picture", ...forPhotos, handle: ({ photos }, { request, side }) => photos.picture(request, side) },
   { path: "_ring/taken.json", ...forPhotos, handle: ({ photos }, { request }) => photos.dates(request) },
   {

@@ -20,6 +20,9 @@ import { headerProblem, modifiedOf, storedFields } from "./files/writes.ts";
 /** The path at which uploads begin. Each is then at this path with its ID. */
 export const tusPath = "_ring/tus/";
 
+/** The longest `Upload-Metadata`, in characters. */
+const metadataLengthMax = 4096;
+
 /** The beginning of the paths where a link adds files with one request: `_ring/add/photo.jpg`. */
 export const additionsPath = "_ring/add/";
 
@@ -96,26 +99,34 @@ export class Tus {
 
   async #begin(request: WebRequest, sender: Sender): Promise<Reply> {
     const { headers } = request;
+    if (headers["upload-concat"] !== undefined) {
+      return { status: 400, detail: "This server does not join uploads: turn off parallel uploads in the client" };
+    }
     const size = numberIn(request, "upload-length");
-    const metadata = decodeMetadata(`${headers["upload-metadata"] ?? ""}`);
+    const encoded = `${headers["upload-metadata"] ?? ""}`;
+    const metadata = decodeMetadata(encoded);
     const given = metadata.get("filename") ?? metadata.get("name");
     if (given === undefined) return { status: 400, detail: "Send a filename in Upload-Metadata" };
     const name = wantedName(this.#backend, { sender, given });
     const replaces = headers.overwrite === "T";
     if (replaces && this.#isAppendOnly) return appendOnlyRefusal;
-    const [, digest] = /\bsha-256=:([\w+/]{43}=):/.exec(`${headers["repr-digest"]}`) ?? [];
     const { id, ...begun } = await this.#uploads.begin(sender, {
       name,
       size,
       replaces,
       isNew: headers["if-none-match"] === "*",
-      sha256: digest && Buffer.from(digest, "base64").toString("hex"),
+      sha256: digestIn(request),
+      sample: headers["ring-sample"]?.toString(),
+      metadata: encoded.length <= metadataLengthMax ? encoded : undefined,
       contentType: (metadata.get("filetype") ?? metadata.get("type")) || undefined,
       modified: modifiedOf(request),
     });
-    const hasBytes = id && headers["content-type"] === bytesType && begun.offset === 0 && !begun.added;
+    const hasBytes = headers["content-type"] === bytesType && begun.offset === 0 && !begun.added;
     const progress = hasBytes ? await this.#uploads.append({ sender, id }, patchOf(request, 0)) : begun;
-    return { status: id ? 201 : 200, headers: { ...fieldsOf(progress, sender), "Location": id } };
+    // The address is relative, as a proxy may serve the ring below a path.
+    const location = /\/(?:\?|$)/.test(request.url ?? "") ? id : `tus/${id}`;
+    const status = begun.added?.isEqual ? 200 : 201;
+    return { status, headers: { ...fieldsOf(progress, sender), "Location": location } };
   }
 
   async #append(request: WebRequest, upload: { sender: Sender; id: string }): Promise<Reply> {
@@ -132,6 +143,7 @@ function patchOf(request: WebRequest, offset: number): Patch {
   return {
     offset,
     size: lengthOf(request),
+    sha256: digestIn(request),
     open: (bytesMax) => sourceOf(request, bytesMax),
     interrupt() {
       if (request instanceof IncomingMessage && !request.complete) request.socket.destroy();
@@ -139,10 +151,11 @@ function patchOf(request: WebRequest, offset: number): Patch {
   };
 }
 
-function fieldsOf({ size, offset, isWhole, added }: Progress, sender: Sender): ReplyFields {
+function fieldsOf({ size, offset, isWhole, metadata, added }: Progress, sender: Sender): ReplyFields {
   return {
     "Upload-Length": `${size}`,
     "Upload-Offset": `${offset}`,
+    "Upload-Metadata": metadata,
     ...(isWhole && { "Ring-Whole": "?1" }),
     ...(added && addedFields(added, sender)),
   };
@@ -161,6 +174,12 @@ function sourceOf(request: WebRequest, bytesMax: number): BodySource {
     whole: (size) => readWhole(request, size),
     chunks: () => readBody(request, { size: lengthOf(request), bytesMax }),
   };
+}
+
+/** The hash of the whole file, if the client has named it. */
+function digestIn({ headers }: WebRequest): string | undefined {
+  const [, digest] = /\bsha-256=:([\w+/]{43}=):/.exec(`${headers["repr-digest"]}`) ?? [];
+  return digest && Buffer.from(digest, "base64").toString("hex");
 }
 
 function lengthOf({ headers: { "content-length": length } }: WebRequest): number | undefined {

@@ -173,6 +173,7 @@ function encode(message: Message): Uint8Array {
     case "PUBLISH":
     case "RESTORE":
     case "PURGE":
+    case "ROTATE":
     case "ENDED":
     case "BODY":
     case "FETCH":

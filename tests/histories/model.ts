@@ -206,7 +206,7 @@ export class Model {
   readonly guarded = new Set<string>();
   // The results of steps, by their IDs.
   readonly steps = new Map<number, Past>();
-  /** Has the secret from before its last change. */
+  /** The thief, who knows the secret from before its last change. */
   thief: Person | undefined;
   readonly previews = new Map<number, Preview>();
   readonly backups = new Map<number, Files>();

@@ -2,10 +2,11 @@
 import { assert, assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { readDate } from "../../lib/photos/dates.ts";
-import { readRange } from "../../lib/photos/format.ts";
+import { isAnimated, readRange } from "../../lib/photos/format.ts";
 import { removeGps } from "../../lib/photos/gps.ts";
 import { withoutGps } from "../../lib/protocol/exif.ts";
 import { BytesReader } from "../../lib/storage/body.ts";
+import { segment } from "../page/exif.ts";
 import fc from "../property.ts";
 import { box, film, filmWithTrack, heic, join, jpeg, png, taken, track, webp } from "./samples.ts";
 
@@ -79,8 +80,26 @@ Deno.test("a damaged file is sent with its size, or is refused", async () => {
           damaged[at % sample.length] = byte;
         }
         assertEquals((await send(damaged) ?? damaged).length, damaged.length);
-        assert(Date.parse(await readDate(new BytesReader(damaged)) ?? taken) > 0);
+        assert(!Number.isNaN(Date.parse(await readDate(new BytesReader(damaged)) ?? taken)));
       },
     ),
   );
+});
+
+Deno.test("a date counts before 1970, far from the start of a file, and in XMP", async () => {
+  const dateOf = (...parts: (string | ArrayLike<number>)[]) => readDate(new BytesReader(join(...parts)));
+  assertEquals(await dateOf(jpeg({ date: "1965:03:01 10:00:00" })), "1965-03-01T10:00:00+02:00");
+  for (const date of ["0000:00:00 00:00:00", "1970:01:01 00:00:00"]) {
+    assertEquals(await dateOf(jpeg({ date })), undefined);
+  }
+  const profile = segment(0xe2, join("ICC_PROFILE\0", "p".repeat(60_000)));
+  assertEquals(await dateOf("\xff\xd8", profile, profile, profile, jpeg().subarray(2)), taken);
+  const xmp = segment(0xe1, join(`http://ns.adobe.com/xap/1.0/\0<x exif:DateTimeOriginal="${taken}"/>`));
+  assertEquals(await dateOf("\xff\xd8", xmp, "\xff\xd9"), taken);
+});
+
+Deno.test("the first bytes of a picture say whether it moves", () => {
+  const moving = ["RIFF1234WEBPVP8X1234\x12", "\x89PNG\r\n\x1a\n....\0\0\0\bacTL", "1234ftypavis"];
+  const still = ["RIFF1234WEBPVP8X1234\x10", "1234ftypavif", webp, jpeg(), png([2, 2], () => [0, 0, 0, 0])];
+  assertEquals([moving, still].map((files) => files.filter((file) => isAnimated(join(file))).length), [3, 0]);
 });

@@ -211,6 +211,13 @@ Deno.test({
     const headers = { "If-None-Match": `${tile.header("etag")}` };
     assertEquals((await send("/_ring/picture?size=tile&name=a.png", { headers })).status, 304);
 
+    // A photo gets its tile without a request.
+    await send("/new.jpg", { method: "PUT", body: join(photo, noise) });
+    await eventually(() => stored().length === 2, { what: "the tile of a new photo" });
+    const owning = await RingClient.connect(ring.server().address, { secret, timeoutMs: 60_000 });
+    await owning.purge("new.jpg").finally(() => owning.close());
+    await eventually(() => stored().length === 1, { what: "the end of its tile" });
+
     const clear = await tileOf("a.png", png([40, 30], (x) => [255, 0, 0, x * 6]));
     assertEquals(clear.header("content-type"), "image/webp");
     assertEquals(stored(), [name]);

@@ -40,6 +40,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "log.ts",
     "bucket",
     "reports",
+    "photos",
     "load",
     "web",
     "files",

@@ -170,6 +170,7 @@ function rowsFor(
       { type: "BODY", from: "a".repeat(32), to: "b".repeat(32), upload: "x", visited: [], size },
       content,
     ]],
+    ROTATE: [["- ---- r", { type: "ROTATE", step: "learn", secret: Secret.generate() }]],
     // Comes last, because it stops the server.
     LEAVE: [["- ---- r", { type: "LEAVE" }]],
   };

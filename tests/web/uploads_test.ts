@@ -1,5 +1,6 @@
 /** Unfinished uploads: their end, their limits, and who lists them. `../server/uploads_slow_test.ts` has all that needs a ring. */
 import { assertEquals } from "@std/assert";
+import { hash } from "node:crypto";
 import { Key } from "../../lib/files/access/key.ts";
 import { keyFiles } from "../../lib/files/access/key_files.ts";
 import { visibleFiles } from "../../lib/files/access/visible_files.ts";
@@ -82,4 +83,34 @@ testWithNet("a client has a limited number of unfinished uploads, and each of pa
     site.backend.put(`${ownNames.parts}open/ring/${count}`, "{}");
   }
   assertEquals([(await begin()).status, (await begin()).status], [201, 429]);
+});
+
+testWithNet("an upload begins with a sample of its file, and ends only with the right hash", async () => {
+  await using site = await openSite();
+  const send = (method: string, { target = "/_ring/tus", body = "", ...headers }: Record<string, string>) =>
+    site.ask({ method, target, body, headers: { "Tus-Resumable": "1.0.0", ...headers } });
+  const digestOf = (text: string) => ({ "Repr-Digest": `sha-256=:${hash("sha256", text, "base64")}:` });
+  const file = { "Upload-Length": "4", "Upload-Metadata": "filename YQ==", "Ring-Sample": "ends" };
+  const begin = async (fields = {}) => `/_ring/${(await send("POST", { ...file, ...fields })).header("location")}`;
+  const target = await begin();
+  const patch = (offset: number, body: string, fields = {}) => {
+    const type = { "Content-Type": "application/offset+octet-stream" };
+    return send("PATCH", { target, body, "Upload-Offset": `${offset}`, ...type, ...fields });
+  };
+  await patch(0, "ab");
+  assertEquals(await begin(), target);
+  const found = await send("HEAD", { target });
+  assertEquals([found.header("upload-offset"), found.header("upload-metadata")], ["2", "filename YQ=="]);
+  // Another file with the same sample is never joined with these bytes.
+  assertEquals((await patch(2, "yz", digestOf("wxyz"))).status, 460);
+  await begin();
+  assertEquals([(await patch(0, "wxyz")).status, (await site.ask("/a")).status], [428, 404]);
+  await begin(digestOf("wxyz"));
+  assertEquals((await site.ask("/a")).text, "wxyz");
+
+  assertEquals((await send("POST", file)).status, 428);
+  assertEquals((await send("HEAD", { target: await begin(digestOf("wxyz")) })).header("ring-equal"), "?1");
+  await send("DELETE", { target });
+  assertEquals([(await send("HEAD", { target })).status, (await site.ask("/a")).status], [404, 200]);
+  assertEquals((await send("POST", { ...file, "Upload-Concat": "partial" })).status, 400);
 });

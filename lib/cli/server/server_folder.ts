@@ -20,7 +20,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
 import { type Address, parseAddress, portDefault } from "../../ring/address.ts";
-import { runningFile, serviceFolder } from "../../start/service_files.ts";
+import { runningFile, serviceFolder } from "../../system/service_files.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
 import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";

@@ -3,7 +3,7 @@
  * notes where its data is, and that it has left the ring. Without systemd, all this does nothing.
  */
 import { logger } from "../../log.ts";
-import { leftFile, ownSocket, runningFile, serviceFolder } from "../../start/service_files.ts";
+import { leftFile, ownSocket, runningFile, serviceFolder } from "../../system/service_files.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 
 /** How often systemd is told that the server runs, in milliseconds, unless its watchdog needs that more often. */

@@ -49,6 +49,8 @@ export class Key {
   readonly limit: Limit | undefined;
   /** The name for people. */
   readonly label: string;
+  /** The name of the person who has made the link. */
+  readonly from: string | undefined;
   /** Single files that the key may read, outside of its folders. */
   readonly files: readonly string[];
   /** Whether it is the key of a link, which guests have. */
@@ -73,6 +75,7 @@ export class Key {
     const bytes = key.bytes ?? (key.add && folderBytesDefault);
     this.limit = bytes === undefined ? undefined : { folder, bytes };
     this.label = key.label ?? key.name;
+    this.from = key.from;
     this.files = (key.files ?? []).map((name) => name.normalize()).filter((name) =>
       !isOwnFile(name) && !isWithin(this.folders, name)
     );

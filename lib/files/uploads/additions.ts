@@ -65,6 +65,8 @@ export interface Place {
   readonly name: string;
   /** Whether the file of this name has the same content, so that nothing has to be stored. */
   readonly isEqual: boolean;
+  /** Present if the sender has named no hash, and a file of this size might be equal. */
+  readonly mayBeEqual?: true;
 }
 
 /** A file that was added. */
@@ -160,10 +162,11 @@ export async function findPlace(
   const forbidden = refusalOfKey(sender, file);
   if (forbidden !== undefined) throw new StatusError(forbidden.status, forbidden.detail);
   const namesakes = await findNamesakes(backend, name);
-  const equal = namesakes.find((other) =>
-    sha256 !== undefined && other.sha256 === sha256 && (!replaces || other.name === name) &&
-    (mayKnow(sender, other.name) || isFrom(sender, other))
+  const comparable = namesakes.filter((other) =>
+    (!replaces || other.name === name) && (mayKnow(sender, other.name) || isFrom(sender, other))
   );
+  const equal = comparable.find((other) => sha256 !== undefined && other.sha256 === sha256);
+  const mayBeEqual = sha256 === undefined && comparable.some(({ size }) => size === file.size);
   const taken = new Set([...namesakes.map(({ name }) => name.normalize()), ...skipped]);
   const isFree = (name: string) => !taken.has(name.normalize()) && !(onlyAdds(sender, name) && isRuleName(name));
   const [stem, extension] = splitName(name);
@@ -171,7 +174,7 @@ export async function findPlace(
   for (let number = 2; !replaces && !isFree(free); number++) {
     free = `${stem} (${number})${extension}`;
   }
-  const place = { name: equal?.name ?? free, isEqual: equal !== undefined };
+  const place = { name: equal?.name ?? free, isEqual: equal !== undefined, ...(mayBeEqual && { mayBeEqual }) };
   const error = nameError(place.name);
   const refusal = error ? { status: 400, detail: error } : await sender.refusalOf(place.name);
   if (refusal !== undefined) throw new StatusError(refusal.status, refusal.detail);

@@ -53,7 +53,14 @@ interface Upload extends Addition, Claim {
   readonly size: number;
   /** Whether the ring has no room for the parts beside the file. Then all bytes have to come in one request. */
   readonly isWhole: boolean;
+  /** Stands for the hash until the client has computed that. Equal samples prove nothing: the end needs the hash. */
+  readonly sample?: string | undefined;
+  /** The client's own description of the file, which it gets back. */
+  readonly metadata?: string | undefined;
 }
+
+/** A file whose upload begins. */
+type NewFile = Omit<Upload, "key" | "isWhole">;
 
 /** The content of the file in `done/`. */
 interface Result extends Pick<Claim, "key" | "size"> {
@@ -67,6 +74,7 @@ export interface Progress {
   readonly offset: number;
   /** See {@linkcode Upload.isWhole}. */
   readonly isWhole?: boolean;
+  readonly metadata?: string | undefined;
   /** Present when the file is stored. */
   readonly added?: Added;
 }
@@ -82,6 +90,8 @@ export interface Patch {
   readonly offset: number;
   /** Bytes; absent if the client has not sent the length. */
   readonly size: number | undefined;
+  /** The hash of the whole file, if the client has named it. */
+  readonly sha256?: string | undefined;
   /** Returns the bytes. They throw after more than `bytesMax`, and when the request is cut off. */
   readonly open: (bytesMax: number) => BodySource;
   /** Cuts off the request if its bytes are still arriving. */
@@ -101,22 +111,30 @@ export class ResumableUploads {
   }
 
   /**
-   * Begins an upload, after all checks that need no bytes. A sender who names the hash of the file gets its earlier upload
-   * of that file, or no `id` if an equal file is there. With `isNew`, a name that is taken is refused with 412.
+   * Begins an upload, after all checks that need no bytes. A sender who names the hash or a sample of the file gets its
+   * earlier upload of that file. If an equal file is there, the upload is finished at once. With `isNew`, a name that is
+   * taken is refused with 412.
    */
   async begin(
     sender: Sender,
-    { isNew, ...file }: Addition & { readonly size: number; readonly isNew: boolean },
-  ): Promise<Progress & { readonly id?: string }> {
-    const { name, size, sha256, replaces = false } = file;
-    const facts = JSON.stringify([ownerOf(sender.key), sender.browser, name, size, sha256, replaces]);
-    const id = hash("sha256", sha256 === undefined ? randomBytes(32) : facts, "hex").slice(0, 32);
+    { isNew, ...file }: NewFile & { readonly isNew: boolean },
+  ): Promise<Progress & { readonly id: string }> {
+    const { name, size, sha256, sample, replaces = false } = file;
+    const sign = sample === undefined ? sha256 : [sample];
+    const facts = JSON.stringify([ownerOf(sender.key), sender.browser, name, size, sign, replaces]);
+    const id = hash("sha256", sign === undefined ? randomBytes(32) : facts, "hex").slice(0, 32);
     const request = { sender, id };
     return await this.#alone(request, async () => {
       const begun = await this.#read<Upload>(ownNames.claims, request);
-      if (begun !== undefined) return { ...await this.#advance(request, begun), id };
-      const place = await this.#findInBucket(request) ?? await findPlace(this.#backend, { sender, file });
-      if (place.isEqual) return { size, offset: size, added: place };
+      if (begun !== undefined) return { ...await this.#advance(request, withHash(begun, file)), id };
+      const inBucket = await this.#findInBucket(request);
+      if (inBucket !== undefined) return { size, offset: size, added: inBucket, id };
+      const place = await findPlace(this.#backend, { sender, file });
+      if (place.mayBeEqual && sample !== undefined) throw hashNeeded();
+      if (place.isEqual) {
+        await this.#storeResult(request, { key: ownerOf(sender.key), size, added: place });
+        return { size, offset: size, added: place, id };
+      }
       if (isNew && place.name !== name && mayKnow(sender, name)) {
         throw new StatusError(412, "There is already a file of this name");
       }
@@ -135,8 +153,9 @@ export class ResumableUploads {
   /** Stores more bytes of an upload, and the file after the last one. */
   append(request: UploadRequest, patch: Patch): Promise<Progress> {
     return this.#alone(request, async () => {
-      const upload = await this.#read<Upload>(ownNames.claims, request);
-      if (upload === undefined) return atOffset(await this.#resultOf(request), patch);
+      const begun = await this.#read<Upload>(ownNames.claims, request);
+      if (begun === undefined) return atOffset(await this.#resultOf(request), patch);
+      const upload = withHash(begun, patch);
       const parts = await this.#partsOf(request);
       const { offset } = atOffset({ size: upload.size, offset: sizeOf(parts) }, patch);
       const left = upload.size - offset;
@@ -153,11 +172,13 @@ export class ResumableUploads {
     }, patch.interrupt);
   }
 
-  /** Deletes an unfinished upload. */
+  /** Deletes an upload. The file of a finished one stays. */
   cancel(request: UploadRequest): Promise<void> {
     return this.#alone(request, async () => {
       if (await this.#read(ownNames.claims, request) === undefined) await this.#resultOf(request);
       else await removeUpload(this.#backend, pathOf(request));
+      const result = ownNames.finishedUploads + pathOf(request);
+      await remove(this.#backend, await listAll(this.#backend, result));
     });
   }
 
@@ -177,7 +198,7 @@ export class ResumableUploads {
   }
 
   /** Checks all limits, and stores the file of a new upload. */
-  async #open(request: UploadRequest, file: Addition & { size: number }): Promise<Upload> {
+  async #open(request: UploadRequest, file: NewFile): Promise<Upload> {
     const [backend, { sender }, { name, size }] = [this.#backend, request, file];
     await checkLimits(backend, { sender, file, room: this.#room });
     const others = await listAll(backend, ownNames.claims + pathOf({ sender, id: "" }));
@@ -230,8 +251,8 @@ export class ResumableUploads {
   async #advance(request: UploadRequest, upload: Upload): Promise<Progress> {
     const backend = this.#backend;
     const parts = await this.#partsOf(request);
-    const { size, isWhole } = upload;
-    if (sizeOf(parts) < size) return { size, offset: sizeOf(parts), isWhole };
+    const { size, isWhole, metadata } = upload;
+    if (sizeOf(parts) < size) return { size, offset: sizeOf(parts), isWhole, metadata };
     const source = join(backend, parts);
     const sha256 = parts.length === 1 && size > inlineBytesMax ? parts[0]?.sha256 : undefined;
     const isBody = backend.isCurrent && folderOf(backend, upload.name).hasRecords;
@@ -255,22 +276,26 @@ export class ResumableUploads {
   ): Promise<Progress> {
     const [backend, { sender }, path] = [this.#backend, request, pathOf(request)];
     const { name, size, key } = file;
+    if (file.sample !== undefined && file.sha256 === undefined) throw hashNeeded();
     const put = await receive(receiver, { sender, file, source }).catch(async (error) => {
       if (error instanceof StatusError && error.status === 460) await removeUpload(backend, path);
       throw error;
     });
     const added = await this.#room.inTurn(sender.key?.limit?.folder ?? parentOf(name), async () => {
       const added = await commit(backend, { sender, file, put });
-      const value: Result = { key, size, added };
       await Promise.all([
-        // A ring that this file has filled refuses the result. The file is stored nevertheless.
-        storeJson(backend, { name: ownNames.finishedUploads + path, value }).catch(leaveToSweep),
+        this.#storeResult(request, { key, size, added }),
         remove(backend, [{ name: ownNames.claims + path }]).catch(leaveToSweep),
       ]);
       return added;
     });
     await removeParts(backend, path).catch(leaveToSweep);
     return { size, offset: size, added };
+  }
+
+  /** A full ring refuses the result. The file is stored nevertheless. */
+  async #storeResult(request: UploadRequest, value: Result): Promise<void> {
+    await storeJson(this.#backend, { name: ownNames.finishedUploads + pathOf(request), value }).catch(leaveToSweep);
   }
 
   /** Finds the file that an earlier upload has stored in a bucket, where no hash shows that it is equal. */
@@ -331,6 +356,15 @@ export async function sweepUploads(backend: Backend): Promise<void> {
   const results = (await listAll(backend, ownNames.finishedUploads)).filter(isOld);
   await remove(backend, [...ended, ...[...parts.values()].flat(), ...results]);
   await sweepMultipart(backend);
+}
+
+/** Adds the hash that a client has named after the start of its upload. */
+function withHash(upload: Upload, { sha256 }: Pick<Addition, "sha256">): Upload {
+  return { ...upload, sha256: upload.sha256 ?? sha256 };
+}
+
+function hashNeeded(): StatusError {
+  return new StatusError(428, "Send the hash of the file in Repr-Digest");
 }
 
 /** Returns the state of an upload if a patch begins where the upload is. */

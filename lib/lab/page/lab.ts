@@ -1,6 +1,8 @@
 /** The lab: shows an experiment at some moment, with controls for it. */
+import "./older_browsers.ts"; // first, as other modules use these functions when they load
 import { element, find, setAttributes, setText } from "../../browser/element.ts";
 import { startTheme } from "../../browser/theme.ts";
+import { confirmStart } from "../../browser/too_old.ts";
 import type { MemberMessage } from "../../ring/message.ts";
 import { type Action, action } from "../action.ts";
 import { bugs, findBug } from "../bugs.ts";
@@ -407,3 +409,4 @@ async function startLab(): Promise<void> {
 find("ring", HTMLAnchorElement).hidden = !location.pathname.endsWith("/_ring/lab/");
 startTheme(find("theme", HTMLButtonElement));
 if (!openFilm()) startLab();
+confirmStart();

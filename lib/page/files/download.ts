@@ -1,6 +1,6 @@
 /** Downloads: one file as it is, several as one archive, which the server makes (`lib/photos/archives.ts`). */
-import { downloadAttributes, home, ringUrl } from "../addresses.ts";
-import { send } from "../command.ts";
+import { downloadAttributes, fileUrl, home, ringUrl } from "../addresses.ts";
+import { reasonIn, send } from "../command.ts";
 import { element } from "../../browser/element.ts";
 import { formatCount, formatSize } from "../../reports/units.ts";
 
@@ -18,7 +18,7 @@ export async function startDownload(names: readonly string[]): Promise<string | 
   if (first === undefined) return undefined;
   if (names.length === 1 && first !== "" && !first.endsWith("/")) {
     element("a", downloadAttributes(first)).click();
-    return undefined;
+    return await refusalOf(fileUrl(first));
   }
   // A browser does not say why a download has failed, so the page asks first.
   const answer = await send(ringUrl(home, "zip"), { method: "POST", body: names.join("\n") });
@@ -31,4 +31,11 @@ export async function startDownload(names: readonly string[]): Promise<string | 
   const begun = `Downloading ${formatCount(files, "file")}, ${formatSize(bytes)}.`;
   const left = `Left out: ${formatCount(refused, "file")} that may say where they were taken.`;
   return [files > 0 && begun, refused > 0 && left].filter(Boolean).join(" ");
+}
+
+/** Returns a sentence if the link of a guest refuses a file. */
+export async function refusalOf(url: string): Promise<string | undefined> {
+  if (!("link" in document.body.dataset)) return undefined;
+  const answer = await fetch(url, { headers: { "Range": "bytes=0-0" } }).catch(() => undefined);
+  return answer?.status === 403 ? `Not downloaded: ${reasonIn(403, await answer.text())}.` : undefined;
 }

@@ -31,6 +31,7 @@ export function describeEmpty(
     const text = name === "" ? "Searched in all folders." : `Searched in ${name}`;
     return { title: `No file has “${search}” in its name`, text };
   }
+  if ("link" in document.body.dataset) return { title: "There are no photos or files here yet", text: "" };
   if (name === "" && emptied !== "") {
     return { title: `All files were deleted ${emptied}`, text: "" };
   }

@@ -19,3 +19,8 @@ export function isFilm({ contentType = "" }: Entry): boolean {
 export function isOfSystem({ name }: Entry): boolean {
   return exclusionReason(lastPart(name).replace(/\/$/, "")) === "system";
 }
+
+/** Whether a file is of a kind that cameras and photo services store beside a photo or a film. */
+export function isSideFile({ name }: Entry): boolean {
+  return /\.(?:json|xmp|aae|srt|thm|lr[vf]|pp3|dop)$/i.test(name);
+}

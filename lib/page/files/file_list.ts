@@ -4,7 +4,7 @@ import { announce } from "../controls/announcer.ts";
 import { startDragging } from "./dragging.ts";
 import { element, find, setAttributes, setText } from "../../browser/element.ts";
 import { describeEmpty, forAdders, forVisitors } from "./empty_list.ts";
-import { isFilm, isFolder, isOfSystem, isPicture } from "./file_kind.ts";
+import { isFilm, isFolder, isOfSystem, isPicture, isSideFile } from "./file_kind.ts";
 import { fileRow } from "./file_row.ts";
 import type { FirstList } from "./first_list.ts";
 import { entriesMax, type Entry, Folder } from "./folder.ts";
@@ -13,7 +13,8 @@ import { ListLayout } from "./list_layout.ts";
 import { loadOnDemand } from "../load_on_demand.ts";
 import { Locks } from "./locks.ts";
 import { parentOf } from "./names.ts";
-import type { Photo } from "../photos/pictures.ts";
+import type { Album } from "../photos/album.ts";
+import { contentQuery, type Photo } from "../photos/pictures.ts";
 import type { FileChange } from "../servers/ring.ts";
 import { fileRoute } from "../route.ts";
 import type { Selection } from "./selection.ts";
@@ -68,11 +69,16 @@ export class FileList {
   /** Sorted. */
   #shown: Entry[] = [];
   #layout = new ListLayout(this.#body);
-  /** Loaded for the first tiles, like the next two. */
+  /** Loaded for the first tiles, like the next three. */
   #thumbnails: Thumbnails | undefined;
   #viewer: Viewer | undefined;
   #takenOrder: TakenOrder | undefined;
+  #album: Album | undefined;
   #isLoadingPhotos = false;
+  /** The photo in the address of the page, until the viewer has opened it. */
+  #wantedPhoto = "";
+  /** The folder of a guest's link, and who has shared it. */
+  #shared: { root: string | undefined; owner: string } | undefined;
   #asTiles = find("files-tiles", HTMLButtonElement);
   #sortKey: SortKey = "name";
   #isDescending = false;
@@ -198,8 +204,18 @@ export class FileList {
     return this.#folder.entries.get(name);
   }
 
-  /** @param name the file or folder in the address of the page */
-  show(name: string): void {
+  /** Shows the files to a guest with a link. */
+  showForGuest(shared: { root: string | undefined; owner: string }): void {
+    if (this.#shared !== undefined) return;
+    this.#shared = shared;
+    this.#rows.clear();
+    this.#renderCrumbs();
+    this.#render();
+  }
+
+  /** @param name the file or folder in the address of the page, and `photo` the file for the viewer */
+  show(name: string, photo: string = ""): void {
+    this.#wantedPhoto = photo;
     const isFolder = name === "" || name.endsWith("/");
     this.#open = isFolder ? "" : name;
     // The results of a search stay until the next search.
@@ -268,20 +284,41 @@ export class FileList {
     this.#showEmpty();
     this.#announceFound();
     this.#renderRows();
+    this.#showPhotos();
     this.#onShow();
+  }
+
+  /** The photos and films in the list. */
+  get #photos(): Photo[] {
+    return this.#shown.filter((entry) => isPicture(entry) || isFilm(entry)).map((entry) => this.#photoOf(entry));
+  }
+
+  /** Passes the list to the viewer, and to the head of a guest's album. */
+  #showPhotos(): void {
+    const { name: folder, entries, isLoaded } = this.#folder;
+    if (this.#viewer?.isOpen && isLoaded) this.#viewer.update(this.#photos);
+    else if (this.#viewer !== undefined && entries.has(this.#wantedPhoto)) {
+      this.#viewer.open(this.#photos, this.#wantedPhoto);
+      this.#wantedPhoto = "";
+    }
+    if (this.#shared?.root === undefined || !this.#layout.isTiled) return this.#album?.show(undefined);
+    const taken = this.#takenOrder?.datesIn(this.#folder) ?? [];
+    this.#album?.show({ folder, owner: this.#shared.owner, photos: this.#photos, taken });
   }
 
   /** Shows tiles if most of the files are photos and films, unless the user prefers rows. */
   #chooseLayout(): void {
-    const files = this.#shown.filter((entry) => !isFolder(entry));
+    const files = this.#shown.filter((entry) => !isFolder(entry) && !isSideFile(entry));
+    const isShared = this.#shared?.root !== undefined;
     const seen = files.filter((file) => isPicture(file) || isFilm(file)).length;
-    const canBeTiled = this.areReadable && seen >= tilesMin && 2 * seen > files.length;
-    const isTiled = canBeTiled && readStored(tilesKey) !== "no";
+    const canBeTiled = this.areReadable && seen >= (isShared ? 1 : tilesMin) && 2 * seen > files.length;
+    const isTiled = canBeTiled && (isShared || readStored(tilesKey) !== "no");
+    if (isTiled && isShared) this.#shown = this.#shown.filter((entry) => !isSideFile(entry));
     this.#asTiles.hidden = !canBeTiled;
     setAttributes(this.#asTiles, { "aria-pressed": `${isTiled}` });
     this.#table.classList.toggle("tiles", isTiled);
     this.#layout.isTiled = isTiled;
-    if (isTiled) this.#loadPhotos();
+    if (isTiled || this.#wantedPhoto !== "") this.#loadPhotos();
   }
 
   /** Loads the scripts for thumbnails and the viewer, once. */
@@ -289,9 +326,10 @@ export class FileList {
     if (this.#isLoadingPhotos) return;
     this.#isLoadingPhotos = true;
     try {
-      const { TakenOrder, Thumbnails, Viewer } = await loadOnDemand();
+      const { Album, TakenOrder, Thumbnails, Viewer } = await loadOnDemand();
       this.#thumbnails = new Thumbnails();
-      this.#viewer = new Viewer({
+      this.#album = new Album(this.#thumbnails);
+      this.#viewer = new Viewer(this.#thumbnails, {
         onDetails: (name) => location.replace(fileRoute(name)),
         onClose: (name) => this.#focusFar(this.#shown.findIndex((entry) => entry.name === name)),
       });
@@ -327,7 +365,7 @@ export class FileList {
     const crumbs = [
       { text: "All files", name: "" },
       ...parts.map((text, index) => ({ text, name: `${parts.slice(0, index + 1).join("/")}/` })),
-    ];
+    ].filter(({ name }) => name.length >= (this.#shared?.root?.length ?? 0));
     const items = crumbs.map(({ text, name }) =>
       element(
         "li",
@@ -385,7 +423,7 @@ export class FileList {
     const { at, search } = this.#folder;
     const { isTiled } = this.#layout;
     const isPicked = this.#selection.has(name);
-    return fileRow(entry, {
+    return fileRow(this.#shared === undefined ? entry : { ...entry, isPrivate: false }, {
       at,
       isSearch: search !== "",
       url: this.#photoOf(entry).url,
@@ -414,7 +452,7 @@ export class FileList {
   /** A file with its URL: that of its older version if the list shows the past. */
   #photoOf(entry: Entry): Photo {
     const { at } = this.#folder;
-    if (at === undefined) return { ...entry, url: fileUrl(entry.name) };
+    if (at === undefined) return { ...entry, url: `${fileUrl(entry.name)}?${contentQuery(entry)}` };
     const written = new Date(at).toISOString();
     return { ...entry, url: versionUrl(entry.name, { written }), written };
   }
@@ -472,10 +510,7 @@ export class FileList {
     const link = target instanceof Element ? target.closest("td.name a") : null;
     if (this.#viewer === undefined || !this.#layout.isTiled || link === null || ctrlKey || metaKey || shiftKey) return;
     const name = link.closest("tr")?.dataset.name ?? "";
-    const files = this.#shown.filter((entry) => isPicture(entry) || isFilm(entry));
-    if (!files.some((file) => file.name === name)) return;
-    event.preventDefault();
-    this.#viewer.open(files.map((file) => this.#photoOf(file)), name);
+    if (this.#viewer.open(this.#photos, name)) event.preventDefault();
   }
 
   /**

@@ -7,7 +7,7 @@ import { icon } from "../controls/icon.ts";
 import { loadOnDemand } from "../load_on_demand.ts";
 import { lastPart, parentOf } from "./names.ts";
 import type { Panel } from "../controls/panel.ts";
-import type { Source } from "../photos/pictures.ts";
+import { contentQuery, type Source } from "../photos/pictures.ts";
 import { mayChange } from "../login/rights.ts";
 import type { Ring } from "../servers/ring.ts";
 import { fileRoute, readRoute } from "../route.ts";
@@ -110,7 +110,7 @@ export class FilePanel {
     }
     const buttons = this.#buttons(this.#file);
     if (lacksFiles(this.#ring.status)) return [buttons];
-    return [previewOf({ ...this.#file, name, url: fileUrl(name) }), buttons];
+    return [previewOf({ ...this.#file, name, url: `${fileUrl(name)}?${contentQuery(this.#file)}` }), buttons];
   }
 
   /** Renders an older version of the file. */

@@ -17,6 +17,9 @@ export interface Entry {
   size?: number;
   /** Of a file. */
   contentType?: string;
+  /** One of the two identifies the content of a file. */
+  sha256?: string | undefined;
+  etag?: string | undefined;
   /** In milliseconds since 1970. */
   modified: number;
   /** How many files of a folder were counted. */
@@ -50,7 +53,18 @@ const retryMs = 2000;
 const hiddenFrameMs = 200;
 
 /** The fields of an entry that the list shows. */
-const shownFields = [...["size", "contentType", "modified", "files", "isMore", "isPrivate", "stamp", "since"]] as const;
+const shownFields = [
+  "size",
+  "contentType",
+  "sha256",
+  "etag",
+  "modified",
+  "files",
+  "isMore",
+  "isPrivate",
+  "stamp",
+  "since",
+] as const;
 
 /** The entries of one folder, or of one search. */
 export class Folder {
@@ -196,10 +210,10 @@ export class Folder {
     if (deleted || !isFound) {
       if (!this.entries.delete(name)) return;
     } else if (this.entries.size < entriesMax) {
-      const { size, contentType, stamp, modified = stampMillis(stamp) } = record;
+      const { size, contentType, sha256, stamp, modified = stampMillis(stamp) } = record;
       // The event does not say who can read the file: new files are as private as their folder.
       const { isPrivate } = this.entries.get(name) ?? this;
-      this.entries.set(name, { name, size, contentType, modified, ...(isPrivate && { isPrivate }) });
+      this.entries.set(name, { name, size, contentType, sha256, modified, ...(isPrivate && { isPrivate }) });
     }
     this.#onChange();
   }
@@ -284,8 +298,8 @@ export async function* readFiles(
   let after: string | undefined = "";
   while (after !== undefined) {
     const { files, next } = await read("files.json", { ...query, after }, signal);
-    for (const { name, size, contentType, modified } of files) {
-      yield { name, size, contentType, modified: Date.parse(modified) };
+    for (const { name, size, contentType, sha256, etag, modified } of files) {
+      yield { name, size, contentType, sha256, etag, modified: Date.parse(modified) };
     }
     yield "pause";
     after = next;

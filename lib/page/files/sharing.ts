@@ -4,7 +4,8 @@ import { send } from "../command.ts";
 import { copyLine } from "../controls/copy_line.ts";
 import { element, setText } from "../../browser/element.ts";
 import { lastPart } from "./names.ts";
-import { reachWarning } from "../login/phone.ts";
+import { readStored, store } from "../../browser/stored.ts";
+import { codeOf, reachWarning } from "../login/phone.ts";
 import { ask, choose } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
 import { formatMoment, formatSize } from "../../reports/units.ts";
@@ -66,6 +67,9 @@ const closingEffects = {
 };
 const publicEffect = "It stays public: everybody can read it without the link, also what is added, and also after End.";
 
+/** The stored name of the user. */
+const ownNameKey = "ring-own-name";
+
 /** By how many days a click extends a link. */
 const extensionDays = 30;
 
@@ -125,7 +129,7 @@ export async function openSharing(
     const url = new URL(link, home);
     const line = copyLine(url.href);
     const text = `Send this link to ${label}. It works for everybody who has it.`;
-    result.replaceChildren(element("p", {}, text), line, ...reachWarning(url));
+    result.replaceChildren(element("p", {}, text), line, ...reachWarning(url), codeOf(url.href));
     line.querySelector("button")?.focus();
   }
 
@@ -197,6 +201,8 @@ function shareForm(
   onSubmit: (choices: Record<string, string>) => Promise<void>,
 ): { form: HTMLFormElement; show: (facts: Facts) => void } {
   const name = element("input", { id: "sharing-name", autocomplete: "off", maxlength: nameLengthMax });
+  const from = element("input", { id: "sharing-from", autocomplete: "name", maxlength: nameLengthMax });
+  from.value = readStored(ownNameKey) ?? "";
   const kind = choice("What they can do", kinds);
   const days = choice("How long", times);
   const bytes = choice("How much", sizes);
@@ -225,6 +231,8 @@ function shareForm(
     closing,
     placing,
     inside,
+    element("label", { for: "sharing-from" }, "Your name, for the album"),
+    from,
   ], element("button", { class: "primary" }, "Make a link"));
   let shown: Facts = { isPrivate: false };
   const show = (facts: Facts) => {
@@ -252,8 +260,10 @@ function shareForm(
   form.addEventListener("change", () => show(shown));
   form.addEventListener("submit", (event) => {
     event.preventDefault();
+    store(ownNameKey, from.value);
     onSubmit({
       name: name.value,
+      ...(from.value !== "" && { from: from.value }),
       kind: kind.value,
       ...(days.value !== "" && { days: days.value }),
       ...(!bytes.hidden && bytes.value !== "" && { bytes: bytes.value }),

@@ -1,5 +1,6 @@
 /** The history as a list: day by day, with Undo. */
 import { element, find, replaceContent, setText } from "../../browser/element.ts";
+import { groupBy } from "../../reports/group_by.ts";
 import type { Deed, History } from "./history.ts";
 import { icon } from "../controls/icon.ts";
 import { logIn } from "../login/log_in.ts";
@@ -47,7 +48,7 @@ export class HistoryView {
       button.setAttribute("aria-pressed", `${button.dataset.filter === this.#filter}`);
     }
     const shown = deeds.filter(({ kind }) => this.#filter === "all" || kind === this.#filter);
-    const days = Map.groupBy(shown, ({ at }) => dayOf(at));
+    const days = groupBy(shown, ({ at }) => dayOf(at));
     const items = [...days].flatMap((
       [day, deeds],
     ) => [

@@ -42,7 +42,8 @@ export function reachWarning({ hostname, protocol }: URL | Location = location):
   return text ? [element("p", { class: "small bad" }, text)] : [];
 }
 
-function codeOf(url: string): HTMLImageElement {
+/** A QR code of an address. */
+export function codeOf(url: string): HTMLImageElement {
   const src = `data:image/svg+xml,${encodeURIComponent(renderSVG(url, { border: 2 }))}`;
   return element("img", { src, alt: "QR code", class: "code" });
 }

@@ -8,7 +8,8 @@ const headBytes = 96 * 1024;
 export async function withPhotoDate(file: File): Promise<File> {
   try {
     const taken = findDate(new Uint8Array(await file.slice(0, headBytes).arrayBuffer()));
-    if (taken === undefined || taken > Date.now()) return file;
+    // A file of the ring cannot have a date before 1970.
+    if (taken === undefined || taken < 0 || taken > Date.now()) return file;
     return new File([file], file.name, { type: file.type, lastModified: taken });
   } catch (error) {
     // The file cannot be read, which its upload will report.

@@ -9,6 +9,8 @@ export interface Source {
   contentType?: string | undefined;
   /** In bytes. */
   size?: number | undefined;
+  sha256?: string | undefined;
+  etag?: string | undefined;
   /** A time at which it was current, if it is an older version. */
   written?: string;
 }
@@ -31,7 +33,12 @@ export function pictureUrl(file: Source, size: "tile" | "screen"): string | unde
   const { name, contentType = "", size: bytes = Infinity, written } = file;
   const isSmall = bytes <= (contentType.includes("svg") ? bytesMax.screen : bytesMax[size]);
   const moves = contentType.startsWith("video/") || (size === "screen" && /gif/.test(contentType));
-  if (moves || (isSmall && canShow(file))) return undefined;
+  if (moves || (isSmall && commonType.test(contentType))) return undefined;
   const query = new URLSearchParams({ name, size, ...(written && { at: written }) });
-  return ringUrl(home, `picture?${query}`);
+  return ringUrl(home, `picture?${query}&${contentQuery(file)}`);
+}
+
+/** A parameter that names the content of a file. A browser keeps showing the picture that it has loaded for an address. */
+export function contentQuery({ sha256, etag = "" }: Pick<Source, "sha256" | "etag">): string {
+  return `content=${encodeURIComponent(sha256?.slice(0, 16) ?? etag)}`;
 }

@@ -15,7 +15,7 @@ export class TakenOrder {
   #button = find("files-taken", HTMLButtonElement);
   #isOn = readStored(orderKey) !== undefined;
   /** In milliseconds since 1970. A file that changes gets a new entry. */
-  #dates = new WeakMap<Entry, number>();
+  #dates = new WeakMap<Entry, number | undefined>();
   /** The folder whose dates are being read. */
   #reading: string | undefined;
   #onChange;
@@ -35,17 +35,24 @@ export class TakenOrder {
   /**
    * Returns the order for a folder; `undefined` if another one is wanted. A file without a date has that of its last change.
    */
-  update(
-    { name, entries, search, at }: Folder,
-    { isTiled }: { isTiled: boolean },
-  ): ((a: Entry, b: Entry) => number) | undefined {
-    this.#button.hidden = !isTiled || search !== "" || at !== undefined;
+  update(folder: Folder, { isTiled }: { isTiled: boolean }): ((a: Entry, b: Entry) => number) | undefined {
+    this.#button.hidden = !isTiled || folder.search !== "" || folder.at !== undefined;
     setAttributes(this.#button, { "aria-pressed": `${this.#isOn}` });
     if (this.#button.hidden || !this.#isOn) return undefined;
     const dates = this.#dates;
-    const lacking = [...entries.values()].filter((entry) => !dates.has(entry));
-    if (lacking.length > 0 && this.#reading !== name) this.#read(name, lacking);
+    this.#readLacking(folder);
     return (a, b) => (dates.get(a) ?? a.modified) - (dates.get(b) ?? b.modified);
+  }
+
+  /** The dates in the photos and films of a folder, as far as they are known. */
+  datesIn(folder: Folder): number[] {
+    this.#readLacking(folder);
+    return [...folder.entries.values()].flatMap((entry) => this.#dates.get(entry) ?? []);
+  }
+
+  #readLacking({ name, entries }: Folder): void {
+    const lacking = [...entries.values()].filter((entry) => !this.#dates.has(entry));
+    if (lacking.length > 0 && this.#reading !== name) this.#read(name, lacking);
   }
 
   #choose(isOn: boolean): void {
@@ -58,7 +65,7 @@ export class TakenOrder {
     const taken = await readDates(folder);
     for (const entry of taken === undefined ? [] : entries) {
       // A date without a zone counts in that of this device.
-      this.#dates.set(entry, Date.parse(taken?.get(entry.name) ?? "") || entry.modified);
+      this.#dates.set(entry, Date.parse(taken?.get(entry.name) ?? "") || undefined);
     }
     this.#onChange();
     await new Promise((resolve) => setTimeout(resolve, pauseMs));

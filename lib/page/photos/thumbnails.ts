@@ -21,8 +21,8 @@ const filmMsMax = 10_000;
 /** How long to wait before new tiles are filled, in milliseconds: most that pass during fast scrolling are gone by then. */
 const startMs = 30;
 
-/** How many photos are read at a time. */
-const parallelMax = 4;
+/** How many photos are read at a time. Of a browser's six connections, the events and the viewer each take one more. */
+const parallelMax = 3;
 
 /** How many thumbnails are kept in memory: each has up to 40 kB. */
 const keptMax = 1000;
@@ -39,7 +39,7 @@ export class Thumbnails {
 
   /** Shows the thumbnail of a photo, now or later. The target stays empty if the browser cannot show the photo. */
   show(target: HTMLImageElement, photo: Photo): void {
-    const key = `${photo.url} ${photo.modified} ${photo.size}`;
+    const key = `${photo.url} ${photo.modified}`;
     const made = this.#made.get(key);
     if (made === undefined) {
       this.#waiting.push({ key, photo, target });
@@ -151,16 +151,20 @@ function dataUrlOf(blob: Blob): Promise<string> {
 
 /** The picture near the beginning of a film; `undefined` if the browser cannot play it. */
 async function readFrame(url: string, signal: AbortSignal): Promise<ImageBitmap | undefined> {
-  const video = element("video", { preload: "metadata", src: `${url}#t=0.5` });
+  const video = element("video", { preload: "metadata", playsinline: true, src: url });
+  video.muted = true;
+  let timer: ReturnType<typeof setTimeout> | undefined;
   try {
     await new Promise((resolve) => {
-      video.onloadeddata = video.onerror = resolve;
-      AbortSignal.any([signal, AbortSignal.timeout(filmMsMax)]).onabort = resolve;
+      video.onloadedmetadata = () => video.currentTime = Math.min(0.5, video.duration / 2 || 0);
+      video.onseeked = video.onerror = signal.onabort = resolve;
+      timer = setTimeout(resolve, filmMsMax);
     });
     signal.throwIfAborted();
     const hasPicture = video.readyState >= video.HAVE_CURRENT_DATA && video.videoWidth > 0;
     return hasPicture ? await createImageBitmap(video) : undefined;
   } finally {
+    clearTimeout(timer);
     // Ends the download.
     video.removeAttribute("src");
     video.load();

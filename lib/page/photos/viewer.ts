@@ -1,4 +1,9 @@
-/** Photos and films in full size, one after the other: with buttons, arrow keys or a swipe. */
+/**
+ * Photos and films in full size, one after the other: with buttons, arrow keys or a swipe.
+ *
+ * A photo is shown in three steps: its tile at once, then the picture for the screen, and the original when it is
+ * enlarged. The viewer asks for one picture at a time, so the server makes none for the photos that the user has skipped.
+ */
 import { downloadAttributes } from "../addresses.ts";
 import { reasonIn } from "../command.ts";
 import { element, find, setAttributes, setText } from "../../browser/element.ts";
@@ -6,10 +11,16 @@ import { isFilm } from "../files/file_kind.ts";
 import { lastPart } from "../files/names.ts";
 import { canShow, type Photo, pictureUrl } from "./pictures.ts";
 import { leaveIfEnded } from "../login/rights.ts";
+import { photoRoute, readRoute } from "../route.ts";
+import type { Thumbnails } from "./thumbnails.ts";
+import { Zoom } from "./zoom.ts";
 import { formatExactly } from "../../reports/units.ts";
 
 /** How long to wait before a photo is asked for again, in milliseconds. */
 const retryMs = 2000;
+
+/** How long a picture waits for the one before it, whose connection may hang, in milliseconds. */
+const turnMsMax = 10_000;
 
 /** How far a finger moves for a swipe, in pixels. */
 const swipePixels = 40;
@@ -27,9 +38,17 @@ export class Viewer {
   #index = 0;
   /** Whether the browser's history has an entry for the open viewer: so Back closes it, and stays in the folder. */
   #hasEntry = false;
+  #thumbnails;
+  #zoom: Zoom | undefined;
+  /** Resolves when the last picture that was asked for has arrived, or has failed. */
+  #loading: Promise<unknown> = Promise.resolve();
 
   /** @param actions show what is known about a file, and go on after this one was seen last */
-  constructor({ onDetails, onClose }: { onDetails: (name: string) => void; onClose: (name: string) => void }) {
+  constructor(
+    thumbnails: Thumbnails,
+    { onDetails, onClose }: { onDetails: (name: string) => void; onClose: (name: string) => void },
+  ) {
+    this.#thumbnails = thumbnails;
     const dialog = this.#dialog;
     this.#before.addEventListener("click", () => this.#move(-1));
     this.#after.addEventListener("click", () => this.#move(1));
@@ -41,9 +60,12 @@ export class Viewer {
       onDetails(this.#file.name);
     });
     dialog.addEventListener("close", () => {
+      // A new address has opened the viewer again.
+      if (dialog.open) return;
       // Stops a film.
-      this.#stage.replaceChildren();
+      this.#put();
       if (this.#hasEntry) history.back();
+      else if (readRoute().photo !== "") history.replaceState(null, "", photoRoute(""));
       onClose(this.#file.name);
     });
     addEventListener("popstate", () => {
@@ -51,25 +73,42 @@ export class Viewer {
       dialog.close();
       setTimeout(() => history.scrollRestoration = "auto");
     });
-    dialog.addEventListener("keydown", ({ key, target }) => {
+    // Not on the dialog: it loses the focus when the button that has it is disabled.
+    document.addEventListener("keydown", ({ key, target }) => {
       // In a film the arrow keys move through time.
-      if (target instanceof HTMLVideoElement) return;
+      if (!dialog.open || target instanceof HTMLVideoElement) return;
       if (key === "ArrowLeft") this.#move(-1);
       if (key === "ArrowRight") this.#move(1);
     });
     this.#listenForSwipes();
   }
 
-  /** @param name of the file to begin with */
-  open(files: readonly Photo[], name: string): void {
-    this.#files = files;
-    this.#index = Math.max(0, files.findIndex((file) => file.name === name));
-    this.#show();
-    this.#dialog.showModal();
+  get isOpen(): boolean {
+    return this.#dialog.open;
+  }
+
+  /** Shows the file of this name. Returns whether it is among the files. */
+  open(files: readonly Photo[], name: string): boolean {
+    const index = files.findIndex((file) => file.name === name);
+    if (index < 0) return false;
+    [this.#files, this.#index] = [files, index];
     // Afterwards the list shows the photo that was seen last, not the one that was opened.
     history.scrollRestoration = "manual";
-    history.pushState(null, "");
-    this.#hasEntry = true;
+    this.#hasEntry = readRoute().photo === "";
+    if (this.#hasEntry) history.pushState(null, "");
+    this.#dialog.showModal();
+    this.#show();
+    return true;
+  }
+
+  /** Follows a change of the folder. If the open file is gone, shows the one that has taken its place in the list. */
+  update(files: readonly Photo[]): void {
+    if (files.length === 0) return this.#dialog.close();
+    const { name, url } = this.#file;
+    const index = files.findIndex((file) => file.name === name);
+    [this.#files, this.#index] = [files, index < 0 ? Math.min(this.#index, files.length - 1) : index];
+    if (this.#file.url === url) this.#showHeader();
+    else this.#show();
   }
 
   get #file(): Photo {
@@ -85,6 +124,12 @@ export class Viewer {
   }
 
   #show(): void {
+    history.replaceState(null, "", photoRoute(this.#file.name));
+    this.#showHeader();
+    this.#showOnStage(this.#file, { src: sourceOf(this.#file) });
+  }
+
+  #showHeader(): void {
     const { name, modified } = this.#file;
     const title = lastPart(name);
     const next = this.#files[this.#index + 1];
@@ -94,24 +139,48 @@ export class Viewer {
     setAttributes(this.#download, { ...downloadAttributes(name), "aria-label": "Download" });
     this.#before.disabled = this.#index === 0;
     this.#after.disabled = next === undefined;
-    this.#showOnStage(this.#file, { src: sourceOf(this.#file) });
-    // Loads the next photo while the user looks at this one.
-    if (next !== undefined && !isFilm(next)) new Image().src = sourceOf(next);
   }
 
   /** @param source `hasFailed` if it was tried before */
   #showOnStage(file: Photo, { src, hasFailed = false }: { src: string; hasFailed?: boolean }): void {
     const title = lastPart(file.name);
     const shown = isFilm(file)
-      ? element("video", { src, controls: true, autoplay: true, "aria-label": title })
-      : element("img", { src, alt: title });
+      ? element("video", { src, controls: true, autoplay: true, playsinline: true, "aria-label": title })
+      : element("img", { alt: title });
     shown.addEventListener("error", () => this.#handleFailure(shown, { file, src, hasFailed }));
+    if (shown instanceof HTMLImageElement) return void this.#showPhoto(shown, { file, src });
     // A browser that lacks the decoder for the pictures of a film plays its sound, and reports no error.
-    shown.addEventListener("loadedmetadata", () => {
-      const isBlind = shown instanceof HTMLVideoElement && shown.videoWidth === 0;
-      if (isBlind) shown.replaceWith(message(cannotShow(file)));
+    shown.addEventListener("loadedmetadata", () => shown.videoWidth === 0 && this.#put(message(cannotShow(file))));
+    this.#put(shown);
+  }
+
+  async #showPhoto(photo: HTMLImageElement, { file, src }: { file: Photo; src: string }): Promise<void> {
+    const tile = element("img", { alt: "", class: "tile" });
+    const frame = element("div", { class: "frame" }, tile, photo);
+    this.#put(frame);
+    this.#thumbnails.show(tile, file);
+    let hasOriginal = src === file.url || !canShow(file);
+    this.#zoom = new Zoom(frame, async () => {
+      if (hasOriginal) return;
+      hasOriginal = true;
+      const original = element("img", { alt: photo.alt });
+      if (await load(original, file.url)) frame.replaceChildren(original);
     });
-    this.#stage.replaceChildren(shown);
+    const loadInTurn = (image: HTMLImageElement, url: string) =>
+      this.#loading = Promise.race([this.#loading, new Promise((resolve) => setTimeout(resolve, turnMsMax))])
+        .then(() => frame.isConnected && load(image, url));
+    if (!await loadInTurn(photo, src)) return;
+    tile.remove();
+    // Loads the next photo while the user looks at this one.
+    const next = this.#files[this.#index + 1];
+    if (next !== undefined && !isFilm(next)) loadInTurn(new Image(), sourceOf(next));
+  }
+
+  /** Replaces what is on the stage. */
+  #put(...content: HTMLElement[]): void {
+    this.#zoom?.close();
+    this.#zoom = undefined;
+    this.#stage.replaceChildren(...content);
   }
 
   /** Finds out why a file is not shown, as the browser does not say that. Tries again if the reason may pass. */
@@ -137,23 +206,31 @@ export class Viewer {
         ? cannotShow(file)
         : `${reasonIn(answer.status, text)}.`,
     );
-    shown.replaceWith(said);
+    this.#put(said);
     if (mayPass) setTimeout(() => said.isConnected && this.#showOnStage(file, { src }), retryMs);
   }
 
   #listenForSwipes(): void {
-    let start = { x: 0, y: 0 };
-    this.#stage.addEventListener("touchstart", ({ touches: [touch] }) => {
-      if (touch !== undefined) start = { x: touch.clientX, y: touch.clientY };
+    let start: { x: number; y: number } | undefined;
+    this.#stage.addEventListener("touchstart", ({ touches: [touch, second] }) => {
+      // Two fingers enlarge the photo.
+      start = touch && !second ? { x: touch.clientX, y: touch.clientY } : undefined;
     }, { passive: true });
     this.#stage.addEventListener("touchend", ({ changedTouches: [touch], touches }) => {
-      // Two fingers change the size of the page.
-      const isEnlarged = (visualViewport?.scale ?? 1) > 1;
-      if (touch === undefined || touches.length > 0 || isEnlarged) return;
+      if (touch === undefined || touches.length > 0 || start === undefined || this.#zoom?.isEnlarged) return;
       const [x, y] = [touch.clientX - start.x, touch.clientY - start.y];
       if (Math.abs(x) > Math.max(swipePixels, 2 * Math.abs(y))) this.#move(x > 0 ? -1 : 1);
     }, { passive: true });
   }
+}
+
+/** Resolves with whether the picture has arrived. */
+function load(image: HTMLImageElement, src: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    image.onload = () => resolve(true);
+    image.onerror = () => resolve(false);
+    image.src = src;
+  });
 }
 
 function sourceOf(file: Photo): string {

@@ -65,6 +65,8 @@ export interface OwnStatus {
   user?: string;
   /** The name of this key for people. */
   label?: string;
+  /** The name of the person who has made this link. */
+  from?: string;
   /** The folders of this key. */
   rights?: { read: readonly string[]; write: readonly string[]; add: readonly string[] };
   /** Present if the ring has a list of mirrors. */

@@ -49,7 +49,7 @@ export class StateView {
     const { tone, title, why } = state;
     setText(this.#title, title);
     const isAlarm = tone === "alarm";
-    document.title = `${isAlarm ? "⚠ " : ""}${title} – ring`;
+    document.title = document.body.dataset.title ?? `${isAlarm ? "⚠ " : ""}${title} – ring`;
     if (this.#icon) setAttributes(this.#icon, { href: isAlarm ? alarmIcon : this.#calmIcon });
     setAttributes(this.#root, {
       class: `state ${tone}${tone === "calm" || isAlarm ? "" : " tint"}`,

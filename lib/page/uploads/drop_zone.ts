@@ -1,4 +1,4 @@
-/** Accepts files that are dropped anywhere on the page, or chosen with one of two buttons. */
+/** Accepts files that are dropped or pasted anywhere on the page, or chosen with one of two buttons. */
 import { type NamedFile, readChoice, readDrop } from "./dropped.ts";
 import { find } from "../../browser/element.ts";
 import { mayWrite } from "../login/log_in.ts";
@@ -27,6 +27,10 @@ export function startDropZone(onFiles: (files: NamedFile[]) => void): void {
     show(false);
     onFiles(await readDrop(event.dataTransfer));
   });
+  document.addEventListener("paste", ({ clipboardData, target }) => {
+    const isInField = target instanceof Element && target.closest("input, dialog") !== null;
+    if (!isInField && clipboardData?.files.length) onFiles(readChoice(clipboardData.files));
+  });
   startPicker("choose-files", onFiles);
   startPicker("choose-folder", onFiles);
 }
@@ -34,9 +38,10 @@ export function startDropZone(onFiles: (files: NamedFile[]) => void): void {
 /** @param id of the button; its input is `${id}-input` */
 function startPicker(id: string, onFiles: (files: NamedFile[]) => void): void {
   const input = find(`${id}-input`, HTMLInputElement);
-  // Asks for the login before the user chooses files.
   find(id, HTMLButtonElement).addEventListener("click", async () => {
-    if (await mayWrite()) input.click();
+    // Safari opens the dialog only during the click, so nothing is awaited unless the login has to come first.
+    const isLoggedOut = !find("log-in", HTMLElement).hidden;
+    if (!isLoggedOut || await mayWrite()) input.click();
   });
   input.addEventListener("change", () => {
     if (input.files !== null) onFiles(readChoice(input.files));

@@ -5,9 +5,6 @@ import { nameAll } from "../../reports/state.ts";
 
 export type NamedFile = { name: string; file: File };
 
-/** The most files that are accepted at a time. */
-const droppedMax = 10_000;
-
 /** A photo whose file is younger than this is probably a copy that a phone has made for the page, in milliseconds. */
 const freshMs = 10 * 60_000;
 
@@ -32,18 +29,15 @@ export function readChoice(list: FileList): NamedFile[] {
 }
 
 /**
- * Puts files into the folder that is shown. A single folder counts as a website if it has an `index.html`, or if the
- * shown folder is empty. Then its files are stored without its name, as with `ring put folder/`.
+ * Puts files into the folder that is shown. A single folder counts as a website if it has an `index.html`. Then its files
+ * are stored without its name, as with `ring put folder/`.
  *
- * @param place the name of the shown folder, empty or with a slash at its end, and whether the folder is empty
+ * @param folder empty, or with a slash at its end
  */
-export function placeFiles(
-  files: readonly NamedFile[],
-  { folder, isEmpty }: { folder: string; isEmpty: boolean },
-): NamedFile[] {
+export function placeFiles(files: readonly NamedFile[], folder: string): NamedFile[] {
   const tops = new Set(files.map(({ name }) => name.slice(0, name.indexOf("/") + 1)));
   const [top = ""] = tops;
-  const isSite = isEmpty || files.some(({ name }) => name === `${top}index.html`);
+  const isSite = files.some(({ name }) => name === `${top}index.html`);
   const cut = tops.size === 1 && isSite ? top.length : 0;
   return files.map(({ name, file }) => ({ name: folder + name.slice(cut), file }));
 }
@@ -83,7 +77,6 @@ export function chooseFiles(files: readonly NamedFile[]): { wanted: NamedFile[];
 
 /** @param files the files that were found so far; this function adds more */
 async function readEntry(entry: FileSystemEntry, files: NamedFile[]): Promise<void> {
-  if (files.length >= droppedMax) return;
   if (isFile(entry)) {
     const file = await new Promise<File>((resolve, reject) => entry.file(resolve, reject));
     files.push({ name: entry.fullPath.replace(/^\//, ""), file });
@@ -99,7 +92,7 @@ async function readDirectory(directory: FileSystemDirectoryEntry): Promise<FileS
     // `readEntries()` returns some entries per call, and none at the end.
     const part = await new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject));
     if (part.length === 0) return entries;
-    entries.push(...part);
+    for (const entry of part) entries.push(entry);
   }
 }
 

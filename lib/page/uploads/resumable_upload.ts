@@ -3,11 +3,12 @@
  *
  * The first request names the hash of the file. The server answers with an earlier upload of this file, or says that it
  * has the file. So the page stores nothing, and sends that request again after a break, a reload, or at another server.
+ * A large file begins with a sample in place of the hash, which the page computes meanwhile.
  */
-import { sha256 } from "npm:@noble/hashes@2.5.1/sha2.js";
 import { home, ringUrl } from "../addresses.ts";
 import { reasonIn } from "../command.ts";
 import type { NamedFile } from "./dropped.ts";
+import { digestOf, sampleOf, takesLong, toBase64 } from "./file_hash.ts";
 import { formatSize } from "../../reports/units.ts";
 import { dateField, mayRetry, sendRequest } from "./upload_request.ts";
 
@@ -16,9 +17,6 @@ const patchBytes = { max: 8 * 1024 ** 2, min: 256 * 1024 };
 
 /** The first and the longest pause before another attempt, in milliseconds. */
 const pauseMs = { first: 300, max: 5000 };
-
-/** The largest file that is hashed in one piece, and the size of a piece of other files, in bytes. */
-const hashedBytes = { whole: 32 * 1024 ** 2, piece: 1024 ** 2 };
 
 /** The end of an upload. `name` is the one that the file has got, if this user may know it. */
 export type Outcome = { type: "stored"; copies: number; name?: string | undefined } | { type: "equal" } | {
@@ -33,6 +31,8 @@ interface UploadOptions {
   /** Gets how much of the file is sent. */
   onProgress: (bytes: number) => void;
   onWait: (reason: string) => void;
+  /** Called when the upload waits for the hash of the file. */
+  onCheck: () => void;
 }
 
 /** The server to which uploads go: the one that the page came from, or another one if that does not answer. */
@@ -58,11 +58,17 @@ export class Route {
 }
 
 export async function uploadResumably(named: NamedFile, options: UploadOptions): Promise<Outcome> {
+  const hashing = new AbortController();
+  const stop = () => hashing.abort();
+  options.signal.addEventListener("abort", stop);
   try {
-    return await new ResumableUpload(named, options).run();
+    return await new ResumableUpload(named, { ...options, digest: digestOf(named.file, hashing.signal) }).run();
   } catch (error) {
     if (!(error instanceof DOMException)) throw error;
     return { type: "failed", reason: "The file cannot be read: choose it again" };
+  } finally {
+    options.signal.removeEventListener("abort", stop);
+    stop();
   }
 }
 
@@ -77,8 +83,14 @@ class ResumableUpload {
   #hasSent = false;
   /** Whether the last request had bytes of the file. */
   #isSending = false;
+  /** The fields that identify the file, as far as they are known. */
+  #signs: { "Ring-Sample"?: string; "Repr-Digest"?: string } = {};
+  #hashed;
 
-  constructor({ name, file }: NamedFile, options: UploadOptions) {
+  constructor({ name, file }: NamedFile, options: UploadOptions & { digest: Promise<string> }) {
+    this.#hashed = options.digest.then((digest) => this.#signs["Repr-Digest"] = `sha-256=:${digest}:`);
+    // Avoids an unhandled rejection if the upload ends before it needs the hash.
+    this.#hashed.catch(() => {});
     this.#name = name;
     this.#file = file;
     this.#options = options;
@@ -86,14 +98,19 @@ class ResumableUpload {
 
   async run(): Promise<Outcome> {
     const { route, headers, signal, onWait } = this.#options;
-    const digest = await digestOf(this.#file, signal);
+    if (takesLong(this.#file)) this.#signs["Ring-Sample"] = await sampleOf(this.#file);
+    else await this.#hashed;
     for (let waitMs = pauseMs.first; !signal.aborted; waitMs = Math.min(2 * waitMs, pauseMs.max)) {
       const [{ web }, before] = [route, this.#offset];
-      const answer = await this.#attempt(web, digest);
+      const answer = await this.#attempt(web);
       const { status, responseText } = answer;
       if (status >= 200 && status < 300) return this.#outcomeOf(answer);
       if (status === 412 && "If-None-Match" in headers) return { type: "taken" };
       if (signal.aborted) break;
+      if (status === 428) {
+        await this.#waitForHash();
+        continue;
+      }
       // The server has lost the upload, or has other bytes of it than this page has assumed.
       const isOutOfStep = this.#isSending && (status === 404 || status === 409);
       const isProxyLimit = status === 413 && answer.getResponseHeader("Tus-Resumable") === null &&
@@ -114,7 +131,7 @@ class ResumableUpload {
   }
 
   /** Asks how far the upload is, and sends the rest. Returns the last answer. */
-  async #attempt(web: string, digest: string): Promise<XMLHttpRequest> {
+  async #attempt(web: string): Promise<XMLHttpRequest> {
     const [file, { route, headers, signal, onProgress }] = [this.#file, this.#options];
     const common = { ...headers, ...route.headers, "Tus-Resumable": "1.0.0" };
     const metadata = Object.entries({ filename: this.#name, filetype: file.type }).map(([key, text]) =>
@@ -126,7 +143,7 @@ class ResumableUpload {
       headers: {
         ...common,
         ...dateField(file),
-        "Repr-Digest": `sha-256=:${digest}:`,
+        ...this.#signs,
         "Upload-Length": `${file.size}`,
         "Upload-Metadata": metadata.join(),
       },
@@ -138,16 +155,28 @@ class ResumableUpload {
       const offset = this.#offset = Number(answer.getResponseHeader("Upload-Offset"));
       onProgress(offset);
       if (offset >= file.size) break;
+      const end = isWhole ? file.size : offset + this.#patchBytes;
+      if (end >= file.size) await this.#waitForHash();
       this.#hasSent = this.#isSending = true;
       answer = await sendRequest(ringUrl(web, `tus/${this.#id}`), {
         method: "PATCH",
         signal,
         onProgress: (bytes) => onProgress(offset + bytes),
-        body: file.slice(offset, isWhole ? file.size : offset + this.#patchBytes),
-        headers: { ...common, "Upload-Offset": `${offset}`, "Content-Type": "application/offset+octet-stream" },
+        body: file.slice(offset, end),
+        headers: {
+          ...common,
+          ...this.#signs,
+          "Upload-Offset": `${offset}`,
+          "Content-Type": "application/offset+octet-stream",
+        },
       });
     }
     return answer;
+  }
+
+  async #waitForHash(): Promise<void> {
+    if (this.#signs["Repr-Digest"] === undefined) this.#options.onCheck();
+    await this.#hashed;
   }
 
   #outcomeOf(answer: XMLHttpRequest): Outcome {
@@ -173,20 +202,4 @@ function reasonOf(answer: XMLHttpRequest): string {
   const reason = reasonIn(answer.status, answer.responseText);
   const bytesMax = answer.status === 413 ? answer.getResponseHeader("Tus-Max-Size") : null;
   return bytesMax === null ? reason : reason.replace(`${bytesMax} bytes`, formatSize(+bytesMax));
-}
-
-/** The SHA-256 of a file, in base64. The browser's own function needs HTTPS, and the whole file in memory. */
-async function digestOf(file: File, signal: AbortSignal): Promise<string> {
-  if (isSecureContext && file.size <= hashedBytes.whole) {
-    return toBase64(new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer())));
-  }
-  const hash = sha256.create();
-  for (let start = 0; start < file.size && !signal.aborted; start += hashedBytes.piece) {
-    hash.update(new Uint8Array(await file.slice(start, start + hashedBytes.piece).arrayBuffer()));
-  }
-  return toBase64(hash.digest());
-}
-
-function toBase64(bytes: Uint8Array): string {
-  return btoa(String.fromCharCode(...bytes));
 }

@@ -19,7 +19,7 @@ export class UploadRow {
   size;
   loaded = 0;
 
-  /** @param servers how many servers will store it */
+  /** @param servers how many servers will store it; 0 for a guest, who is not told of servers */
   constructor(name: string, size: number, servers: number) {
     this.name = name;
     this.size = size;
@@ -61,6 +61,6 @@ export class UploadRow {
     const all = Math.max(count, this.#servers);
     [...this.#copies.children].forEach((dot, index) => dot.classList.toggle("on", index < count));
     this.#copies.classList.toggle("all", count >= this.#servers);
-    this.say(`on ${count} of ${formatCount(all, "server")}`);
+    this.say(this.#servers === 0 ? "added" : `on ${count} of ${formatCount(all, "server")}`);
   }
 }

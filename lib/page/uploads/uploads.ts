@@ -182,7 +182,8 @@ export class Uploads {
     const [job] = jobs;
     if (job === undefined) return;
     const size = jobs.reduce((sum, { file }) => sum + file.size, 0);
-    const row = new UploadRow(describe(jobs), size, this.#ring.members.filter(isLive).length);
+    const servers = this.#ring.status?.isLink ? 0 : this.#ring.members.filter(isLive).length;
+    const row = new UploadRow(describe(jobs), size, servers);
     this.#list.prepend(row.root);
     this.#underWay.set(row, "");
     // A pack replaces files only if the user wants that for all of them.
@@ -206,7 +207,7 @@ export class Uploads {
     };
     const outcomes = isSmall
       ? await sendSmall(jobs, options)
-      : [await uploadResumably(job, { ...options, route: this.#route })];
+      : [await uploadResumably(job, { ...options, route: this.#route, onCheck: () => row.say("is being checked") })];
     this.#underWay.delete(row);
     this.#total.handleProgress(-row.loaded);
     for (const [index, job] of jobs.entries()) this.#handleOutcome(job, outcomes[index]);

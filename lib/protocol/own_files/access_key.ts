@@ -39,6 +39,8 @@ export interface AccessKey {
   readonly met?: Stamp;
   /** For a link: the name as the owner has typed it, if a key cannot have that name. */
   readonly label?: string;
+  /** For a link: the name of the person who has made it, for the guests. */
+  readonly from?: string;
   /** Whether photos and films are sent without the place where they were taken (`lib/photos/gps.ts`). */
   readonly hidesPlaces?: true;
   /** Random digits, from which the password is derived. */
@@ -69,10 +71,10 @@ export function keyFileOf(name: string): string {
   return ownNames.keys + name;
 }
 
-/** The content of the file. Older servers may ignore `isLink`, `met` and `label`. */
+/** The content of the file. Older servers may ignore `isLink`, `met`, `label` and `from`. */
 export function encodeKey(key: Omit<AccessKey, "name">): string {
-  const { write, read, nonce, add, until, bytes, files, isLink = false, met, label } = key;
-  const fields = { write, read, nonce, add, until, bytes, files, isLink, met, label };
+  const { write, read, nonce, add, until, bytes, files, isLink = false, met, label, from } = key;
+  const fields = { write, read, nonce, add, until, bytes, files, isLink, met, label, from };
   return `${JSON.stringify({ version: versionOf(key), ...fields, hidesPlaces: key.hidesPlaces })}\n`;
 }
 
@@ -105,7 +107,7 @@ export function decodeKey(
     return undefined;
   }
   const fields: Partial<Record<string, unknown>> = { ...value };
-  const { version, write, read, nonce, add, until, bytes, files, met, label } = fields;
+  const { version, write, read, nonce, add, until, bytes, files, met, label, from } = fields;
   if (typeof nonce !== "string" || nonce.length < 32) return undefined;
   if (!areFolders(write) || !areFolders(read)) return undefined;
   // Older releases did not store `isLink`. They made links over HTTP, where each write names its program, and
@@ -119,6 +121,7 @@ export function decodeKey(
     ...(isLink !== false && { isLink: true as const }),
     ...(typeof met === "string" && isStamp(met) && { met }),
     ...(typeof label === "string" && { label }),
+    ...(typeof from === "string" && { from }),
   };
   if (version === 1) return key;
   const isValid = [2, 3, 4, 5].some((known) => known === version) &&

@@ -111,7 +111,7 @@ const quotedLengthMax = 60;
  * Characters that a terminal may interpret or cannot show: controls, lone surrogates, direction marks. Zero-width
  * joiners are allowed: Persian, Hindi and emoji need them.
  */
-const unprintable = /[[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]--[\u200c\u200d]]/gv;
+const unprintable = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
 
 /**
  * Quotes untrusted text for an error message or a log line: shortened to 60 characters, with escapes for everything

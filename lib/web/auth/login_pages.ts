@@ -4,6 +4,7 @@ import { type Content, escapeHtml, textReply } from "../http/reply.ts";
 const contentSecurityPolicy = [
   "default-src 'none'",
   "style-src 'self'",
+  "img-src data:",
   "base-uri 'none'",
   "form-action 'self'",
   "frame-ancestors 'none'",
@@ -103,6 +104,7 @@ function page(title: string, content: string, { folder = "" } = {}): Content {
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <title>${title}</title>
+<link rel="icon" href="data:,">
 <link rel="stylesheet" href="${folder}page.css">
 <main class="login">
 ${content}</main>

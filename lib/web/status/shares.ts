@@ -55,7 +55,7 @@ const kinds: ReadonlyMap<string | null, readonly string[]> = new Map(
  * Shares `folder` with the person `name`. `kind` is `read`, `write`, `add` (only adds files) or `album` (looks and adds).
  * With `days`, the share ends by itself, and `bytes` limits the size of the folder. With `file` in place
  * of `folder`, shares one file for reading. With `private`, makes the folder or the file private first. With
- * `hide-places`, photos are sent without the place where they were taken.
+ * `hide-places`, photos are sent without the place where they were taken. The guests see the name `from`.
  */
 export async function share({ backend, secret, query }: ActionContext): Promise<Reply> {
   if (secret === undefined) return noSecret;
@@ -67,6 +67,7 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
   if (refusal !== undefined) return refusal;
   const met = await meetPlace(backend, place);
   const label = labelOf(query.get("name") ?? "");
+  const from = labelOf(query.get("from") ?? "");
   const name = freeName(backend, label);
   const { key, body } = createKey({
     name,
@@ -77,6 +78,7 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
     ...rights,
     ...(until < Infinity && { until }),
     ...(label !== "" && label !== name && { label }),
+    ...(from !== "" && { from }),
   });
   const file = { name: keyFileOf(name), size: body.length };
   const ask = await receiveFile(backend, file, sourceOf(body));

@@ -57,6 +57,30 @@ Deno.test({
 });
 
 Deno.test({
+  name: "a large film begins before its hash is known, goes on after a break, and is not sent twice",
+  ...needsBrowser(),
+  fn: async () => {
+    await using album = await startAlbum();
+    const { line, machine } = album;
+    const film = randomBytes(34_000_000);
+    await Deno.writeFile(machine.path("film.bin"), film);
+    await using watched = await album.open(await openBrowser(), await album.linkOf("share?folder=trip/&kind=album"));
+    const choose = () => watched.page.setInputFiles("#choose-files-input", machine.path("film.bin"));
+    const first = watched.page.waitForRequest(/\/tus\//);
+    Object.assign(line, { sentBytes: 0, breaksAt: 20_000_000 });
+    await choose();
+    assertEquals((await first).headers()["repr-digest"], undefined);
+    await watched.waitForText("#uploads-note", "No connection");
+    line.isBroken = false;
+    await watched.waitForText("#toast-text", "1 file added.");
+    assertEquals((await album.filesIn("trip/"))[0]?.sha256, hash("sha256", film, "hex"));
+    await choose();
+    await watched.waitForText("#toast-text", "1 already there");
+    assert(line.sentBytes < 45_000_000, `${line.sentBytes} bytes`);
+  },
+});
+
+Deno.test({
   name: "an upload goes on at another server if the server of the page does not answer",
   ...needsBrowser(),
   fn: () =>

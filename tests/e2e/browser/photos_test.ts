@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { eventually } from "../../eventually.ts";
-import { jpeg } from "../../photos/samples.ts";
+import { jpeg, png } from "../../photos/samples.ts";
 import { Machine } from "../ring_process.ts";
 import { webOrigin } from "../web_front.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
@@ -35,6 +35,13 @@ Deno.test({
       await page.keyboard.press("Enter");
       await watched.waitForText("#viewer-position", "2 of 4");
       await page.waitForSelector("#viewer-stage img[alt='2.png']");
+      // The wheel enlarges a photo. When the file is replaced, the viewer shows the new one.
+      await page.mouse.move(600, 400);
+      await page.mouse.wheel(0, -300);
+      await eventually(() => page.evaluate("document.querySelector('.frame').getBoundingClientRect().width > 1400"));
+      const wider = new Uint8Array(png([7, 1], () => [0, 0, 255, 255]));
+      await (await fetch(`${origins[1]}/trip/2.png`, { method: "PUT", body: wider })).body?.cancel();
+      await eventually(() => page.evaluate("document.querySelector('.frame :last-child')?.naturalWidth === 7"));
       await page.keyboard.press("ArrowRight");
       await page.keyboard.press("ArrowRight");
       await watched.waitForText("#viewer-stage p", "This browser cannot show 4.heic");

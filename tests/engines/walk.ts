@@ -1,0 +1,219 @@
+/**
+ * `deno task test:engines`: the main ways through the page and the lab in Chromium, Firefox and WebKit, with real clicks.
+ *
+ * The task runs this in a network of its own. The server has an address there that is no secure context, like a server at
+ * home. If `SCREENSHOTS` names a folder, it gets pictures of the owner's and the guest's page at three widths.
+ */
+import { assertEquals } from "@std/assert";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
+import { launchBrowser } from "../e2e/browser/browser.ts";
+import { takePhoto } from "../e2e/browser/camera.ts";
+import { Machine } from "../e2e/ring_process.ts";
+import { pageOrigin } from "../e2e/web_front.ts";
+import { eventually } from "../eventually.ts";
+import { type Driver, openChromium, openFirefox, openWebKit } from "./drivers.ts";
+
+const ip = "10.71.0.1";
+const withinMs = 60_000;
+
+Deno.test({
+  name: "the page and the lab",
+  sanitizeOps: false,
+  sanitizeResources: false,
+  async fn(test) {
+    await execute("ip", "link", "set", "lo", "up");
+    await execute("ip", "address", "add", `${ip}/32`, "dev", "lo");
+    await using machine = await Machine.create();
+    const secret = Secret.generate();
+    await Deno.writeTextFile(machine.path("secret"), secret, { mode: 0o600 });
+    const origin = pageOrigin(await machine.startServer(["--secret-file", "secret"], { ip }));
+    const files = await makeFiles(machine);
+    for (const [name, open] of Object.entries({ Chromium: openChromium, Firefox: openFirefox, WebKit: openWebKit })) {
+      if (Deno.args.length > 0 && !Deno.args.includes(name)) continue;
+      await test.step(`in ${name}`, async () => {
+        await using stack = new AsyncDisposableStack();
+        const home = machine.path(name);
+        await Deno.mkdir(`${home}/Downloads`, { recursive: true });
+        const tab = new Tab(await open({ home, stack }), name);
+        await tab.driver.resize(1200, 800);
+        const link = await walkAsOwner(tab, { origin, secret, files });
+        await walkAsGuest(tab, { link, files, home });
+        await takeFirstLesson(tab, origin);
+      });
+    }
+  },
+});
+
+/** Six photos, a film and a side file; and one more photo for the guest. */
+async function makeFiles(machine: Machine): Promise<string[]> {
+  await using browser = await launchBrowser();
+  const camera = await browser.newPage();
+  const photos = [1, 2, 3, 4, 5, 6, 7].map((number) => machine.path(`IMG_${number}.jpg`));
+  for (const [index, path] of photos.entries()) await Deno.writeFile(path, await takePhoto(camera, index, 1600));
+  const [film, side] = [machine.path("MOV_1.mp4"), machine.path("IMG_1.jpg.json")];
+  await execute("ffmpeg", "-f", "lavfi", "-i", "testsrc=duration=2:size=320x240", "-pix_fmt", "yuv420p", film);
+  await Deno.writeTextFile(side, "{}");
+  return [film, side, ...photos];
+}
+
+/** Logs in, adds files, deletes one and undoes that, and shares the folder. Returns the link. */
+async function walkAsOwner(
+  tab: Tab,
+  { origin, secret, files }: { origin: string; secret: string; files: readonly string[] },
+): Promise<string> {
+  await tab.open(`${origin}/_ring/#/files/Summer%20in%20${tab.engine}/`);
+  assertEquals(await tab.value("isSecureContext"), false);
+  await tab.click("#log-in");
+  await tab.click("#login-secret");
+  await tab.driver.type(secret);
+  await tab.click("#login-form .primary");
+  await tab.waitFor("body.owner");
+  await tab.add(files.slice(0, -1));
+  await tab.waitUntil(`all("tbody img").filter((tile) => tile.naturalWidth > 0).length === 7`);
+  await tab.click("tr[data-name$='IMG_2.jpg'] input");
+  await tab.click("#selection-delete");
+  await tab.waitUntil(`all("tbody tr").length === 7 && text("#toast").includes("eleted")`);
+  await tab.click("#toast-action");
+  await tab.waitUntil(`all("tbody tr").length === 8`);
+  await tab.shoot("owner");
+  await tab.click("#share");
+  await tab.click("#sharing-from");
+  await tab.driver.type("Anna");
+  // The list of a `select` is a window of the system.
+  await tab.value(`all(".sharing select")[0].value = "album"`);
+  await tab.value(`all(".sharing")[0].dispatchEvent(new Event("change"))`);
+  await tab.click(".sharing .primary");
+  await tab.waitFor("dialog[open] img.code");
+  await tab.assertNoError();
+  return `${await tab.value(`text("dialog[open] .line code")`)}`;
+}
+
+/** Looks at the album, adds a photo, and downloads all. */
+async function walkAsGuest(
+  tab: Tab,
+  { link, files, home }: { link: string; files: readonly string[]; home: string },
+): Promise<void> {
+  await tab.open(link);
+  await tab.waitUntil(`text("#album").includes("From Anna · 14 July 2024 · 6\u00a0photos, 1\u00a0film")`);
+  await tab.waitUntil(`all("tbody img, .cover img").filter((tile) => tile.naturalWidth > 0).length === 8`);
+  assertEquals(await tab.value("document.body.innerText.match(/log(ged )?in|server|private|all files|json/gi)"), null);
+  assertEquals(await tab.value(`all("input[type=checkbox]").some((box) => box.offsetWidth > 0)`), false);
+  await tab.shoot("guest");
+  await tab.click("tr[data-name$='IMG_1.jpg'] a");
+  await tab.click("#viewer-after");
+  const isShown = (source: string) =>
+    `all(".frame img").every((photo) => photo.naturalWidth > 1000 && ${source}.test(photo.src)) && all(".frame").length`;
+  await tab.waitUntil(isShown("/picture.*IMG_2/"));
+  await tab.click(".frame", 2);
+  await tab.waitUntil(isShown("/IMG_2.jpg.content/"));
+  await tab.assertNoError();
+  const address = `${await tab.value("location.href")}`;
+  await tab.driver.go("about:blank");
+  await tab.open(address);
+  await tab.waitUntil(isShown("/IMG_2/"));
+  await tab.click("#viewer-close");
+  await tab.add(files.slice(-1));
+  await tab.waitUntil(`text("#album").includes("7\u00a0photos")`);
+  await tab.click("#download-all");
+  const archive = `${home}/Downloads/Summer in ${tab.engine}.zip`;
+  const hasAll = () => execute("unzip", "-t", archive).then((said) => said.match(/ OK$/gm)?.length === 8, () => false);
+  await eventually(hasAll, { what: "the archive", withinMs });
+  await tab.assertNoError();
+}
+
+async function takeFirstLesson(tab: Tab, origin: string): Promise<void> {
+  await tab.open(`${origin}/_ring/lab/`);
+  await tab.click("#question button");
+  await tab.click("[data-key=put]");
+  await tab.waitUntil(`text("#journal").includes("done, 4 copies")`);
+  await tab.click(".server[aria-label^='D '] .disc");
+  await tab.waitUntil(`!text("[data-key=get]").includes("at A")`);
+  await tab.click("[data-key=get]");
+  await tab.waitUntil(`text("#journal").includes("answers the read of index.html: done")`);
+  await tab.click("#choices button:nth-child(3)");
+  await tab.waitUntil(`text("#done").includes("That was lesson 1")`);
+  await tab.assertNoError();
+}
+
+/** The steps of a user. Expressions can call `all(selector)` and `text(selector)`. */
+class Tab {
+  constructor(readonly driver: Driver, readonly engine: string) {}
+
+  /** Opens a page, waits until its script has started, and collects its errors from then on. */
+  async open(url: string): Promise<void> {
+    await this.driver.go(url);
+    await this.waitUntil(`all("#too-old").length === 0 && all("#theme").length`);
+    await this.value(`{
+      window.errors = [];
+      addEventListener("error", ({ message }) => errors.push(message));
+      addEventListener("unhandledrejection", ({ reason }) => errors.push(String(reason)));
+      addEventListener("securitypolicyviolation", ({ blockedURI }) => errors.push(blockedURI));
+      // Under its driver, WebKit closes the dialog for files at once.
+      addEventListener("cancel", ({ target }) => window.hasOpenedDialog ||= target.type === "file", true);
+    }`);
+  }
+
+  async value(expression: string): Promise<unknown> {
+    const all = "(selector) => [...document.querySelectorAll(selector)]";
+    const text = `(selector) => document.querySelector(selector)?.textContent ?? ""`;
+    const result = `((all, text) => ${expression})(${all}, ${text})`;
+    return JSON.parse(await this.driver.run(`JSON.stringify(${result} ?? null)`));
+  }
+
+  async waitUntil(expression: string): Promise<void> {
+    try {
+      // A page that is being replaced cannot run scripts.
+      await eventually(() => this.value(expression).then(Boolean, () => false), { what: expression, withinMs });
+    } catch (cause) {
+      const state = await this.value("[location.href, window.errors, document.body.innerText.slice(-600)]");
+      throw new Error(`The page has ${JSON.stringify(state)}`, { cause });
+    }
+  }
+
+  waitFor(selector: string): Promise<void> {
+    return this.waitUntil(`all("${selector}").length`);
+  }
+
+  /** Clicks the middle of an element, as soon as that is on the screen and nothing covers it. */
+  async click(selector: string, times = 1): Promise<void> {
+    const middle = `{
+      const [target] = all("${selector}");
+      target.scrollIntoView({ block: "nearest", behavior: "instant" });
+      const { left, top, width, height } = target.getBoundingClientRect();
+      const [x, y] = [Math.round(left + width / 2), Math.round(top + height / 2)];
+      const isFree = target instanceof SVGElement || target.contains(document.elementFromPoint(x, y));
+      return isFree && !target.closest(".pill")?.getAnimations().length && (window.middle = { x, y });
+    }`;
+    await this.waitUntil(middle);
+    await this.driver.click(await this.value("middle") as { x: number; y: number }, times);
+  }
+
+  /** Adds files. The click has to open the dialog, in which no driver can choose. */
+  async add(paths: readonly string[]): Promise<void> {
+    await this.value("window.hasOpenedDialog = false");
+    await this.click("#choose-files");
+    await this.waitUntil("hasOpenedDialog");
+    await this.driver.choose("#choose-files-input", paths);
+    await this.waitUntil(`text("#toast").includes("${paths.length} file") && all("#uploads[hidden]").length`);
+  }
+
+  async assertNoError(): Promise<void> {
+    assertEquals(await this.value("errors"), []);
+  }
+
+  async shoot(name: string): Promise<void> {
+    const folder = Deno.env.get("SCREENSHOTS");
+    for (const width of folder === undefined ? [] : [390, 1440, 1200]) {
+      await this.driver.resize(width, 800);
+      await this.waitUntil(`innerWidth === ${width} && all("tbody img").every((tile) => tile.naturalWidth > 0)`);
+      await Deno.writeFile(`${folder}/${name}-${width}-${this.engine}.png`, await this.driver.screenshot());
+    }
+  }
+}
+
+/** Runs a program, and returns its output. */
+async function execute(program: string, ...args: string[]): Promise<string> {
+  const { success, stdout, stderr } = await new Deno.Command(program, { args }).output();
+  if (!success) throw new Error(`${program}: ${new TextDecoder().decode(stderr)}`);
+  return new TextDecoder().decode(stdout);
+}
