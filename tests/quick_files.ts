@@ -107,6 +107,7 @@ export const quickFiles = {
   "protocol/records/name_test.ts": () => import("./protocol/records/name_test.ts"),
   "protocol/records/origin_test.ts": () => import("./protocol/records/origin_test.ts"),
   "protocol/s3/object_key_test.ts": () => import("./protocol/s3/object_key_test.ts"),
+  "protocol/short_checks_test.ts": () => import("./protocol/short_checks_test.ts"),
   "protocol/wire/connection_send_test.ts": () => import("./protocol/wire/connection_send_test.ts"),
   "protocol/wire/connection_test.ts": () => import("./protocol/wire/connection_test.ts"),
   "protocol/wire/encode_test.ts": () => import("./protocol/wire/encode_test.ts"),

@@ -39,8 +39,20 @@ export async function start(url: string, built: BuiltReach): Promise<void> {
     if (!runsPrograms) Deno.permissions.revokeSync({ name: "run" });
     if (hosts !== "all" && isGranted("net")) return startWorker(url, hosts);
   }
+  seedRandomness();
   const { runProcess } = await import(new URL(bundleFor(command), url).href);
   await runProcess();
+}
+
+/**
+ * Deno's library for TLS measures the jitter of the processor before its first random number: a fifth of the time of a short
+ * command. A key that nobody uses makes another thread do that, while this one loads the program.
+ */
+function seedRandomness(): void {
+  if (navigator.hardwareConcurrency < 2) return;
+  crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, false, ["sign"]).catch(
+    () => {},
+  );
 }
 
 /** The flags of `deno run` that give a command this reach. */

@@ -65,6 +65,9 @@ export interface RecordPage {
 /** For how many bodies the row is remembered: those of two pages of records. */
 const bodyRowsMax = 2 * pageRecordsMax;
 
+/** The largest body that is read together with its record, in bytes. */
+const aheadBytesMax = 16 * 1024;
+
 /**
  * Selects the names after ?1 that are not before the prefix ?2, without the names of versions. `max` combines the lower
  * bounds, as SQLite would use only one of several bounds to search the index.
@@ -190,6 +193,7 @@ const indexes = ["records_by_name", "records_by_place", "records_by_hash", "dele
 /** Reads and writes records. Every write needs a transaction of the caller. */
 export class RecordTable {
   readonly #find: RecordQuery;
+  readonly #findWithBody: RecordQuery;
   readonly #isInRow: StatementSync;
   readonly #scan: RecordQuery;
   readonly #count: StatementSync;
@@ -227,9 +231,17 @@ export class RecordTable {
   readonly #saveTotals: StatementSync;
   /** The rows of records that were read last: their bodies are often read next. */
   readonly #bodyRows = new BoundedMap<string, bigint>(bodyRowsMax);
+  /** The small file that `look` has found last, until its body is read; with the body if that was read ahead. */
+  #looked: { readonly sha256: string; readonly body: unknown } | undefined;
+  /** Whether the body of the file before was read, too. Then `look` reads both with one query. */
+  #readsAhead = false;
 
   constructor(database: DatabaseSync) {
     this.#find = new RecordQuery(database, `SELECT ${columns} FROM records WHERE name = ?`);
+    this.#findWithBody = new RecordQuery(
+      database,
+      `SELECT ${columns}, iif(size <= ${aheadBytesMax}, body, NULL) FROM records WHERE name = ?`,
+    );
     this.#isInRow = database.prepare("SELECT 1 FROM records WHERE id = ? AND name = ? AND stamp = ?");
     this.#scan = new RecordQuery(database, scanQuery);
     this.#count = database.prepare(countQuery);
@@ -281,9 +293,14 @@ export class RecordTable {
 
   /** Reads a record. */
   look(name: string): FileRecord | undefined {
-    const stored = storedOf(this.#find.get(name));
-    if (stored !== undefined) this.#rememberBodyRow(stored);
-    return stored?.record;
+    if (this.#looked !== undefined) this.#readsAhead = false;
+    const row = (this.#readsAhead ? this.#findWithBody : this.#find).get(name);
+    const stored = storedOf(row);
+    if (stored === undefined || keptBody(stored.record) === undefined) return stored?.record;
+    const body = this.#readsAhead ? row?.at(-1) : undefined;
+    this.#looked = { sha256: stored.record.sha256, body };
+    if (!(body instanceof Uint8Array)) this.#rememberBodyRow(stored);
+    return stored.record;
   }
 
   /** Finds the row of a name in order to replace its record, which may be damaged. */
@@ -362,6 +379,7 @@ export class RecordTable {
     readonly kept?: Kept | undefined;
   }): number {
     const { name, sha256 } = record;
+    this.forgetLooked();
     const previous = storedIn(found);
     const place = previous?.place ?? placeOf(name);
     const isSameBody = previous?.record.sha256 === sha256;
@@ -473,6 +491,12 @@ export class RecordTable {
 
   /** Reads a small body. */
   readBody(sha256: string): Uint8Array | undefined {
+    const looked = this.#looked;
+    if (looked?.sha256 === sha256) {
+      this.#looked = undefined;
+      this.#readsAhead = true;
+      if (looked.body instanceof Uint8Array) return looked.body;
+    }
     if (!isSha256(sha256)) return undefined;
     const hash = Uint8Array.fromHex(sha256);
     const row = this.#bodyRows.get(sha256);
@@ -489,6 +513,7 @@ export class RecordTable {
 
   /** Removes a small body, but not the records that refer to it. */
   removeBody(sha256: string): void {
+    this.forgetLooked();
     this.#removeBody.run(Uint8Array.fromHex(sha256));
   }
 
@@ -529,6 +554,12 @@ export class RecordTable {
     if (this.#isOnlyHolder.get(hash, id)?.isOnly !== 1) return;
     const heir = this.#heir.get(hash, id)?.id;
     if (heir !== undefined) this.#moveBody.run(id, heir);
+  }
+
+  /** Drops the body that was read ahead: a write may remove it, and a check has to read the disk. */
+  forgetLooked(): void {
+    this.#looked = undefined;
+    this.#readsAhead = false;
   }
 
   #rememberBodyRow({ id, record }: StoredRecord): void {

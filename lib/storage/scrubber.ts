@@ -199,6 +199,7 @@ export class Scrubber {
 
   /** Reads a body, and removes it if it is damaged. */
   async #check(sha256: string): Promise<void> {
+    this.#options.records.forgetLooked();
     const small = attempt("check a body", () => this.readSmallBody(sha256));
     if (!(small instanceof Uint8Array)) await this.#options.large.check(sha256);
   }

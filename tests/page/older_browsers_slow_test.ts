@@ -15,8 +15,7 @@ const optionalStyles = ["accent-color", "scrollbar-width", "text-wrap"];
 const ownMethods = [".handle(", ".take("];
 
 /** The uses that `lib/lab/page/older_browsers.ts` makes possible. */
-const inLab =
-  /^(?:Map\.groupBy|Uint8Array\.|URL\.canParse|\.(?:toHex|fromHex|groupBy|canParse|toArray|drop)\()/;
+const inLab = /^(?:Map\.groupBy|Uint8Array\.|URL\.canParse|\.(?:toHex|fromHex|groupBy|canParse|toArray|drop)\()/;
 
 /** The texts with which a script uses later functions and classes. */
 function laterUses(): string[] {

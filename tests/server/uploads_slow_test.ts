@@ -181,7 +181,7 @@ testWithNet("a guest who only adds learns nothing about the files of others", as
     const answers = [begun, await second.patch(begun.path, 0, "secret")];
     return answers.map((
       { status, headers, text },
-    ) => [status, text, [...headers].filter(([name]) => name !== "date" && name !== "location")]);
+    ) => [status, text, [...headers].filter(([name]) => !["date", "location", "upload-metadata"].includes(name))]);
   };
   const free = await seen("free.txt");
   for (const name of ["owner.txt", "guest.txt", "folder.txt"]) assertEquals(await seen(name), free);

@@ -43,7 +43,10 @@ const stepRecordsMax = 64;
 /** The shortest pause between two steps, in milliseconds. */
 const pauseMsMin = 10;
 
-/** The longest time that counts for one step, in milliseconds: the process may have been stopped during it. */
+/** How many times as long as a step its pause is, if the server has answered requests meanwhile. */
+const busyPauseFactor = 20;
+
+/** The longest pause that follows from the time of a step, in milliseconds: the process may have been stopped during it. */
 const stepMsMax = 60_000;
 
 /** How often to check after a start whether this server has reached the others, in milliseconds. */
@@ -56,6 +59,8 @@ export interface ScrubOptions {
   readonly store: Pick<Store, "applyChange" | "scan" | "scrub" | "versions">;
   readonly driver: Pick<Driver, "fail" | "isCurrent">;
   readonly lost: LostBodies;
+  /** Returns a number that grows with the work for clients. */
+  readonly countWork?: () => number;
   /** The shortest time from the start of one pass to the next, in milliseconds. */
   readonly intervalMs?: number | undefined;
 }
@@ -89,6 +94,8 @@ export class Scrub {
   #soundUntil = -Infinity;
   /** Whether the pass has found damage. */
   #hasDamage = false;
+  /** The result of `countWork` after the last step. */
+  #work = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** Resolves when no step or VERIFY is using the store. */
   #last: Promise<void> = Promise.resolve();
@@ -180,9 +187,12 @@ export class Scrub {
       log.warn(`Cannot check what is stored, for now: ${reason}`);
     }
     const now = performance.now();
-    // Pauses at least as long as the step took: so a busy disk has half of the time for other requests.
-    const tookMs = Math.min(now - began, stepMsMax);
-    const pauseMs = Math.max(pauseMsMin, tookMs, began + 1000 * bytes / bytesPerSecond - now);
+    const work = this.#options.countWork?.() ?? 0;
+    const factor = work === this.#work ? 1 : busyPauseFactor;
+    this.#work = work;
+    // Pauses at least as long as the step took: so other programs have half of the time of a slow disk.
+    const sharedMs = Math.min(factor * (now - began), stepMsMax);
+    const pauseMs = Math.max(pauseMsMin, sharedMs, began + 1000 * bytes / bytesPerSecond - now);
     const untilPassMs = this.#after === "" ? this.#passBegan + this.#intervalMs - now : 0;
     this.#sleep(Math.max(pauseMs, untilPassMs));
   }

@@ -20,6 +20,7 @@ import {
 import { HandshakeError, unprovenStatus } from "../../protocol/wire/handshake.ts";
 import { decodeReply, encodeMessage, type Incoming } from "../../protocol/wire/messages.ts";
 import { IncompleteError, ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import { encodeCheck, expandCheck } from "../../protocol/wire/short_checks.ts";
 import type { Address } from "../../ring/address.ts";
 import type { Command, MemberMessage } from "../../ring/message.ts";
 import { pageBodyBytesMax } from "../bodies/page_bodies.ts";
@@ -154,7 +155,7 @@ export class Peers {
 
   async #receive(address: Address, connection: FrameConnection): Promise<void> {
     for (let received = await connection.receive(); received !== undefined; received = await connection.receive()) {
-      const reply = decodeReply(received.value, received.size);
+      const reply = decodeReply(expandCheck(connection, received.value), received.size);
       if (reply.type === "ERROR") {
         if (reply.status === unprovenStatus) this.#options.onDistrust(address, reply.error);
         throw new ConnectionError(reply.error);
@@ -208,6 +209,9 @@ function bytesOf(message: MemberMessage): number {
 /** Queues a message on a connection. Ignores errors: the code that reads from the connection notices them, too. */
 export function post(connection: FrameConnection, message: MemberMessage): void {
   const encode = () => {
+    if (message.type === "CHECK" || message.type === "CHECKED") {
+      return [encodeCheck(connection, message)];
+    }
     const { head, body } = encodeMessage(message);
     return body === undefined ? [head] : [head, body];
   };

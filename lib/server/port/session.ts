@@ -37,6 +37,7 @@ import { decodeLineRequest, type LineRequest } from "../../protocol/wire/line_me
 import { decodeIncoming, encodeAnswer, type Incoming, withBody } from "../../protocol/wire/messages.ts";
 import { IncompleteError, ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
+import { expandCheck } from "../../protocol/wire/short_checks.ts";
 import { parseAddress } from "../../ring/address.ts";
 import { inlineBytesMax, isPack, unpackBodies } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
@@ -228,9 +229,10 @@ export class Session {
     const { connection } = this.#options;
     for (let received = await connection.receive(); received !== undefined; received = await connection.receive()) {
       if (received.value.type === "HELLO") throw unexpectedHello();
-      const request = decodeLineRequest(received.value);
+      const value = expandCheck(connection, received.value);
+      const request = decodeLineRequest(value);
       if (request !== undefined) return await this.#passToSwitchboard(request, received);
-      const message = decodeIncoming(received.value, received.size);
+      const message = decodeIncoming(value, received.size);
       this.#isMute = false;
       const from = "from" in message ? message.from : undefined;
       log.debug(() => `received ${describeMessage(message)} from ${this.#addressOf(from)}`);

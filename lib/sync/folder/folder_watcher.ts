@@ -22,7 +22,7 @@ import { pathsUpTo, WatchedTree, type WatchedTreeOptions } from "./watched_tree.
 
 /** The pause after a scan: at least `msMin` milliseconds, and `factor` times as long as the scan took. */
 const paces = {
-  usual: { msMin: 15_000, factor: 100 },
+  usual: { msMin: 15_000, factor: 700 },
   /** Events may be missing. */
   often: { msMin: 3000, factor: 20 },
   /** Events were lost, and the folders have to be watched again. */

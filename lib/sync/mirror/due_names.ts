@@ -2,10 +2,11 @@
  * Finds the names that are due: those that have changed on one side, and have come to rest. For each of them, reads what the
  * planner needs to know.
  */
+import { hash } from "node:crypto";
 import { foldersOf, nameError } from "../../protocol/records/name.ts";
 import { Turns } from "../../turn.ts";
 import { exclusionLines, exclusionSentence, reasonText } from "../folder/excluded_files.ts";
-import { hashFile } from "../folder/read_file.ts";
+import { hashFile, textBytesMax } from "../folder/read_file.ts";
 import { isMissing } from "../local_error.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import { withDatabaseLogs } from "./database_logs.ts";
@@ -77,6 +78,8 @@ export class DueNames {
   readonly #arrived = new Set<string>();
   /** The files of the folder that the ring has deleted, in lower case. They are collected once in a turn, if needed. */
   #deletedInRing: ReadonlySet<string> | undefined;
+  /** The small file that was hashed last: it is searched for secrets next. */
+  #lastRead: { name: string; sha256: string; bytes: Uint8Array } | undefined;
 
   constructor(parts: MirrorParts, { books, transfers }: { books: Bookkeeping; transfers: Transfers }) {
     this.#parts = parts;
@@ -226,7 +229,7 @@ export class DueNames {
       const content = await this.#read(name, { found, synced, now });
       if ("ms" in content) return { ...content, facts: found.facts };
       const { sha256, facts, isExecutable } = content;
-      if (sha256 !== synced?.sha256 && sha256 !== remote?.sha256 && this.#isSecret(name)) {
+      if (sha256 !== synced?.sha256 && sha256 !== remote?.sha256 && this.#isSecret(name, sha256)) {
         folder.passedOver.add(name);
         folder.changed.delete(name);
         return skipped;
@@ -346,7 +349,10 @@ export class DueNames {
   async #hash(name: string, facts: FileFacts): Promise<string> {
     const { tree, folder } = this.#parts;
     folder.doubted.delete(name);
-    const sha256 = await hashFile(tree.pathOf(name), facts.size);
+    const path = tree.pathOf(name);
+    const bytes = facts.size <= textBytesMax ? Deno.readFileSync(path) : undefined;
+    const sha256 = bytes ? hash("sha256", bytes, "hex") : await hashFile(path);
+    this.#lastRead = bytes && { name, sha256, bytes };
     this.#books.hashes.set(name, { sha256, facts });
     return sha256;
   }
@@ -364,9 +370,12 @@ export class DueNames {
   }
 
   /** Whether a file must not be sent, because it contains a private key or the like. */
-  #isSecret(name: string): boolean {
+  #isSecret(name: string, sha256: string): boolean {
     const { selection, notes } = this.#parts;
-    const reason = selection.reasonForContent(name);
+    const last = this.#lastRead;
+    this.#lastRead = undefined;
+    const isRead = last?.name === name && last.sha256 === sha256;
+    const reason = selection.reasonForContent(name, isRead ? last.bytes : undefined);
     if (reason === undefined) return false;
     const file = { name, reason };
     const lines = reason === "key" ? exclusionLines([file]) : [exclusionSentence(file)];

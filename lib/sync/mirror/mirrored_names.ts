@@ -6,7 +6,7 @@ import { basename } from "node:path";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { foldersOf, isWithin, parentOf } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/data_directory.ts";
-import { ignoreFileName, readConfidential } from "../folder/excluded_files.ts";
+import { confidentialIn, ignoreFileName, readConfidential } from "../folder/excluded_files.ts";
 import { ListedPlaces, privateListName } from "../folder/private_list.ts";
 import { readIgnoreFile, type Reason, Selection, type SelectionOptions } from "../folder/selection.ts";
 import { exists } from "../folder/write_file.ts";
@@ -162,12 +162,15 @@ export class MirroredNames {
    *
    * @throws An error of the system if the file cannot be read.
    */
-  reasonForContent(name: string): ExclusionReason | undefined {
+  reasonForContent(name: string, bytes?: Uint8Array): ExclusionReason | undefined {
     const path = this.#tree.pathOf(name);
     const info = Deno.statSync(path);
     this.#selection?.refreshSecrets();
     return this.#selection?.reasonForFile(info) ??
-      this.#selection?.reasonForContent(name, readConfidential(path, info.size));
+      this.#selection?.reasonForContent(
+        name,
+        bytes ? { confidential: confidentialIn(bytes, path), bytes } : readConfidential(path, info.size),
+      );
   }
 
   /**

@@ -33,6 +33,12 @@ const bodyBytesMax = 32 * 1024;
 /** How many bytes of replies are kept to be sent again. */
 const keptBytesMax = 8 * 1024 * 1024;
 
+/**
+ * How many replies are kept in each second at first. Each one that is sent again makes room for two more. So clients
+ * that ask for each file once do not fill the memory with replies that only the collector reads.
+ */
+const keptAtFirst = 1024;
+
 const headEnd = "\r\n\r\n";
 
 /** Characters that `node:http` may refuse in a header field. */
@@ -73,6 +79,7 @@ export class QuickReader {
   /** The replies of the current second, by the heads of their requests. */
   readonly #kept = new Map<string, EncodedReply>();
   #keptBytes = 0;
+  #keptMax = keptAtFirst;
   #second = 0;
   #version: number | undefined;
   #date = "";
@@ -93,6 +100,7 @@ export class QuickReader {
   read(socket: Socket, connection: Pick<Connection, "service" | "beginReply" | "endReply" | "handOver">): void {
     // Some clients end their side after the last request. The socket reports that once, even while it is paused.
     let isWaiting = false;
+    const pace = { fastBytes: 0 };
     let hasEnded = false;
     const end = () => {
       hasEnded = true;
@@ -139,10 +147,11 @@ export class QuickReader {
         return !isLast;
       }
       pause();
-      writePieces(socket, rest, (isComplete) => {
+      const onEnd = (isComplete: boolean) => {
         finish(isComplete);
         if (!isLast && isComplete) resume(next);
-      });
+      };
+      writePieces(socket, rest, { onEnd, pace });
       return false;
     };
 
@@ -220,7 +229,10 @@ export class QuickReader {
     if (service === undefined || version === undefined) return undefined;
     this.#forgetOutdated(version);
     const kept = this.#kept.get(head);
-    if (kept !== undefined) return kept;
+    if (kept !== undefined) {
+      this.#keptMax += 2;
+      return kept;
+    }
     const request = readSimpleRequest(head, { socket, after });
     if (request === undefined) return undefined;
     const reply = callHandler(service.handle, request);
@@ -241,11 +253,12 @@ export class QuickReader {
     this.#version = version;
     this.#kept.clear();
     this.#keptBytes = 0;
+    this.#keptMax = Math.max(keptAtFirst, this.#keptMax / 8);
   }
 
   #keep(head: string, encoded: EncodedReply): void {
     const bytes = head.length + encoded.start.length;
-    if (this.#keptBytes + bytes > keptBytesMax) return;
+    if (this.#keptBytes + bytes > keptBytesMax || this.#kept.size >= this.#keptMax) return;
     this.#keptBytes += bytes;
     this.#kept.set(head, encoded);
   }
@@ -262,7 +275,8 @@ export class QuickReader {
     const lasting = isLast
       ? ["Connection", "close"]
       : ["Connection", "keep-alive", "Keep-Alive", `timeout=${Math.floor(idleMs / 1000)}`];
-    const head = encodeHead(status, [...fields, "Date", this.#date, ...lasting]);
+    fields.push("Date", this.#date, ...lasting);
+    const head = encodeHead(status, fields);
     const isJoined = body !== undefined && body.length <= joinedBytesMax;
     const start = Buffer.allocUnsafe(head.length + (isJoined ? body.length : 0));
     encoder.encodeInto(head, start);

@@ -177,11 +177,11 @@ Deno.test("a folder is watched whose event was lost in an overflow", onDisk, asy
   await folder.save("new/a");
 });
 
-Deno.test("a scan takes a hundredth of the time, within limits", onDisk, async () => {
+Deno.test("a scan takes a 700th of the time, within limits", onDisk, async () => {
   using folder = new Watched([]);
   const pauses = [];
   for (const tookMs of [1, 2000, 100_000, 0]) pauses.push(await folder.scan([], { tookMs }));
-  assertEquals(pauses, [0, 15_000, 200_000, 3_600_000]);
+  assertEquals(pauses, [0, 15_000, 1_400_000, 3_600_000]);
 });
 
 Deno.test("a change without an event renews the watches, and makes scans frequent", onDisk, async () => {

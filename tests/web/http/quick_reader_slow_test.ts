@@ -223,7 +223,7 @@ Deno.test("writePieces() writes one piece after the other, and reports whether a
       },
     };
     const body = bytesOf(300_000);
-    writePieces(sink, body, (isComplete) => ends.push(isComplete));
+    writePieces(sink, body, { onEnd: (isComplete) => ends.push(isComplete) });
     for (let taken = 0; written.length > taken; taken++) {
       assertEquals(written.length, taken + 1);
       written[taken]?.(taken + 1 >= takenMax ? new Error("gone") : undefined);

@@ -1,0 +1,59 @@
+/**
+ * Short checks: a CHECK or CHECKED that differs from the last one on its connection only in its number and its clock is
+ * sent as `{"again":[numbers,milliseconds]}`, with the two differences. That is most of what idle servers send.
+ *
+ * A full one has `"short":true` to show that its sender can read the short form. Older servers ignore that field, and
+ * never get the short form.
+ */
+import type { MemberMessage } from "../../ring/message.ts";
+import { encodeFrame, type JsonObject } from "./frame.ts";
+import { ProtocolError } from "./protocol_error.ts";
+
+type AnyCheck = Extract<MemberMessage, { type: "CHECK" | "CHECKED" }>;
+
+/** The last checks on one connection. */
+interface LastChecks {
+  sent?: { readonly rest: string; readonly sequence: number; readonly wall: number };
+  received?: JsonObject;
+}
+
+const lastChecks = new WeakMap<object, LastChecks>();
+
+function lastOn(connection: object): LastChecks {
+  const last = lastChecks.get(connection) ?? {};
+  lastChecks.set(connection, last);
+  return last;
+}
+
+/** Encodes a check that is sent next on this connection. */
+export function encodeCheck(connection: object, check: AnyCheck): Uint8Array {
+  const last = lastOn(connection);
+  const { sequence, wall, ...others } = check;
+  const [before, rest] = [last.sent, JSON.stringify(others)];
+  last.sent = { rest, sequence, wall };
+  return before?.rest === rest && last.received?.short === true
+    ? encodeFrame({ again: [sequence - before.sequence, wall - before.wall] })
+    : encodeFrame({ ...check, short: true });
+}
+
+/**
+ * Returns the full form of a frame that was received on this connection. It still has to be decoded.
+ *
+ * @throws {ProtocolError} if a short form is not valid, or follows no check.
+ */
+export function expandCheck(connection: object, value: JsonObject): JsonObject {
+  if (value.type === "CHECK" || value.type === "CHECKED") lastOn(connection).received = value;
+  if (value.type !== undefined || !Array.isArray(value.again)) return value;
+  const last = lastOn(connection);
+  const { sequence, wall } = last.received ?? {};
+  const [numbers, milliseconds] = value.again;
+  if (
+    typeof sequence !== "number" || typeof wall !== "number" ||
+    !Number.isInteger(numbers) || !Number.isInteger(milliseconds)
+  ) throw new ProtocolError(400, "Received a short check that is not valid here");
+  return last.received = {
+    ...last.received,
+    sequence: sequence + numbers,
+    wall: wall + milliseconds,
+  };
+}
