@@ -7,6 +7,7 @@ import { commands } from "./lib/cli/commands.ts";
 import { type ExitCode, exitCode } from "./lib/cli/errors.ts";
 import { asksFor, reportFailure } from "./lib/cli/failure.ts";
 import { printNote } from "./lib/cli/output.ts";
+import { exitIfTooOld } from "./lib/system/deno_version.ts";
 
 /** Runs the command with these words, and returns its exit code. */
 export async function main(words: readonly string[]): Promise<ExitCode> {
@@ -26,6 +27,7 @@ export async function runProcess(): Promise<never> {
 }
 
 if (import.meta.main) {
+  exitIfTooOld();
   if (Deno.build.standalone) {
     printNote(
       "`deno compile main.ts` leaves out the page and the permissions. Type `deno task compile`, " +

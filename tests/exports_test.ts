@@ -7,6 +7,7 @@ import * as server from "../lib/server/server.ts";
 
 Deno.test("deno.json exports the client, the server and the core, with their released names", () => {
   assertEquals(config.exports, {
+    ".": "./lib/library/library.ts",
     "./client": "./lib/client/client.ts",
     "./server": "./lib/server/server.ts",
     "./node": "./lib/ring/node.ts",

@@ -16,6 +16,7 @@ export const quickFiles = {
   "build/permissions_test.ts": () => import("./build/permissions_test.ts"),
   "build/release_test.ts": () => import("./build/release_test.ts"),
   "build/start_script_test.ts": () => import("./build/start_script_test.ts"),
+  "build/version_test.ts": () => import("./build/version_test.ts"),
   "certificate/certificate_test.ts": () => import("./certificate/certificate_test.ts"),
   "certificate/der_test.ts": () => import("./certificate/der_test.ts"),
   "chaos/agreement_test.ts": () => import("./chaos/agreement_test.ts"),

@@ -18,6 +18,7 @@ import historyCss from "../page/history/history.css" with { type: "text" };
 import serversCss from "../page/servers/servers.css" with { type: "text" };
 import narrowCss from "../page/narrow.css" with { type: "text" };
 import onDemandCss from "../page/on_demand.css" with { type: "text" };
+import { noteBundle } from "./notices.ts";
 import { BuildError, runDeno } from "./run_deno.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -116,9 +117,10 @@ async function bundleForBrowsers(main: string, format: "esm" | "iife"): Promise<
     const crypto = new URL("../lab/node_crypto.ts", import.meta.url).href;
     const map = await writeImportMap(directory, { "node:crypto": crypto });
     const flags = ["--platform=browser", `--format=${format}`, "--minify", `--import-map=${map}`];
-    const args = ["bundle", ...flags, `--output=${output}`, join(root, "lib", main)];
+    const args = ["bundle", ...flags, "--sourcemap=external", `--output=${output}`, join(root, "lib", main)];
     const { success, error } = await runDeno(args, { directory: root });
     if (!success) throw new BuildError(`Cannot bundle lib/${main}.\n${error.trimEnd()}`);
+    await noteBundle(output);
     return await Deno.readTextFile(output);
   } finally {
     await Deno.remove(directory, { recursive: true });

@@ -27,7 +27,7 @@ export async function compileRing(print: (line: string) => void, args: readonly 
   }
   const built = builtReach({ isFixed: args.includes("--fixed") });
   const files = await makeProgramFiles(built);
-  const output = fileURLToPath(new URL("../../ring", import.meta.url));
+  const output = fileURLToPath(new URL(`../../ring${Deno.build.os === "windows" ? ".exe" : ""}`, import.meta.url));
   const printBuilt = async (form: string) =>
     print(`Built ./ring ${form}, ${Math.round((await Deno.stat(output)).size / 1e6)} MB.`);
   if (!args.includes("--self-extracting")) {

@@ -66,7 +66,10 @@ async function dataFiles({ files, runtime }: DebianOptions): Promise<Files> {
     ["usr/share/bash-completion/completions/ring", completionScripts.get("bash") ?? ""],
     ["usr/share/zsh/vendor-completions/_ring", completionScripts.get("zsh") ?? ""],
     ["usr/share/fish/vendor_completions.d/ring.fish", completionScripts.get("fish") ?? ""],
-    [`usr/share/doc/${metadata.name}/copyright`, licence],
+    [
+      `usr/share/doc/${metadata.name}/copyright`,
+      `${licence}\nThe licences of its parts are in /usr/lib/ring/notices.txt.\n`,
+    ],
     [`usr/share/lintian/overrides/${metadata.name}`, await readOwn("lintian")],
   ]);
 }

@@ -34,7 +34,8 @@ name=ring-$system-$processor
 from=${1-$(dirname "$0")}
 new=$(mktemp -d)
 trap 'rm -rf "$new"' EXIT
-for file in SHA256SUMS "$name"; do
+fetch() {
+  file=$1
   case $from in
     http://* | https://*)
       if command -v curl >/dev/null; then
@@ -45,7 +46,9 @@ for file in SHA256SUMS "$name"; do
       ;;
     *) cp "$from/$file" "$new/$file" || fail "Give the URL of the release: sh install.sh URL" ;;
   esac
-done
+}
+fetch SHA256SUMS
+fetch "$name"
 
 # Linux has sha256sum, macOS has shasum.
 if command -v sha256sum >/dev/null; then sum=$(sha256sum <"$new/$name"); else sum=$(shasum -a 256 <"$new/$name"); fi
@@ -63,6 +66,11 @@ version=$("$bin/.ring.new" --version) || {
   fail "$name does not start on this machine. Nothing was changed."
 }
 mv -f "$bin/.ring.new" "$bin/ring"
+# `man` looks for pages beside the folders on the PATH. The program works without its page.
+if grep -q '  ring\.1$' "$new/SHA256SUMS"; then
+  (fetch ring.1 && mkdir -p "$bin/../share/man/man1" && cp "$new/ring.1" "$bin/../share/man/man1/") ||
+    echo "The man page was not installed." >&2
+fi
 echo "Installed $version as $bin/ring."
 case :$PATH: in *":$bin:"*) ;; *) echo "Add $bin to your PATH." ;; esac
 echo "On the first machine, type: ring server --ip ADDRESS"

@@ -8,6 +8,7 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import metadata from "../../package.json" with { type: "json" };
+import { makeLibraryFiles } from "./library.ts";
 import { makeManPage } from "./man_page.ts";
 import { builtReach } from "./permissions.ts";
 import { makeProgramFiles, type ProgramFiles, writeProgramFiles } from "./program_files.ts";
@@ -29,7 +30,7 @@ export async function makePackage(output: string, program?: ProgramFiles): Promi
 
 /** The same for Windows. */
 export async function makeWindowsPackage(output: string, program: ProgramFiles): Promise<string> {
-  const files = await withWindowsCommand(program);
+  const files = new Map([...await withWindowsCommand(program), ...await makeLibraryFiles()]);
   return await pack(output, { fields: windowsFields, write: (dist) => writeProgramFiles(files, dist) });
 }
 
@@ -53,9 +54,9 @@ async function pack(
   }
 }
 
-/** Writes the command `ring`, its man page and the files of the program into the folder `dist`. */
+/** Writes the command `ring`, its man page, the files of the program and the library into the folder `dist`. */
 async function writeCommand(files: ProgramFiles, dist: string): Promise<void> {
-  await writeProgramFiles(files, dist);
+  await writeProgramFiles(new Map([...files, ...await makeLibraryFiles()]), dist);
   const launcher = await fillScript("launcher.sh", {
     DENO_VERSION: metadata.optionalDependencies["@deno/linux-x64-glibc"],
   });

@@ -4,6 +4,7 @@ import { fileURLToPath } from "node:url";
 import { findPackagedWasm } from "../photos/picture_program.ts";
 import type { BuiltReach } from "../start/reach.ts";
 import { withBrowserFiles } from "./browser_files.ts";
+import { makeNotices } from "./notices.ts";
 import { bundleProgram } from "./run_deno.ts";
 
 /** Files by their names, which need no quotes in a shell. They are in one folder, and Deno runs `start.js`. */
@@ -24,13 +25,15 @@ export function makeProgramFiles(built: BuiltReach): Promise<ProgramFiles> {
       ["ring.js", await bundle(false)],
       ["client.js", await bundle(true)],
       ...await makePictureFiles(),
+      // Last, as it covers all bundles.
+      ["notices.txt", new TextEncoder().encode(await makeNotices())],
     ]);
   });
 }
 
 /**
- * Makes the worker that draws small pictures (`lib/photos/picture_program.ts`), its WebAssembly, and the licences of the
- * libraries in that. `deno compile` would take a file that ends with `.wasm` for a module.
+ * Makes the worker that draws small pictures (`lib/photos/picture_program.ts`), and its WebAssembly.
+ * `deno compile` would take a file that ends with `.wasm` for a module.
  */
 export async function makePictureFiles(): Promise<ProgramFiles> {
   const worker = fileURLToPath(new URL("../photos/picture_worker.ts", import.meta.url));
@@ -39,7 +42,6 @@ export async function makePictureFiles(): Promise<ProgramFiles> {
   return new Map([
     ["pictures.js", bundle],
     ["pictures.bin", await Deno.readFile(wasm)],
-    ["pictures.txt", await Deno.readFile(new URL("../../NOTICE", wasm))],
   ]);
 }
 
@@ -60,7 +62,7 @@ export async function writeProgramFiles(files: ProgramFiles, folder: string): Pr
 }
 
 /** Calls `write` with a temporary path, and returns the file that it has written there. */
-async function readOutput(write: (path: string) => Promise<void>): Promise<Uint8Array<ArrayBuffer>> {
+export async function readOutput(write: (path: string) => Promise<void>): Promise<Uint8Array<ArrayBuffer>> {
   const directory = await Deno.makeTempDir({ prefix: "ring-build-" });
   try {
     const path = join(directory, "output.js");

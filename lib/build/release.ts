@@ -5,7 +5,7 @@
  * ring-linux-x64            an executable for each platform
  * ring-linux-x64.image.tar  a container image for each Linux platform
  * ring-server_…_amd64.deb   a package for Debian for each Linux platform
- * ring-server-0.1.0.tgz     the npm package
+ * ring-server-VERSION.tgz   the npm package
  * ring-windows-x64.tar.gz   a folder with the program for Windows
  * ring-server-windows-….tgz the npm package for Windows
  * install.sh                installs the executable for the machine that it runs on
@@ -89,11 +89,12 @@ async function writeFiles(
   await Deno.chmod(install, 0o755);
   // The executables and the images contain the same programs as the npm package.
   const program = await readPackage(join(files, await makePackage(files)));
+  const isOnlyForNpm = (path: string) => /^dist\/(?:ring|ring\.1|library\..*|node_runtime\.js)$/.test(path);
   const programFiles = new Map(
-    [...program].filter(([path]) => path.startsWith("dist/") && ![metadata.bin.ring, metadata.man].includes(path)).map((
-      [path, bytes],
-    ) => [basename(path), bytes]),
+    [...program].filter(([path]) => path.startsWith("dist/") && !isOnlyForNpm(path))
+      .map(([path, bytes]) => [basename(path), bytes]),
   );
+  await Deno.writeFile(join(files, "ring.1"), fileIn(program, "dist/ring.1"));
   const runtime = join(directory, "deno");
   for (const [platform, runtimePackage] of platforms) {
     print(`Packing ring for ${platform}.`);

@@ -1,5 +1,7 @@
 /** Runs `deno` for the builds, and reports their errors. */
 import { dirname } from "node:path";
+import { fileURLToPath } from "node:url";
+import { noteBundle } from "./notices.ts";
 
 /** The build has failed for a reason that the user can fix. The message tells the user. */
 export class BuildError extends Error {
@@ -79,6 +81,7 @@ export async function bundleProgram({ main, output, isClient = false, importMap 
   const { success, error } = await runDeno([
     "bundle",
     "--platform=deno",
+    "--sourcemap=external",
     ...map,
     ...external,
     `--output=${output}`,
@@ -87,8 +90,21 @@ export async function bundleProgram({ main, output, isClient = false, importMap 
   if (!success) {
     throw new BuildError(`Cannot bundle ${main}: deno bundle failed.\n${error.trimEnd()}`);
   }
-  const text = (await Deno.readTextFile(output)).replaceAll(outerFolder, "");
+  await noteBundle(output);
+  const text = (await Deno.readTextFile(output)).replaceAll(outerFolder, "").replace("@COMMIT@", findCommit);
   await Deno.writeTextFile(output, escapeUnicode(text));
+}
+
+/** The beginning of the hash of the commit that is built; empty outside a clone. */
+function findCommit(): string {
+  const args = ["--git-dir", fileURLToPath(new URL("../../.git", import.meta.url)), "rev-parse", "HEAD"];
+  try {
+    const { success, stdout } = new Deno.Command("git", { args, stderr: "null" }).outputSync();
+    return success ? new TextDecoder().decode(stdout).slice(0, 8) : "";
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return "";
+    throw error;
+  }
 }
 
 /**

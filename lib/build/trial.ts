@@ -1,5 +1,6 @@
-/** Tries a new executable once, before the build calls it done: a server, a file, and the page. */
+/** Tries a new executable once, before the build calls it done: a server, a file, a small picture, and the page. */
 import { join } from "node:path";
+import { system } from "../system/system.ts";
 import { BuildError } from "./run_deno.ts";
 
 /** After this time the build fails, in milliseconds. It does not make another form: the machine may only be slow. */
@@ -48,7 +49,10 @@ export async function tryRing(command: readonly string[], interruption?: AbortSi
 
 async function tryServer(trial: Trial): Promise<void> {
   const ip = ["--ip", "127.0.0.1"];
-  const server = spawn(["server", ...ip, "--port", "0", "--http-port", "0"], trial);
+  const server = spawn(
+    ["server", ...ip, "--port", "0", "--http-port", "0", ...system.whyNoStore ? ["--memory"] : []],
+    trial,
+  );
   const log = new Response(server.stderr).text();
   try {
     const lines = await readUntil(server.stdout, /^ring /m);
@@ -58,11 +62,14 @@ async function tryServer(trial: Trial): Promise<void> {
       throw new TrialError(`its server does not start: ${lastLine(await log)}`);
     }
     await Deno.writeTextFile(join(trial.directory, "trial.txt"), content);
-    const put = await spawn(["put", "trial.txt", ...ip, "--port", port], trial).output();
+    const icon = await assertServed(`${web}_ring/icon-192.png`, { text: "PNG", signal: trial.signal });
+    await Deno.writeFile(join(trial.directory, "trial.png"), icon);
+    const put = await spawn(["put", "trial.txt", "trial.png", ...ip, "--port", port], trial).output();
     if (!put.success) {
       throw new TrialError(`ring put fails: ${lastLine(new TextDecoder().decode(put.stderr))}`);
     }
     await assertServed(`${web}trial.txt`, { text: content, signal: trial.signal });
+    await assertServed(`${web}_ring/picture?name=trial.png&size=tile`, { text: "JFIF", signal: trial.signal });
     await assertServed(`${web}_ring/`, { text: "<title>ring", signal: trial.signal });
     await assertServed(`${web}_ring/page.js`, { text: "status.json", signal: trial.signal });
   } finally {
@@ -95,15 +102,17 @@ async function readUntil(stream: ReadableStream<Uint8Array<ArrayBuffer>>, patter
   return text;
 }
 
+/** Returns the body. */
 async function assertServed(
   url: string,
   { text, signal }: { readonly text: string; readonly signal: AbortSignal },
-): Promise<void> {
+): Promise<Uint8Array> {
   const { pathname } = new URL(url);
   const response = await fetch(url, { signal }).catch((cause) => {
     throw new TrialError(`its server does not answer at ${pathname}`, { cause });
   });
-  if ((await response.text()).includes(text) && response.ok) return;
+  const body = await response.bytes();
+  if (new TextDecoder().decode(body).includes(text) && response.ok) return body;
   throw new TrialError(`its server has a wrong answer at ${pathname} (status ${response.status})`);
 }
 

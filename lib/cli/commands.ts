@@ -24,7 +24,7 @@ export interface Command {
 export const commands: readonly Command[] = [
   {
     name: "server",
-    synonyms: ["serve", "start", "run", "up"],
+    synonyms: ["serve", "start", "run", "up", "init"],
     help: "start the first server of a ring, or add one more",
     run: async (args) => (await import("./server/server_command.ts")).runServer(args),
     manual: async () => (await import("./flags/server_flags.ts")).serverFlags,
@@ -38,7 +38,7 @@ export const commands: readonly Command[] = [
   },
   {
     name: "login",
-    synonyms: ["signin", "web", "browser"],
+    synonyms: ["signin", "web", "browser", "share"],
     help: "print a link that opens the ring's page in your browser, logged in",
     run: async (args) => (await import("./client/login_command.ts")).runLogin(args),
     manual: async () => (await import("./client/login_command.ts")).loginFlags,

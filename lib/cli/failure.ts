@@ -108,9 +108,12 @@ export function failureJson({ kind, message, exitCode }: Failure): Record<string
 /** Explains a permission that this program does not have, and how to get it. */
 function permissionText(refused: Error): string {
   const [, name = "a", target = "something"] =
-    /^Requires (\w+) access(?: to (.+?))?(?:, run again|$)/.exec(refused.message) ?? [];
+    /^Requires (\w+) access(?: to (.+?))?(?:, run again|, specify the required|$)/.exec(refused.message) ?? [];
   if (name === "all") return `Cannot use ${target}: it belongs to the system`;
   if (name !== "net") {
+    if (import.meta.url.endsWith(".ts")) {
+      return `Deno gives no ${name} permission for ${target}; add --allow-${name}, or -A`;
+    }
     return `This build of ring has no ${name} permission for ${target}; add ` +
       `--allow-${name} to the permissions that \`deno task compile\` gives`;
   }

@@ -39,11 +39,12 @@ ring: ${summary}
 Try it, with a terminal for each server
   ring server                        start a server
   ring server --prev-port 4043       add another one after it
-  ring put index.html                upload a file to the first
+  ring put index.html --port 4043    upload a file to the first
   ring get index.html --port 4044    download it from the other
 
 ${groupList()}
-\`ring COMMAND --help\` explains a command. \`ring --version\` prints the version.
+\`ring COMMAND --help\` explains a command. \`ring --version\` prints the version,
+and \`ring --licenses\` the licences.
 
 Exit codes
   0 done   1 failed   2 wrong usage   3 not found   5 no server answered

@@ -10,8 +10,11 @@ import { assertNoLongDashes, type Flag, type FlagTable, helpFlag, nearestFlag } 
 import { printLine, printText } from "./output.ts";
 import { overview } from "./overview.ts";
 
-/** The version of this program, for example `0.1.0`. */
+/** The version of this program, for example `1.2.0`. */
 export const version: string = config.version;
+
+/** The build replaces this with the beginning of the commit's hash. */
+const commit: string = "@COMMIT@";
 
 /** Runs `ring` with arguments that do not begin with a command that has a module of its own. */
 export async function runRing(args: readonly string[]): Promise<ExitCode> {
@@ -26,7 +29,11 @@ export async function runRing(args: readonly string[]): Promise<ExitCode> {
         await printText(await helpOn(args.find((arg) => !helpWords.includes(arg)) ?? "ring"));
         return exitCode.done;
       case "version":
-        printLine(`ring ${version}`);
+        // One word, as `ring upgrade` of earlier releases expects.
+        printLine(`ring ${version}${/^\w+$/.test(commit) ? `+${commit}` : ""}`);
+        return exitCode.done;
+      case "licenses":
+        await printText(readNotices());
         return exitCode.done;
       case "nothing":
         console.error(overview.trimEnd());
@@ -57,18 +64,28 @@ const versionWords = ["--version", "-version", "-V", "version"];
  *
  * @throws {UsageError} if they are not valid.
  */
-export function parseRingCommand(args: readonly string[]): "help" | "version" | "nothing" {
+export function parseRingCommand(args: readonly string[]): "help" | "version" | "licenses" | "nothing" {
   const [word, extra] = args;
   if (word === undefined) return "nothing";
   if (helpWords.includes(word)) return "help";
+  if (word === "--licenses") return "licenses";
   if (!versionWords.includes(word)) throw unknownWord(word);
   if (extra === undefined) return "version";
   if (helpWords.includes(extra)) return "help";
   throw new UsageError(`${word} takes no arguments, and ${JSON.stringify(extra)} is given`);
 }
 
+/** The licences of all that the program contains. The build puts them beside its bundles. */
+function readNotices(): string {
+  const path = import.meta.url.endsWith(".ts") ? "../../LICENSE" : "notices.txt";
+  return Deno.readTextFileSync(new URL(path, import.meta.url));
+}
+
 function unknownWord(word: string): UsageError {
   const known = [...commands, ...actionFlags];
+  if (word === "stop") {
+    return new UsageError("To stop a server, press Ctrl-C, or type sudo systemctl stop ring; to remove it, ring leave");
+  }
   if (!word.startsWith("-")) {
     assertNoLongDashes([word], { command: "ring", flags: [helpFlag, versionFlag] });
     return unknown("command", word, nearestFlag(word, known));

@@ -4,7 +4,7 @@
  * The rules are the same as in the core (`lib/ring/`): of two records of a server, the one with the higher incarnation
  * wins. If both have the same incarnation, the one with the worse status wins.
  */
-import { groupBy } from "./group_by.ts";
+import { groupBy } from "../group_by.ts";
 
 export interface Member {
   id: string;

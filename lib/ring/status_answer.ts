@@ -8,6 +8,8 @@ export interface ListedMember extends Member {
   readonly full?: true;
   /** The name by which people know it (`--name`), if the server that answers knows it and the client may see it. */
   readonly name?: string;
+  /** The version of its program, if the server that answers has asked it. */
+  readonly version?: string;
   /** The server that has passed on the last connection to it, if there was one. */
   readonly relay?: string;
 }

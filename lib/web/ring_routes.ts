@@ -22,7 +22,7 @@ import type { Previews } from "./previews.ts";
 import { type Call, missingRoute, type Route, routeOf } from "./routes.ts";
 import type { Action } from "./status/actions.ts";
 import type { Control } from "./status/control.ts";
-import { listMirrors } from "./status/mirror_file.ts";
+import { listMirrors, readCurrentList } from "./status/mirror_file.ts";
 import { lacksVersions, pastFileIn, type PastFiles, type PastHandler, refuseOwn } from "./status/past.ts";
 import { listShares } from "./status/shares.ts";
 import { UploadRoutes } from "./upload_routes.ts";
@@ -127,8 +127,9 @@ export class RingRoutes {
     return key === undefined && !passwords.hasSecret(request) ? forVisitors : handlers.of(key).control;
   }
 
-  metrics(call: Call): Reply {
-    return this.controlFor(call, this.parts.handlers.metricsControl).metrics();
+  async metrics(call: Call): Promise<Reply> {
+    const list = await readCurrentList(this.#backend);
+    return this.controlFor(call, this.parts.handlers.metricsControl).metrics(list);
   }
 
   /** Streams the events, until the login of the client ends. */

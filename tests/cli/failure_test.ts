@@ -30,8 +30,14 @@ for (
     [
       new Deno.errors.NotCapable('Requires sys access to "uid", run again with the --allow-sys flag'),
       1,
-      'This build of ring has no sys permission for "uid"; add --allow-sys to the permissions that ' +
-      "`deno task compile` gives",
+      'Deno gives no sys permission for "uid"; add --allow-sys, or -A',
+    ],
+    [
+      new Deno.errors.NotCapable(
+        netRefused.message.replace(/run again.*/, "specify the required permissions during …"),
+      ),
+      1,
+      netText,
     ],
     [new RangeError("Oops"), 1, "internal error: RangeError: Oops"],
     ["a string", 1, "internal error: a string"],

@@ -68,12 +68,21 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "protocol",
     "ring",
   ]],
+  ["library", ["cli", "client", "protocol", "ring"]],
   ["start", ["system", "ring"]],
   ["build", ["cli", "photos", "start", "system"]],
 ]);
 
 /** The small tools at the top of `lib/`. They import only each other, and all but the deterministic layers may use them. */
-const tools: ReadonlySet<string> = new Set(["bounded_map.ts", "clock.ts", "pool.ts", "shared_timer.ts", "turn.ts"]);
+const tools: ReadonlySet<string> = new Set([
+  "bounded_map.ts",
+  "clock.ts",
+  "group_by.ts",
+  "older_runtimes.ts",
+  "pool.ts",
+  "shared_timer.ts",
+  "turn.ts",
+]);
 
 /** For each folder of `lib/web/`: the others that it may import. */
 const importableInWeb: ReadonlyMap<string, readonly string[]> = new Map([

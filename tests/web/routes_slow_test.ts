@@ -16,9 +16,9 @@ const paths = [
   "",
   ...`/ /lab /lab/ /page.css /manifest.json /health /ready /status.json /files.json /folder.json /locks.json /metrics /events
   /log.json /versions.json?name=docs/a /at/2027-01-01/docs/a /at/2027-01-01/b /previews.json /shares.json /mirrors.json
-  /login /logout /logins.json /end-login /preview /preview/abc/ /tus/ /tus/abc /add/docs/new /put /picture /taken.json /zip
+  /login /logout /logins.json /end-login /preview /preview/abc/ /tus /tus/ /tus/abc /add/docs/new /put /picture /taken.json /zip
   /undo /restore?name=docs/a /restore?at=2027-01-01 /publish /forget /leave /invite /pass /share /link /extend /unshare /access
-  /none /health/ /at /tus /keys/_ring/reader`.split(/\s+/),
+  /none /health/ /at /keys/_ring/reader`.split(/\s+/),
 ];
 
 const secretText = "0123456789-made-up-for-routes";

@@ -65,9 +65,9 @@ async function install({ laptop, machine }: Scene): Promise<void> {
   ], ...["--prefix", "C:\\ring\\npm", "--ignore-scripts", "--no-audit", "--no-update-notifier"]]);
   const archive = laptop.path("dist/ring-windows-x64.tar.gz");
   await machine.run(["-xf", archive, "-C", laptop.path(".")], { program: ["tar"] });
-  assertEquals(await laptop.run(["ring\\ring", "--version"]), `ring ${metadata.version}\n`);
+  assertEquals((await laptop.run(["ring\\ring", "--version"])).split(/[+\n]/)[0], `ring ${metadata.version}`);
   await Deno.remove(laptop.path("ring"), { recursive: true });
-  assertEquals(await laptop.run(["ring", "--version"]), `ring ${metadata.version}\n`);
+  assertEquals((await laptop.run(["ring", "--version"])).split(/[+\n]/)[0], `ring ${metadata.version}`);
 }
 
 async function join({ laptop, linux }: Scene): Promise<void> {

@@ -25,7 +25,7 @@ import type { FlagTable, GivenFlags } from "../flags/parse_flags.ts";
 import { makeInvitation } from "../invitation.ts";
 import { printLine } from "../output.ts";
 import type { ClientContext } from "./client_context.ts";
-import { JoinedRings } from "./find_ring.ts";
+import { JoinedRings } from "./joined_rings.ts";
 import { ringFlags, type RingResult, runAtRing } from "./known_ring.ts";
 
 /** The flags of `ring secret change`, and its help. */

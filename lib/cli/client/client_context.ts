@@ -12,7 +12,8 @@ import type { ExitCode } from "../errors.ts";
 import { describeFailure } from "../failure.ts";
 import type { ClientOptions } from "../flags/client_flags.ts";
 import { OutputClosedError, printLine, printNote } from "../output.ts";
-import { type FoundRing, type JoinedRing, JoinedRings } from "./find_ring.ts";
+import { type FoundRing } from "./find_ring.ts";
+import { type JoinedRing, JoinedRings } from "./joined_rings.ts";
 import { ProgressBar } from "./progress.ts";
 
 /** The result of an action. */

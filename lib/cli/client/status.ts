@@ -5,6 +5,7 @@ import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { isFolderName } from "../../protocol/records/name.ts";
 import { repositoryParts } from "../../protocol/records/program_files.ts";
 import { dayOf } from "../../protocol/wire/credentials.ts";
+import { newestVersion, oldServers } from "../../reports/releases.ts";
 import { isHidden, localAddressOf } from "../../ring/address.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
 import type { DroppedEarly } from "../../ring/status_answer.ts";
@@ -16,6 +17,9 @@ import type { ClientContext, Outcome } from "./client_context.ts";
 
 /** How many digits of an ID are shown. They are enough for `--forget`. */
 const idDigits = 8;
+
+/** How many digits of the digest are shown. They are enough to compare servers, and `--json` has all. */
+const digestDigits = 16;
 
 /** How many events of mirrors are shown. `--json` has all. */
 const eventsShownMax = 5;
@@ -69,11 +73,16 @@ export function statusLines(answer: StatusAnswer): string[] {
       ? []
       : [`older    ${sizeText(pastBytes.versions)} in older versions of files`, `log      ${sizeText(pastBytes.log)}`]),
     ...(answer.dropped === undefined ? [] : [droppedLine(answer.dropped)]),
-    `digest   ${digest}`,
+    `digest   ${digest.slice(0, digestDigits)}`,
     ...(certifiedUntil === undefined
       ? []
       : [`https    its certificate is valid to ${dayOf(new Date(certifiedUntil))}`]),
     `version  ${version}`,
+    ...oldServers(answer.members).map(({ name, address, version }) =>
+      `old      ${name ?? localAddressOf(address)} runs ${version}, and others ${
+        newestVersion(answer.members)
+      }: ring upgrade`
+    ),
   ];
 }
 

@@ -50,7 +50,7 @@ export const detailFlags: readonly DetailFlag[] = [
   {
     name: "yes",
     synonyms: ["force"],
-    help: "delete or leave without asking, even if older versions of files are lost",
+    help: "do not ask, even if older versions of files are lost",
     needs: ["delete", "sync", "mirror", "publish", "undo", "backup", "purge", "leave"],
   },
   {

@@ -257,7 +257,7 @@ function assertValues(
       arg.startsWith("-") && normalizeArg(args[index - 1] ?? "", known) === `--${name}`
     );
     const hint = isFollowedByDash ? `; if it begins with a dash, write --${name}=${value}` : "";
-    const missing = flag === name ? `${command} needs an argument: ${command}` : `${flag} needs a value: ${flag}`;
+    const missing = flag === name ? `An argument is missing: ${command}` : `${flag} needs a value: ${flag}`;
     throw new UsageError(`${missing} ${value}${hint}`, command);
   }
   const straight = existing ? undefined : withoutCurlyQuotes(given[0] ?? "");
@@ -284,6 +284,10 @@ function assertGoTogether({ name, needs = [], excludes = [] }: Flag, given: Give
 function unknownFlag(arg: string, { command, flags }: Known): UsageError {
   const typed = arg.replace(/=.*$/s, "");
   const word = typed.replace(/^-+/, "");
+  // In other web servers it names the folder of the site. `--data` would write a database there.
+  if (word === "root" && command === "ring server") {
+    return new UsageError("There is no flag --root: start the server, then upload your site with ring sync", command);
+  }
   const name = nearestFlag(word, flags);
   const meant = word === "version" ? "ring --version" : name === undefined ? "" : `--${name}`;
   const hint = meant === "" ? "" : `; did you mean ${meant}?`;

@@ -77,7 +77,7 @@ const ringFlags: readonly Flag<ServerOptions>[] = [
   },
   {
     name: "data",
-    synonyms: ["root", "dir", "directory", "folder", "path"],
+    synonyms: ["dir", "directory", "folder", "path"],
     value: "DIR",
     help: "folder for the server's data, not for your site (ring-data/PORT)",
   },

@@ -1,5 +1,5 @@
 /** The lab: shows an experiment at some moment, with controls for it. */
-import "./older_browsers.ts"; // first, as other modules use these functions when they load
+import "../../older_runtimes.ts"; // first, as other modules use these functions when they load
 import { element, find, setAttributes, setText } from "../../browser/element.ts";
 import { startTheme } from "../../browser/theme.ts";
 import { confirmStart } from "../../browser/too_old.ts";

@@ -1,6 +1,6 @@
 /** The history as a list: day by day, with Undo. */
 import { element, find, replaceContent, setText } from "../../browser/element.ts";
-import { groupBy } from "../../reports/group_by.ts";
+import { groupBy } from "../../group_by.ts";
 import type { Deed, History } from "./history.ts";
 import { icon } from "../controls/icon.ts";
 import { logIn } from "../login/log_in.ts";

@@ -1,4 +1,5 @@
 /** Shows the servers as a circle, and as a list that begins with those that have problems. */
+import { oldServers } from "../../reports/releases.ts";
 import { Circle, keyOf } from "./circle.ts";
 import { element, find, setAttributes, setText } from "../../browser/element.ts";
 import { describeServer, type ListedFacts as ServerFacts } from "./facts.ts";
@@ -35,10 +36,11 @@ export class ServersView {
     const all = servers.filter(({ state }) => state !== "left").length;
     this.circle.show(servers, { title: `${live} of ${all}`, text: "answer", chosen });
     const sorted = servers.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
+    const old = oldServers(servers);
     const rows = sorted.map((server) => {
       const row = this.#rows.get(server.id) ?? new ServerRow();
       this.#rows.set(server.id, row);
-      row.show(server, server.address === chosen);
+      row.show(server, { isChosen: server.address === chosen, isOld: old.includes(server) });
       return row.root;
     });
     const isSame = rows.length === this.#list.children.length &&
@@ -58,7 +60,7 @@ class ServerRow {
   root = element("li", {}, this.#link);
   #sign = "";
 
-  show(server: ServerFacts, isChosen: boolean): void {
+  show(server: ServerFacts, { isChosen, isOld }: { isChosen: boolean; isOld: boolean }): void {
     const { name, address, state, isOwn, equality, share, answerMs } = server;
     const sign = [state, isOwn, equality, share].join();
     if (sign !== this.#sign) this.#key.replaceChildren(keyOf(server));
@@ -67,7 +69,8 @@ class ServerRow {
     setAttributes(this.root, { class: state });
     setAttributes(this.#link, { href: serverRoute(address), "aria-current": isChosen && "true" });
     setText(this.#name, name);
-    setText(this.#said, `${describeServer(server)}${answer}${server.way ? ` · ${server.way}` : ""}`);
+    const notes = [describeServer(server) + answer, server.way, isOld && `old version ${server.version}`];
+    setText(this.#said, notes.filter(Boolean).join(" · "));
     showDisk(this.#disk, server);
   }
 }

@@ -159,7 +159,7 @@ function shortAddress(address: Address): string {
 }
 
 /** Adds the default port to an address without a port; `undefined` if the address is not valid. */
-function longAddress(place: string): Address | undefined {
+export function longAddress(place: string): Address | undefined {
   const whole = parseAddress(place) === undefined ? `${place}:${portDefault}` : place;
   return parseAddress(whole) === undefined ? undefined : whole;
 }

@@ -95,6 +95,7 @@ const readListedMembers = listOf(
     full: readTrue,
     relay: readAddress,
     name: textThat(isServerName, serverNameRule),
+    version: readLabel,
   }),
   membersMax,
 );

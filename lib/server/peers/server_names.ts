@@ -1,10 +1,11 @@
 /**
- * Server names: finds out the names of the other servers (`--name`).
+ * Server names: finds out the names (`--name`) and the versions of the other servers.
  *
  * The ring itself does not need names, so its messages and files have none. A server that has a name asks each member
  * for its STATUS, once in each incarnation of that member. The answer has the member's name, and the names that it has
  * learned: so a server that starts learns the names of servers that are down. Older servers answer without names.
  */
+import metadata from "../../../deno.json" with { type: "json" };
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { ListedMember } from "../../ring/request.ts";
 import type { Job, Jobs } from "../jobs.ts";
@@ -29,6 +30,7 @@ interface Known {
   readonly name: string | undefined;
   /** The incarnation in which that server has answered; absent if a third server has sent the name. */
   readonly incarnation?: number;
+  readonly version?: string;
 }
 
 /** The names of the servers of one ring, as one server knows them. */
@@ -44,11 +46,14 @@ export class ServerNames implements Job {
     this.#options = options;
   }
 
-  /** Adds its name to a member, if the name is known. */
+  /** Adds its name and its version to a member, as far as they are known. */
   withName(member: ListedMember): ListedMember {
     const { self, name: own } = this.#options;
-    const name = member.id === self ? own : this.#known.get(member.id)?.name;
-    return name === undefined ? member : { ...member, name };
+    if (own === undefined) return member;
+    const { name, version } = member.id === self
+      ? { name: own, version: metadata.version }
+      : this.#known.get(member.id) ?? {};
+    return { ...member, ...(name !== undefined && { name }), ...(version !== undefined && { version }) };
   }
 
   /** Asks the live members whose names may have changed. Call this whenever the circle changes. */
@@ -81,7 +86,7 @@ export class ServerNames implements Job {
     const answer = await this.#options.dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax });
     if (answer?.type !== "STATUS") throw new Error("It has sent no status");
     for (const { id: other, name } of answer.members) {
-      if (other === id && answer.id === id) this.#known.set(id, { name, incarnation });
+      if (other === id && answer.id === id) this.#known.set(id, { name, incarnation, version: answer.version });
       else if (name !== undefined && !this.#known.has(other)) this.#known.set(other, { name });
     }
   }

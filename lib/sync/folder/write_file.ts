@@ -88,12 +88,15 @@ export function writePrivateFile(path: string, text: string): void {
   const temporary = `${path}.${randomBytes(8).toString("hex")}`;
   try {
     Deno.mkdirSync(dirname(path), { recursive: true, mode: privateFolderMode });
-    using file = Deno.openSync(temporary, { write: true, createNew: true, mode: privateFileMode });
-    const bytes = new TextEncoder().encode(text);
-    for (let written = 0; written < bytes.length;) {
-      written += file.writeSync(bytes.subarray(written));
+    const file = Deno.openSync(temporary, { write: true, createNew: true, mode: privateFileMode });
+    // Not `using`: the library contains this function, and Node 20 could not parse it.
+    try {
+      const bytes = new TextEncoder().encode(text);
+      for (let written = 0; written < bytes.length;) written += file.writeSync(bytes.subarray(written));
+      file.syncSync();
+    } finally {
+      file.close();
     }
-    file.syncSync();
     Deno.renameSync(temporary, path);
   } catch (error) {
     throw localFailure(error, `write ${quoteText(path)}`);

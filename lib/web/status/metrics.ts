@@ -1,6 +1,9 @@
 /** Metrics: the counters and gauges of a server, in the text format of Prometheus, version 0.0.4. */
 import type { Backend } from "../../files/server_backend.ts";
 import { type Activity, bucketSeconds, type Histogram } from "../../load/activity.ts";
+import { troubleOf } from "../../protocol/own_files/backup_states.ts";
+import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
+import { oldServers } from "../../reports/releases.ts";
 import { memberStatuses } from "../../ring/membership/member.ts";
 
 /** The content type of metrics. */
@@ -17,8 +20,8 @@ interface Metric {
   readonly samples: readonly (readonly [Labels, number])[];
 }
 
-/** All metrics of a server; `now` is milliseconds of `performance.now()`. */
-export function metricsText(backend: Backend, now: number): string {
+/** All metrics of a server; `now` is milliseconds of `performance.now()`. `list` is absent if it cannot be read. */
+export function metricsText(backend: Backend, now: number, list?: MirrorList): string {
   const { activity } = backend;
   return [
     ...trafficMetrics(activity).map(metricText),
@@ -32,6 +35,7 @@ export function metricsText(backend: Backend, now: number): string {
       histogram: activity.checkSeconds,
     }),
     ...stateMetrics(backend, now).map(metricText),
+    ...(list === undefined ? [] : listMetrics(list)).map(metricText),
   ].join("");
 }
 
@@ -90,7 +94,17 @@ function stateMetrics(backend: Backend, now: number): Metric[] {
         certifiedUntil / 1000,
       ),
     ]),
+    gauge("ring_old_members", "Servers with an older version than another one.", oldServers(members).length),
     gauge("ring_info", "The version of this server.", [[{ version }, 1]]),
+  ];
+}
+
+function listMetrics({ mirrors, backups }: MirrorList): Metric[] {
+  const stuck = mirrors.filter(({ state }) => state === "stuck");
+  const failing = backups.filter((backup) => troubleOf(backup, Date.now()) !== undefined);
+  return [
+    gauge("ring_stuck_mirrors", "Running mirrors that cannot transfer some files.", stuck.length),
+    gauge("ring_failing_backups", "Backups that have failed, or are late.", failing.length),
   ];
 }
 

@@ -63,3 +63,13 @@ export async function listMirrors(backend: Backend, isHidden: (name: string) => 
     return { status: error.status, detail: error.message };
   }
 }
+
+/** The mirrors and backups as they are now; `undefined` if the list cannot be read. */
+export async function readCurrentList(backend: Backend): Promise<MirrorList | undefined> {
+  try {
+    return currentList(await new MirrorFile(backend).read(), { members: backend.status().members, now: Date.now() });
+  } catch (error) {
+    if (error instanceof ResourceError) return undefined;
+    throw error;
+  }
+}

@@ -71,9 +71,15 @@ Deno.test("statusLines() shows the circle, and which server answers", () => {
     "10.0.0.100:4043  dead     bbbbbbbb",
     "",
     "files    1 file, 1.5 kB",
-    `digest   ${"d".repeat(64)}`,
+    `digest   ${"d".repeat(16)}`,
     "version  1.2.3",
   ]);
+});
+
+Deno.test("statusLines() names the servers that run an older version", () => {
+  const own = { ...member, status: "alive", version: "1.2.3" } as const;
+  const members = [own, { ...own, id: "b".repeat(32), name: "attic", version: "0.1.0" }];
+  assertEquals(statusLines({ ...status, members }).at(-1), "old      attic runs 0.1.0, and others 1.2.3: ring upgrade");
 });
 
 Deno.test("statusLines() shows the addresses of the web fronts, if there are any", () => {

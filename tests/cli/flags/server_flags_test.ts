@@ -150,7 +150,8 @@ const mistakes: [string[], string][] = [
   ...["--host", "--bind", "--listen"].map((
     flag,
   ): [string[], string] => [[flag, "10.0.0.1"], `There is no flag ${flag}; did you mean --ip?`]),
-  ...["--root", "--dir"].map((
+  [["--root", "a"], "then upload your site with ring sync"],
+  ...["--folder", "--dir"].map((
     flag,
   ): [string[], string] => [[flag, "a"], `There is no flag ${flag}; did you mean --data?`]),
   [["now"], 'Unexpected argument "now"'],

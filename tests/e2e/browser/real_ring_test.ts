@@ -41,15 +41,15 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a folder dropped on the page is uploaded under the same names as with `ring client --put folder/`",
+  name: "a site dropped on the page is uploaded under the same names as with `ring client --put folder/`",
   ...needsBrowser(),
   fn: () =>
     withRealScene(async ({ machine, origins, watched }) => {
       await Deno.mkdir(machine.path("site", "css"), { recursive: true });
-      await Deno.writeTextFile(machine.path("site", "page.html"), "<h1>page</h1>");
+      await Deno.writeTextFile(machine.path("site", "index.html"), "<h1>page</h1>");
       await Deno.writeTextFile(machine.path("site", "css", "site.css"), "body{}");
       await drop(watched.page, [machine.path("site")]);
-      await waitForFile(`${origins[2]}/page.html`, "<h1>page</h1>");
+      await waitForFile(`${origins[2]}/index.html`, "<h1>page</h1>");
       await waitForFile(`${origins[2]}/css/site.css`, "body{}");
       await watched.waitForText("#files-summary", "2 files");
       watched.assertNoComplaint();
@@ -57,14 +57,14 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a folder chosen in the file dialog is uploaded under the same names as a dropped one",
+  name: "a folder chosen in the file dialog keeps its name if it is no site",
   ...needsBrowser(),
   fn: () =>
     withRealScene(async ({ machine, origins, watched }) => {
       await Deno.mkdir(machine.path("site", "css"), { recursive: true });
       await Deno.writeTextFile(machine.path("site", "css", "site.css"), "body{}");
       await watched.page.setInputFiles("#choose-folder-input", machine.path("site"));
-      await waitForFile(`${origins[2]}/css/site.css`, "body{}");
+      await waitForFile(`${origins[2]}/site/css/site.css`, "body{}");
       await watched.waitForText("#files-summary", "1 file");
       watched.assertNoComplaint();
     }),

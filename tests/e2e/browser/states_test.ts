@@ -338,7 +338,7 @@ Deno.test({
       const name = "<img src=x onerror=alert(1)>.txt";
       ring.put(ring.servers[0]!, name);
       await watched.waitForText("#files-body .name", name);
-      await watched.page.route("**/*.txt", (route) => route.fulfill({ body: "<img src=x>" }));
+      await watched.page.route("**/*.txt?*", (route) => route.fulfill({ body: "<img src=x>" }));
       await watched.page.click("#files-body .name a");
       await watched.waitForText("#panel h2", name);
       await watched.waitForText("#panel pre", "<img src=x>");

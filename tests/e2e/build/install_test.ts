@@ -16,6 +16,7 @@ testOnMachine("install.sh installs the executable for this machine", async (mach
   assertStringIncludes(stdout, `Installed ring 1.2.3 as ${path}.\n`);
   assertStringIncludes(stdout, `Add ${machine.path("bin")} to your PATH.\n`);
   assertEquals((await machine.run(["--version"], { program: [path] })).stdout, "ring 1.2.3\n");
+  assertEquals(await Deno.readTextFile(machine.path("share/man/man1/ring.1")), ".TH RING 1\n");
 });
 
 testOnMachine("install.sh downloads the executable from a URL", async (machine) => {
@@ -64,7 +65,8 @@ async function makeRelease(machine: Machine): Promise<void> {
   await Deno.copyFile(script, machine.path("install.sh"));
   await Deno.writeTextFile(machine.path(name), program);
   const sum = createHash("sha256").update(program).digest("hex");
-  await Deno.writeTextFile(machine.path("SHA256SUMS"), `${sum}  ${name}\n`);
+  await Deno.writeTextFile(machine.path("SHA256SUMS"), `${sum}  ${name}\n${"0".repeat(64)}  ring.1\n`);
+  await Deno.writeTextFile(machine.path("ring.1"), ".TH RING 1\n");
 }
 
 function install(machine: Machine, args: readonly string[], variables: Readonly<Record<string, string>> = {}) {

@@ -5,9 +5,28 @@ import project from "../../../deno.json" with { type: "json" };
 import metadata from "../../../package.json" with { type: "json" };
 import { makePackage } from "../../../lib/build/package.ts";
 import { commonFlags } from "../../../lib/build/permissions.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { type Machine, waitForRing } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { needsProgram, webUrl } from "../web_front.ts";
+
+/** The other calls of the library. The server is killed between two of them. */
+const furtherCalls = `
+import { readFileSync } from "node:fs";
+import { connect } from "ring-server";
+const [address, pid] = process.argv.slice(2);
+const ring = await connect({ address, secret: readFileSync("secret", "utf8") });
+const wrong = await connect({ address, secret: "a wrong secret".replaceAll(" ", "---") }).catch(({ kind }) => kind);
+await ring.put("a/big", new Uint8Array(3e6).fill(7));
+await ring.put("a/text", "Grüße");
+await ring.put("a/gone", "");
+await ring.delete("a/gone");
+process.kill(Number(pid), "SIGKILL");
+const [{ length }, text] = [await ring.getBytes("a/big"), await ring.get("a/text")];
+const names = (await ring.list("a/")).map(({ name }) => name).join();
+console.log([length, text === "Grüße", names, await ring.get("a/gone").catch(({ kind }) => kind), wrong].join(" "));
+ring.close();
+`;
 
 Deno.test("the npm package has the version of the project, and names the same version of Deno everywhere", () => {
   assertEquals(metadata.version, project.version);
@@ -27,7 +46,7 @@ testOnMachine("the npm package installs a ring that runs in any folder", async (
     const env = { PATH: [machine.path("path"), Deno.env.get("PATH")].join(delimiter) };
     await Deno.symlink(Deno.execPath(), machine.path("path/deno"));
     const right = await machine.run(["--version"], { program, env });
-    assertEquals([right.stdout, right.stderr], [`ring ${project.version}\n`, ""]);
+    assertMatch(right.stdout + right.stderr, new RegExp(`^ring ${project.version}(\\+[0-9a-f]{8})?\n$`));
 
     await Deno.remove(machine.path("path/deno"));
     await Deno.writeTextFile(machine.path("path/deno"), "#!/bin/sh\n", { mode: 0o755 });
@@ -67,6 +86,37 @@ case "$*" in *--permissions*) echo --allow-net=a.example ;; *) printf '%s\\n' "$
     const lab = await fetch(webUrl(second, "_ring/lab/lab.js"));
     assertEquals([lab.status, (await lab.text()).length > 100_000], [200, true]);
     assertEquals(await Promise.all([first.stop("SIGTERM"), second.stop("SIGINT")]), [0, 0]);
+  });
+
+  await t.step("with its man page, and the licences of its parts", async () => {
+    await Deno.stat(machine.path("npm/share/man/man1/ring.1"));
+    const { stdout } = await machine.run(["--licenses"], { program });
+    const parts = ["Deno", "@logtape/logtape", "@rgrove/parse-xml", "uqr", "@noble/hashes", "@imagemagick/magick-wasm"];
+    for (const part of parts) assertMatch(stdout, new RegExp(`^${part} \\d`, "m"));
+  });
+
+  await t.step("and a library, with which the manual's program runs in Node and in Deno", async () => {
+    const page = await Deno.readTextFile(new URL("../../../docs/library.md", import.meta.url));
+    const [hello, more] = ["hello.mjs", "more.mjs"].map((name) => machine.path("npm/lib", name)) as [string, string];
+    await Deno.writeTextFile(machine.path("npm/lib/package.json"), "{}");
+    await Deno.writeTextFile(hello, /^```js\n([^`]+)/m.exec(page)?.[1] ?? "");
+    await Deno.writeTextFile(more, furtherCalls);
+    await Deno.writeTextFile(machine.path("secret"), Secret.generate(), { mode: 0o600 });
+    const servers = await machine.startRing(3, ["--secret-file", "secret", "--memory"]);
+    const where = ["--ip", machine.ip, "--secret-file", "secret"];
+    const invitation = /\S+\/\w{36}/.exec((await machine.run(["invite", ...where])).stdout)?.[0] ?? "";
+    const runtimes = [["node"], [Deno.execPath(), "run", "-A"]];
+    const config = { XDG_CONFIG_HOME: machine.path("joined") };
+    await machine.run(["join", invitation], { env: config });
+    for (const [index, program] of runtimes.entries()) {
+      for (const env of [{ INVITATION: invitation }, config]) {
+        const { stdout, stderr } = await machine.run([hello], { program, env });
+        assertEquals(stdout + stderr, "put notes/hello.txt Hello, ring\n");
+      }
+      const server = servers[index + 1];
+      const { stdout, stderr } = await machine.run([more, `${server?.address}`, `${server?.pid}`], { program });
+      assertEquals(stdout + stderr, "3000000 true a/big,a/text notFound failed\n");
+    }
   });
 
   await t.step("as a grader, with its templates and its lab", async () => {

@@ -268,3 +268,13 @@ testWithNet("QuickReader does not repeat a reply after a file has changed", asyn
   site.backend.delete("a");
   assertEquals((await connection.ask({ target: "/a" })).status, 404);
 });
+
+Deno.test("writePieces() writes large pieces only to a client that has taken many bytes quickly", () => {
+  const lengthsFor = (fastBytes: number) => {
+    const lengths: number[] = [];
+    const sink = { write: ({ length }: Uint8Array) => void lengths.push(length) };
+    writePieces(sink, bytesOf(2 ** 21), { onEnd() {}, pace: { fastBytes } });
+    return lengths;
+  };
+  assertEquals([lengthsFor(2 ** 23), lengthsFor(2 ** 24)], [[2 ** 17], [2 ** 20]]);
+});

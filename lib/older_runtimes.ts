@@ -1,9 +1,9 @@
 /**
- * Adds the functions that the servers' code uses, and that Safari 16.4 lacks. `tests/page/later_features.ts` finds them.
+ * Adds the standard functions that the lab lacks in Safari 16.4, and the library in Node 20.
  * The library core-js has them, too, but its install script makes Deno print a warning in every build.
  */
 import { bytesToHex, hexToBytes } from "@noble/hashes/utils";
-import { groupBy } from "../../reports/group_by.ts";
+import { groupBy } from "./group_by.ts";
 
 type Items = Iterable<unknown>;
 
@@ -14,6 +14,13 @@ function add(owner: object, functions: object): void {
 }
 
 add(Map, { groupBy });
+add(Promise, {
+  withResolvers() {
+    const parts = {};
+    const promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
+    return { promise, ...parts };
+  },
+});
 add(Uint8Array, { fromHex: hexToBytes });
 add(Uint8Array.prototype, {
   toHex(this: Uint8Array) {
@@ -30,7 +37,7 @@ add(URL, {
   },
 });
 
-// The iterators of the lab are short, so these read all items at once.
+// The iterators of both are short, so these read all items at once.
 const iterators = Object.getPrototypeOf(Object.getPrototypeOf([].values()));
 for (const name of ["every", "filter", "find", "flatMap", "forEach", "map", "reduce", "some"] as const) {
   add(iterators, {
