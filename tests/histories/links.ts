@@ -46,7 +46,9 @@ export async function followLinks(played: Played): Promise<string[]> {
     const { name, shared, grant } = guest;
     const works = shares.some((share) => share.name === name);
     if (shared === undefined) continue;
-    const due = grant === undefined ? dueAfterEnd(played, guest) : dueAfter(played, shared);
+    // A restore may bring back files from the time in which the link had ended.
+    const isEndedAgain = guest.endedBy !== undefined && intent.writes?.some(({ isRestored }) => isRestored);
+    const due = grant === undefined ? dueAfterEnd(played, guest) : isEndedAgain ? undefined : dueAfter(played, shared);
     if (due !== undefined && due !== works) {
       wrong.push(`${name} to ${shared.place} ${works ? "works" : "does not work"}`);
     }

@@ -148,6 +148,21 @@ testWithNet("an undo does not let a link into a later folder", async () => {
   assertEquals(await home.works(guest), false);
 });
 
+testWithNet("a link that a restore has brought back ends again when the later folder returns", async () => {
+  await using home = await Home.start(["a/party"]);
+  const guest = await home.share("folder=a/&kind=read&private");
+  const at = Date.now();
+  await eventually(() => Date.now() > at + 1);
+  await home.do("DELETE a/");
+  await home.do("PUT a/tax");
+  let { id } = await home.do(`POST _ring/restore?at=${new Date(at + 1).toISOString()}`);
+  for (const works of [true, false, true, false, true]) {
+    assertEquals([await home.works(guest), (await home.send("GET a/tax", guest)).status === 200], [works, false]);
+    const undone = await home.do(`POST _ring/undo?id=${id}`);
+    id = undone.id;
+  }
+});
+
 testWithNet("a folder that is only emptied keeps its links, unless it goes with its files", async () => {
   await using home = await Home.start(["a/1"]);
   const [reader, adder] = [await home.share("folder=a/&kind=read"), await home.share("folder=a/&kind=add")];

@@ -13,6 +13,8 @@ export interface LinkNote {
   readonly command?: string | undefined;
   /** The stamp of the last write that has brought its files back. */
   readonly resumed?: Stamp | undefined;
+  /** The earlier ends, each with the write that has undone it. Files from between the two belong to another folder. */
+  readonly pauses?: readonly (readonly [ended: Stamp, resumed: Stamp])[] | undefined;
 }
 
 /** The file with the note of a link. */
@@ -35,7 +37,11 @@ export function decodeLinkNote(text: string, key: Stamp): LinkNote | undefined {
   if (!isJsonObject(value)) return { key, ended: key };
   if (value.key !== key) return undefined;
   const command = typeof value.command === "string" ? value.command : undefined;
-  return { key, ended: stampIn(value.ended), command, resumed: stampIn(value.resumed) };
+  const pauses = (Array.isArray(value.pauses) ? value.pauses : []).flatMap((pause) => {
+    const [ended, resumed] = Array.isArray(pause) ? pause.map(stampIn) : [];
+    return ended === undefined || resumed === undefined ? [] : [[ended, resumed] as const];
+  });
+  return { key, ended: stampIn(value.ended), command, resumed: stampIn(value.resumed), pauses };
 }
 
 function stampIn(value: unknown): Stamp | undefined {

@@ -6,7 +6,8 @@
  * 2. Versions and tombstones are dropped some day, so the result is stored in a note. The server that makes the deletion
  *    writes it before it answers. Otherwise a server writes it that has found the same end for a minute: while it
  *    receives missed writes in any order, it may see an end that never was.
- * 3. An undo or a restore that brings the files back replaces the note, and the link works again.
+ * 3. An undo or a restore that brings the files back replaces the note, and the link works again. One that brings
+ *    back a file from the time in between ends the link, before that file is written.
  *
  * A link does not follow a folder that is renamed: S3 and mirrors rename by copying and deleting, so the server would
  * have to guess the new name. The file of the key is never rewritten: after a partition, that could undo a click on End.
@@ -36,6 +37,9 @@ import type { Job } from "../jobs.ts";
 
 /** How often all links are checked, in milliseconds. */
 const sweepMs = 60_000;
+
+/** How often a link can be brought back. */
+const pausesMax = 100;
 
 /** How many keys or files are read at a time. */
 const pageRecords = 1000;
@@ -94,12 +98,15 @@ export class LinkEnds implements Job {
     if (links.length === 0) return await send(lines);
     const resumed = links.filter((link) => touched.has(link.place) ? this.#isBroughtBack(link, lines) : isUndone(link));
     const sent = undoes === undefined ? lines : lines.map((line) => this.#keepFolder(line, links));
+    const misled = links.filter((link) => this.#bringsOtherFile(link, lines));
+    const ended = stampAt(Date.now());
+    for (const link of misled) if (this.#endOf(link) === undefined) await this.#note(link, { ended });
     const answer = await send(sent);
     const { status, stamp = stampAt(Date.now()) } = answer;
     if (status >= 300) return answer;
     await this.#backend.past.whenReady();
     for (const link of links) {
-      if (resumed.includes(link)) await this.#resume(link, { lines, stamp });
+      if (resumed.includes(link) && !misled.includes(link)) await this.#resume(link, { lines, stamp });
       else if (this.#noteOf(link)?.ended !== undefined) continue;
       else if (isRemoved(link) || await this.#hasLostLastFile(link, sent)) {
         const deletion = lines.find(({ sha256 }) => sha256 === undefined);
@@ -180,6 +187,15 @@ export class LinkEnds implements Job {
     return versions.every(({ stamp }) => stamp < ended) && versions.some(isOfLink);
   }
 
+  /** Whether a write restores a version at the place of a link that was written while the link had ended. */
+  #bringsOtherFile(link: Link, lines: readonly ListedFile[]): boolean {
+    const { pauses = [] } = this.#noteOf(link) ?? {};
+    return pauses.length > 0 && lines.some((line) => {
+      const { stamp = "" } = line.sha256 !== undefined && !isOwnFile(line.name) && factOf(line, "restores") || {};
+      return isAt(link, line.name) && pauses.some(([ended, resumed]) => ended < stamp && stamp < resumed);
+    });
+  }
+
   /** Lets a link work again, unless its place has other files than those that a write has brought back. */
   async #resume(
     link: Link,
@@ -198,7 +214,9 @@ export class LinkEnds implements Job {
       after = files.length < pageRecords ? undefined : files.at(-1)?.name;
     }
     if (link.place.endsWith("/")) await markFolder(this.#backend, link.place);
-    await this.#note(link, { resumed: stamp });
+    const pauses = [...this.#noteOf(link)?.pauses ?? [], [ended || stamp, stamp] as const];
+    // Beyond the limit the link stays ended: the note has to be a small file.
+    if (pauses.length <= pausesMax) await this.#note(link, { resumed: stamp, pauses });
   }
 
   /** Keeps the folders of links if an undo deletes a file that has come after them, even if it is their only one. */
