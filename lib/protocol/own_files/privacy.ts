@@ -24,7 +24,7 @@ const publishedFiles = `${ownNames.privacy}files/`;
 export const publishedMax = 200;
 
 /** The name of the publication of a file, or of a folder, whose name ends with a slash. */
-function publicationOf(place: string): string {
+export function publicationOf(place: string): string {
   const name = place.normalize();
   return name.endsWith("/") ? publishedFolders + name.slice(0, -1) : publishedFiles + name;
 }

@@ -10,7 +10,10 @@
  */
 import { readStart } from "../../files/file_cache.ts";
 import type { Backend } from "../../files/server_backend.ts";
+import { markerNameOf } from "../../protocol/own_files/marker.ts";
+import { privateRingName, publicationOf } from "../../protocol/own_files/privacy.ts";
 import { type CommandKind, commandKindOf } from "../../protocol/records/command_kind.ts";
+import { foldersAbove } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -51,9 +54,17 @@ function lastVersionOfAsset(backend: Pick<Backend, "look" | "past">, name: strin
   const record = backend.look(name);
   if (record?.deleted !== true || Date.now() - stampMillis(record.stamp) > sentMs) return undefined;
   if (!deploys.includes(kindOf(record))) return undefined;
+  // It may have been private when it was deleted, and `ring public` does not name deleted files.
+  if (permissionsAbove(name).some((file) => (backend.look(file)?.stamp ?? "") > record.stamp)) return undefined;
   const [, last] = backend.past.versions(name);
   // An undo also takes back a file that was put by mistake.
   return last && (kindOf(record) === "deploy" || deploys.includes(kindOf(last))) ? last : undefined;
+}
+
+/** The ring's own files that say whether the folders above a file are private. */
+function permissionsAbove(name: string): string[] {
+  const folders = foldersAbove(name.normalize());
+  return [privateRingName, ...folders.map(markerNameOf), ...folders.map(publicationOf)];
 }
 
 function kindOf(record: FileRecord): CommandKind["type"] {
