@@ -35,7 +35,11 @@ const metadataBoxes = ["udta", "meta", "uuid", "free", "skip", "XMP_", "smta"];
 const knownInMovie = ["mvhd", "mvex", "iods", "ctab"];
 
 /** The tracks with pictures, sound and time. Others are left out: phones, action cameras and drones may record their way there. */
-const plainTracks = ["vide", "soun", "tmcd", "pict", "auxv"];
+const pictureTracks = ["vide", "pict", "auxv"];
+const plainTracks = [...pictureTracks, "soun", "tmcd"];
+
+/** The codecs whose frames have no Exif. Those of Motion JPEG do, which may also be called `mp4v`. */
+const plainCodecs = /^(?:avc[13]|hvc1|hev1|dv[ah][1ve]|av01|vp0[89]|s263|ap(?:c[hnso]|4[hx]))$/;
 
 /** The items of a photo that are pictures. */
 const pictureItems = ["hvc1", "av01", "grid", "iden", "iovl", "tmap"];
@@ -43,6 +47,9 @@ const pictureItems = ["hvc1", "av01", "grid", "iden", "iovl", "tmap"];
 /** The longest box that is read into memory, in bytes, and how deep boxes may be nested. */
 const boxBytesMax = 1024 * 1024;
 const depthMax = 8;
+
+/** The most bytes before the TIFF file of Exif: its name, and with some phones the head of a JPEG segment. */
+const exifHeadBytesMax = 10;
 
 /** The seconds from 1904, when the time of films begins, to 1970. */
 const epochSeconds = 2_082_844_800;
@@ -128,6 +135,10 @@ async function* partsOfMovie(
     else if (type === "mvhd") yield* dateOfMovie(await tree.contentOf(box));
     else if (type === "hdlr" && parent.type === "mdia") {
       tree.track = lettersOf((await tree.contentOf(box)).subarray(8, 12));
+    } else if (type === "stsd" && pictureTracks.includes(tree.track)) {
+      for await (const codec of tree.boxesIn({ ...box, start: box.start + 8 })) {
+        if (!plainCodecs.test(codec.type)) throw new UnknownLayout();
+      }
     } else if (type === "stsd" && !plainTracks.includes(tree.track)) {
       // An iPhone has further tracks, for faces and for how it was held, and names their contents here.
       const names = new TextDecoder("latin1").decode(await tree.contentOf(box));
@@ -204,7 +215,7 @@ async function* partsOfItems(tree: Tree, meta: Box): AsyncGenerator<Part> {
       // Exif begins with the distance to its TIFF file.
       const isExif = type === "Exif" && extents.length === 1;
       const distance = isExif ? viewOf(await tree.file.read(start, 4)).getUint32(0) : Infinity;
-      yield distance <= 6 ? exifPart({ start: start + 4 + distance, end }) : { start, end };
+      yield distance <= exifHeadBytesMax ? exifPart({ start: start + 4 + distance, end }) : { start, end };
     }
   }
 }

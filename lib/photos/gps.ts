@@ -8,7 +8,7 @@ import type { Problem } from "../files/problem.ts";
 import { withoutGps } from "../protocol/exif.ts";
 import type { BodyRange, BodyReader, ChunkOptions } from "../storage/store.ts";
 import { partsOfBoxes, UnknownLayout } from "./boxes.ts";
-import { type Format, formatOf, readRange, signatureBytes, Window, windowBytes } from "./format.ts";
+import { type Format, formatOf, lettersOf, readRange, signatureBytes, Window } from "./format.ts";
 import { type Part, partsOfJpeg, partsOfPng, partsOfWebp } from "./metadata.ts";
 
 /** The refusal of a file whose place cannot be left out. */
@@ -39,7 +39,7 @@ export async function removeGps(body: BodyReader): Promise<BodyReader | undefine
   if (body.size === 0) return body;
   const format = formatOf(await readRange(body, { start: 0, end: signatureBytes }));
   if (format === undefined) return undefined;
-  if (format === "gif") return await hasXmp(new Window(body)) ? undefined : body;
+  if (format === "gif") return await isPlainGif(new Window(body)) ? body : undefined;
   const findParts = partFinders[format];
   if (findParts === undefined) return undefined;
   const find = () => findReplaced(new Window(body), findParts);
@@ -54,13 +54,20 @@ export async function removeGps(body: BodyReader): Promise<BodyReader | undefine
   }
 }
 
-/** Whether a GIF file has XMP, the only standard way in which it can name a place. */
-async function hasXmp(file: Window): Promise<boolean> {
-  const [name, decoder] = ["XMP DataXMP", new TextDecoder("latin1")];
-  for (let at = 0; at < file.size; at += windowBytes - name.length) {
-    if (decoder.decode(await file.read(at, windowBytes)).includes(name)) return true;
+/** Whether a GIF file has only pictures and their timing: no comment, no XMP, and nothing after its end. */
+async function isPlainGif(file: Window): Promise<boolean> {
+  const byteAt = async (at: number) => (await file.read(at, 1))[0] ?? 0;
+  const paletteBytes = (flags: number) => flags & 0x80 ? 3 << (flags & 7) + 1 : 0;
+  for (let at = 13 + paletteBytes(await byteAt(10)); at < file.size; at++) {
+    const head = lettersOf(await file.read(at, 14));
+    if (head === ";") return true;
+    if (head.startsWith(",")) at += 11 + paletteBytes(head.charCodeAt(9));
+    else if (head.startsWith("!\xf9") || head === "!\xff\vNETSCAPE2.0") at += 2;
+    else return false;
+    // The content is a row of blocks that each begin with their length. The last is empty.
+    for (let length; (length = await byteAt(at)) > 0;) at += 1 + length;
   }
-  return false;
+  return true;
 }
 
 async function findReplaced(file: Window, findParts: (file: Window) => AsyncIterable<Part>): Promise<readonly Part[]> {

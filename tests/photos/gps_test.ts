@@ -22,6 +22,9 @@ const samples = {
   "a film of an action camera": filmWithTrack(box("gpmd")),
 };
 
+/** A GIF file of one pixel, without its last byte. */
+const gifStart = "GIF89a\x01\0\x01\0\x80\0\0rgbRGB!\xf9\x04\0\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0";
+
 /** The file as a guest gets it; `undefined` if it is refused. */
 async function send(bytes: Uint8Array, { start = 0 } = {}) {
   const reader = await removeGps(new BytesReader(new Uint8Array(bytes)));
@@ -59,12 +62,14 @@ Deno.test("a file whose place cannot be found for certain is refused", async () 
     film(track("meta", box("gpmd"))),
     film(track("meta", box("mebx", "com.apple.quicktime.location.ISO6709"))),
     film(box("gps ")),
+    ...["jpeg", "mp4v"].map((codec) => film(track("vide", box(codec)))),
+    ...["!\xfe\x06SECRET\0;", ";SECRET"].map((end) => join(gifStart, end)),
     join(box("ftyp", "isom"), box("moof"), filmWithTrack(box("gpmd"))),
     ...['{"latitude":48.1}', "1\n00:00:00,000 --> 00:00:00,033\n[latitude: 48.1]", "<svg/>"].map((one) => join(one)),
-    ...["II*\0 a raw photo", "\x1aE\xdf\xa3 Matroska", "GIF89a XMP DataXMP"].map((one) => join(one)),
+    ...["II*\0 a raw photo", "\x1aE\xdf\xa3 Matroska", `${gifStart}!\xff\vXMP DataXMP`].map((one) => join(one)),
   ];
   for (const file of refused) assertEquals(await send(file), undefined);
-  for (const text of ["", "GIF89a"]) assertEquals(`${await send(join(text))}`, text);
+  for (const text of ["", `${gifStart};`]) assertEquals((await send(join(text)))?.toString("latin1"), text);
 });
 
 Deno.test("a damaged file is sent with its size, or is refused", async () => {
