@@ -3,6 +3,7 @@ import { assertEquals } from "@std/assert";
 import { dirname, join } from "node:path";
 import { runAction } from "../../lib/cli/client/client_command.ts";
 import { ClientContext, type Outcome } from "../../lib/cli/client/client_context.ts";
+import { setAcl } from "../../lib/cli/client/private_command.ts";
 import { parseClientCommand, shortCommandFlags } from "../../lib/cli/flags/client_flags.ts";
 import { mirrorFolder, type MirrorOptions } from "../../lib/cli/mirror/mirror_command.ts";
 import { type AccessKey, createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
@@ -112,6 +113,14 @@ export class Owner {
   async mirrorOnce(line: string): Promise<string> {
     await using mirror = await this.mirror(line);
     return mirror.output;
+  }
+
+  /** Runs `ring private` or `ring public`, and returns its output. */
+  async set(line: string): Promise<string> {
+    const [verb, ...names] = line.split(" ");
+    const context = this.context();
+    await setAcl(context, names, verb === "private" ? "private" : "public-read");
+    return context.output;
   }
 
   /** Makes a folder private, or public. */

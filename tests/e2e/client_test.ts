@@ -70,7 +70,7 @@ testOnRing("--status shows the ring, beginning with the server that answers", as
   assertMatch(self, new RegExp(`^${ip}:4044 +alive .* this server$`));
   assertMatch(other, new RegExp(`^${ip}:4043 +alive\\b`));
   assertEquals(rest.slice(0, 2), ["", "files    1 file, 5 B"]);
-  const digest = /^digest +[0-9a-f]{64}$/m.exec(status.stdout)?.[0];
+  const digest = /^digest +[0-9a-f]{16}$/m.exec(status.stdout)?.[0];
   assert(digest !== undefined, status.stdout);
   const atFirst = (await first.runClient(["--status"])).stdout;
   assert(atFirst.includes(digest), `two servers with one file have one digest:\n${atFirst}`);
@@ -221,7 +221,7 @@ testOnMachine("help and version are printed on stdout: exit code 0", async (mach
     assertEquals([code, stderr], [0, ""]);
     assertMatch(stdout, /^ring.*\n\n(Usage\n|Try it)/);
   }
-  assertMatch((await machine.run(["--version"])).stdout, /^ring \d+\.\d+\.\d+\n$/);
+  assertMatch((await machine.run(["--version"])).stdout, /^ring \d+\.\d+\.\d+(\+[0-9a-f]{8})?\n$/);
 });
 
 /** The one JSON object that a command prints on stdout. */

@@ -1,19 +1,10 @@
 /** `ring private /` and `ring public` in a ring that is private as a whole, and its backups. */
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
-import { setAcl } from "../../../lib/cli/client/private_command.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../../lib/server/options.ts";
 import { describePrivacy } from "../../../lib/sync/access/private_ring.ts";
 import { Owner, testAsOwner } from "../../cli/owner.ts";
 import { ip, Ring } from "../../server/ring.ts";
-
-/** Runs `ring private` or `ring public`, and returns its output. */
-async function set(owner: Owner, line: string): Promise<string> {
-  const [verb, ...names] = line.split(" ");
-  const context = owner.context();
-  await setAcl(context, names, verb === "private" ? "private" : "public-read");
-  return context.output;
-}
 
 /** Puts files whose contents are their names. */
 async function put(owner: Owner, ...names: string[]): Promise<void> {
@@ -37,9 +28,9 @@ async function inNewRing(
 
 testAsOwner("a private ring shows only what is published, until it is closed", async (owner) => {
   await put(owner, "tax.txt", "poster.jpg", "www.txt", "www/.env", "www/a.txt");
-  await set(owner, "private /");
+  await owner.set("private /");
   assertMatch(
-    await set(owner, "public www/ poster.jpg"),
+    await owner.set("public www/ poster.jpg"),
     /2 files:\n {2}www\/a.txt\n {2}poster.jpg\n[^]*secrets.*\n {2}www\/.env/,
   );
   owner.save({ "site/a.txt": "www/a.txt", "site/b.txt": "b" });
@@ -49,38 +40,38 @@ testAsOwner("a private ring shows only what is published, until it is closed", a
     private: ["tax.txt", "www.txt", "www/.env"],
   });
   await put(owner, "poster.jpg");
-  assertStringIncludes(await set(owner, "private /"), "no longer public: poster.jpg www/");
+  assertStringIncludes(await owner.set("private /"), "no longer public: poster.jpg www/");
   await owner.assertFiles({ private: [...await owner.names()] });
 });
 
 testAsOwner("ring public / leaves private what was made so, and lists the rest", async (owner) => {
-  await set(owner, "private / docs/");
+  await owner.set("private / docs/");
   await put(owner, "a.txt", "docs/tax.txt", "docs/sub/b.txt", "notes/.env");
-  await assertRejects(() => set(owner, "public docs/sub/"), Error, 'as it is in "docs/"');
+  await assertRejects(() => owner.set("public docs/sub/"), Error, 'as it is in "docs/"');
   await move(owner, "docs/tax.txt", "tax.txt");
-  const output = await set(owner, "public /");
+  const output = await owner.set("public /");
   assertStringIncludes(output, "public /\nEverybody can now read 1 file:\n  a.txt\n");
   assertMatch(output, /No visitor can read 3 files: "docs\/sub\/b.txt"/);
   await owner.assertFiles({ public: ["a.txt"], private: ["docs/sub/b.txt", "notes/.env", "tax.txt"] });
 });
 
 testAsOwner("the folder of a private mirror stays private when the ring is opened", async (owner) => {
-  await set(owner, "private /");
+  await owner.set("private /");
   owner.save({ "docs/tax.txt": "tax" });
   await owner.mirrorOnce("~/docs --private");
-  await set(owner, "public /");
+  await owner.set("public /");
   await owner.assertFiles({ private: ["docs/tax.txt"] });
 });
 
 testAsOwner("a file that is moved into a published folder stays private", async (owner) => {
-  await set(owner, "private /");
+  await owner.set("private /");
   await put(owner, "draft.txt", "new/a.txt", "www/old.txt");
-  await set(owner, "public www/");
+  await owner.set("public www/");
   await move(owner, "draft.txt", "www/draft.txt");
   await move(owner, "www/old.txt", "www/older.txt");
   // Moves within the private part leave no trace.
   await move(owner, "new/", "blog/");
-  await set(owner, "public blog/");
+  await owner.set("public blog/");
   await owner.assertFiles({ public: ["blog/a.txt", "www/older.txt"], private: ["www/draft.txt"] });
 });
 
@@ -90,7 +81,7 @@ testAsOwner("neither an undo nor a restore opens a private ring", async (owner) 
   await owner.run("backup ~/public");
   owner.save({ "a.txt": "2" });
   await owner.run("put ~/a.txt");
-  await set(owner, "private /");
+  await owner.set("private /");
   for (const line of ["undo", "gc", "restore / --from ~/public"]) {
     await owner.run(line);
     await owner.assertFiles({ private: ["a.txt"] });
@@ -98,9 +89,9 @@ testAsOwner("neither an undo nor a restore opens a private ring", async (owner) 
 });
 
 testAsOwner("the backup of a private ring is private in every other ring", async (owner) => {
-  await set(owner, "private /");
+  await owner.set("private /");
   await put(owner, "photos/a.jpg", "tax.txt", "www/a.txt");
-  await set(owner, "public www/");
+  await owner.set("public www/");
   await owner.run("backup ~/backup");
   const same = { public: ["www/a.txt"], private: ["photos/a.jpg", "tax.txt"] };
   await inNewRing(owner, async (next) => {
@@ -123,16 +114,16 @@ testAsOwner("the backup of a private ring is private in every other ring", async
 
 testAsOwner("ring public / names the server whose flag will close the ring again", async (owner) => {
   await put(owner, "a.txt");
-  assertMatch(await set(owner, "public /"), /started with --private.*next start/);
+  assertMatch(await owner.set("public /"), /started with --private.*next start/);
   await owner.assertFiles({ public: ["a.txt"] });
 }, { web: { isPrivate: true } });
 
 testAsOwner("a ring without a secret cannot be private", async (owner) => {
-  await assertRejects(() => set(owner, "private /"), Error, "This ring has no secret");
+  await assertRejects(() => owner.set("private /"), Error, "This ring has no secret");
 }, { hasSecret: false });
 
 testAsOwner("ring private never calls a ring private that an older server shows", async (owner) => {
-  await set(owner, "private /");
+  await owner.set("private /");
   const status = await owner.context().ask((client) => client.status());
   const { withPrivateFlag: _, ...ofOlder } = status;
   const older = ["10.0.0.2:4043"];

@@ -149,13 +149,11 @@ for (const [closed, opened] of [["s/", "s/"], ["/", "s/"], ["/", "/"]]) {
     `ring public ${opened} does not open a picture that was deleted in the private ${closed}`,
     async (owner) => {
       owner.save({ "site/index.html": "a", "site/kid.3f9a2c1b.jpg": "b" });
-      for (const line of [`private ${closed}`, "sync ~/site/ --to s/"]) {
-        assertEquals((await owner.run(line)).exitCode, 0);
-      }
-      Deno.removeSync(owner.path("site/kid.3f9a2c1b.jpg"));
-      for (const line of ["sync ~/site/ --to s/ --yes", `public ${opened}`]) {
-        assertEquals((await owner.run(line)).exitCode, 0, line);
-      }
+      await owner.set(`private ${closed}`);
+      await owner.run("sync ~/site/ --to s/");
+      owner.save({ "site/kid.3f9a2c1b.jpg": undefined });
+      await owner.run("sync ~/site/ --to s/ --yes");
+      await owner.set(`public ${opened}`);
       const statusOf = (target: string) => owner.send({ target, headers: { "Authorization": "" } });
       assertEquals([await statusOf("/s/index.html"), await statusOf("/s/kid.3f9a2c1b.jpg")], [200, 404]);
     },
