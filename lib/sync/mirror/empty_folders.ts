@@ -24,6 +24,7 @@ import type { MirrorParts } from "./bookkeeping.ts";
 import { obstacles } from "./local_tree.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { RingStep } from "./plan.ts";
+import { closeRenamed, noteMarker } from "./private_folders.ts";
 import type { Renaming } from "./renamed_folders.ts";
 
 /** How long a folder must be empty, or gone, before the ring is changed, in milliseconds. */
@@ -64,6 +65,7 @@ export async function receiveFolders(parts: MirrorParts): Promise<void> {
         } else if (obstacle === undefined) {
           if (isNew) await writer.syncFolder(parentOf(name));
           state.noteFolder(name, { stamp: marker.stamp, isOwn: false });
+          noteMarker(name, marker, parts);
           if (isNew) report.printFile(`got ${name}/`);
         }
       }
@@ -232,7 +234,8 @@ async function mark(names: readonly string[], parts: MirrorParts): Promise<void>
   }
   const { places } = place.isPrivate ? { places: [] } : await selection.findListed(names.map((name) => `${name}/`));
   const isListed = (name: string) => places.some((place) => isWithin(ring.nameInRing(`${name}/`), place));
-  await changeEach(names.filter((name) => !isListed(name)), parts, async (client, name) => {
+  const closed = await closeRenamed(names.map((name) => `${name}/`), parts);
+  await changeEach(names.filter((name) => !isListed(name) && !closed.has(name)), parts, async (client, name) => {
     try {
       const empty = { size: 0, body: new Uint8Array(), replaces: "" };
       const { stamp = "", status } = await client.put(markerOf(name, parts), empty);

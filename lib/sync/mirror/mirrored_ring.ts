@@ -42,7 +42,7 @@ export class MirroredRing {
   /** The newest records that differ from the state. */
   readonly changed = new Map<string, FileRecord>();
   /** The newest markers that differ from the state, by the names of their folders. */
-  readonly markers = new Map<string, Pick<FileRecord, "stamp" | "deleted">>();
+  readonly markers = new Map<string, Pick<FileRecord, "stamp" | "deleted" | "more">>();
   /** The names that the ring has lost, so that the folder has to send them again. */
   readonly lost = new Set<string>();
   readonly #remote: Remote;

@@ -22,6 +22,7 @@ import { ConflictCopies } from "./conflict_copies.ts";
 import { filesOfDatabase, isLog, rewritesOfDatabases } from "./database_logs.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { Put, RingStep } from "./plan.ts";
+import { closeRenamed } from "./private_folders.ts";
 import { stepsToSend } from "./ring_steps.ts";
 import { askEach, listVersions } from "./ring_versions.ts";
 import { TaskQueue } from "./task_queue.ts";
@@ -45,6 +46,8 @@ export class RingChanges {
   readonly #books: Bookkeeping;
   readonly #copies: ConflictCopies;
   readonly #transfers: Transfers;
+  /** The moves that the ring has not made yet, by their new names. Another mirror may have moved the old name first. */
+  readonly #moves = new Map<string, Put>();
   /** The file whose upload was printed last, and that line. */
   #printed = { name: "", line: "" };
 
@@ -88,9 +91,17 @@ export class RingChanges {
     return { remote: remote.another(`mirror ${path}${names && conflictText}${names}`), contents };
   }
 
-  /** Turns the moves of files that the key may not delete into plain uploads. The deletions then fail by themselves. */
-  async withAllowedMoves(steps: readonly RingStep[]): Promise<readonly RingStep[]> {
+  /**
+   * Turns the moves of files that the key may not delete into plain uploads. The deletions then fail by themselves. An upload
+   * whose move has failed gets its old name, too.
+   */
+  async withAllowedMoves(planned: readonly RingStep[]): Promise<readonly RingStep[]> {
     const { remote, ring } = this.#parts;
+    const steps = planned.map((step) => {
+      const oldName = this.#moves.get(step.name)?.from;
+      const isPlain = step.type === "put" && (step.from ?? step.oldName) === undefined;
+      return isPlain && oldName !== undefined ? { ...step, oldName } : step;
+    });
     const moves = steps.filter((step) => step.type === "put").filter(({ from }) => from);
     const hasKey = (await remote.connectOptions()).secret?.user !== undefined;
     if (!hasKey || moves.length === 0) return steps;
@@ -173,6 +184,16 @@ export class RingChanges {
       for (const { name } of steps) this.#books.postpone(name, new LocalError(publicText(prefix)));
       return;
     }
+    const uploads = steps.filter((step) => step.type === "put").filter(({ from }) => from === undefined);
+    try {
+      await closeRenamed(uploads.map(({ name }) => name), this.#parts);
+    } catch (error) {
+      if (!(error instanceof RingError)) throw error;
+      return await this.#reconsider(steps, new Map(steps.map(({ name }) => [name, error])));
+    }
+    for (const step of steps) {
+      if (step.type === "put" && (step.from ?? step.name) !== step.name) this.#moves.set(step.name, step);
+    }
     const listed = await this.#parts.selection.findListed(puts);
     const privateParts = await planPrivate(remote, listed);
     await closeFolders(remote, privateParts);
@@ -234,6 +255,7 @@ export class RingChanges {
     const { report, writer, ring } = this.#parts;
     const { name } = step;
     ring.noteOwnChange();
+    this.#moves.delete(name);
     if (step.type === "remove") {
       this.#books.noteEqual(name, { stamp });
       return report.print(`deleted ${name} in the ring`);

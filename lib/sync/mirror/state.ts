@@ -55,6 +55,8 @@ type FactName =
   /** The place: see `mirrored_place.ts`. */
   | "from"
   | "private"
+  /** The private folders in a public mirror: see `private_folders.ts`. */
+  | "privateFolders"
   /** The path of the folder at the last start. */
   | "root"
   /** The version of `.ringignore`. */

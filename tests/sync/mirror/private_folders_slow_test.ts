@@ -1,0 +1,40 @@
+/** A private folder in a public mirror stays private, however it is renamed. */
+import { eventually } from "../../eventually.ts";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+
+function rename(owner: Owner, from: string, to: string): void {
+  Deno.renameSync(owner.path(from), owner.path(to));
+}
+
+async function waitForNames(owner: Owner, names: string): Promise<void> {
+  await eventually(async () => (await owner.names()).join(" ") === names, { what: names });
+}
+
+testAsOwner("a renamed private folder stays private if it was empty, or all its files have changed", async (owner) => {
+  owner.save({ "a/full/one": "1", "a/open": "2" });
+  for (const folder of ["site/full/", "site/empty/"]) await owner.mark(folder);
+  await owner.mirrorOnce("~/a --to site/");
+  rename(owner, "a/full", "a/new");
+  rename(owner, "a/empty", "a/later");
+  owner.save({ "a/new/one": "changed", "a/later/two": "new", "a/other/three": "3" });
+  await using _ = await owner.mirror("~/a");
+  await waitForNames(owner, "site/later/two site/new/one site/open site/other/three");
+  await owner.assertFiles({ private: ["site/later/two", "site/new/one"], public: ["site/open", "site/other/three"] });
+});
+
+testAsOwner("a private folder and a private file stay private if two mirrors rename them at once", async (owner) => {
+  owner.save({ "a/in/one": "1", "a/alone": "2", "b/keep": "3" });
+  await owner.mark("site/in/");
+  await owner.mirrorOnce("~/a --to site/");
+  await owner.set("private site/alone");
+  await using _first = await owner.mirror("~/a");
+  await using _second = await owner.mirror("~/b --to site/");
+  await waitForNames(owner, "site/alone site/in/one site/keep");
+  for (const machine of ["a", "b"]) {
+    rename(owner, `${machine}/in`, `${machine}/in-${machine}`);
+    rename(owner, `${machine}/alone`, `${machine}/alone-${machine}`);
+  }
+  const renamed = ["site/alone-a", "site/alone-b", "site/in-a/one", "site/in-b/one"];
+  await waitForNames(owner, [...renamed, "site/keep"].join(" "));
+  await owner.assertFiles({ private: renamed, public: ["site/keep"] });
+});
