@@ -16,7 +16,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { foldersOf, quoteText } from "../../protocol/records/name.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { diskError } from "../../storage/disk_error.ts";
 import { StoreFullError } from "../../storage/store.ts";
@@ -36,7 +36,7 @@ import { findRecord } from "../ring_files.ts";
 import { countText, numberText, sizeText } from "../words.ts";
 import { type BackedFile, readBackupList, writeBackupList } from "./backup_list.ts";
 import { backedFile, listRing, placeFiles } from "./backup_records.ts";
-import { beginBackup, closeFolder, finishBackup, listBackups } from "./kept_backups.ts";
+import { beginBackup, closeFolder, finishBackup, listBackups, nextOrder } from "./kept_backups.ts";
 
 /** A file is saved under this name in the folder of the backup until it is complete. */
 const partName = ".ring-0.part";
@@ -95,10 +95,13 @@ export async function makeBackup(
   using _lock = lockFolder(folder);
   const backup = new Backup(context, {
     folder: keep === undefined ? folder : await beginBackup(folder, context),
+    order: keep === undefined ? undefined : nextOrder(folder),
     tally,
   });
   const result = await backup.update({ yes });
-  return { ...result, folder: keep === undefined ? folder : finishBackup(folder, { keep, now: Date.now() }) };
+  if (keep === undefined) return { ...result, folder };
+  // An earlier backup may have the last good copy of a file that this one lacks.
+  return { ...result, folder: finishBackup(folder, { keep: backup.isComplete ? keep : Infinity, now: Date.now() }) };
 }
 
 async function makeFolder(path: string): Promise<void> {
@@ -129,15 +132,25 @@ function openLockFile(folder: string): Deno.FsFile {
 class Backup {
   readonly #context: Remote & Report;
   readonly #folder: string;
+  readonly #order: number | undefined;
   /** The files as they will be in the list, by their names. */
   readonly #files = new Map<string, BackedFile>();
   readonly #tally: BackupTally;
   #bytes = 0;
 
-  constructor(context: Remote & Report, { folder, tally }: { readonly folder: string; readonly tally: BackupTally }) {
+  constructor(
+    context: Remote & Report,
+    { folder, order, tally }: Pick<BackupOptions, "folder" | "tally"> & { readonly order: number | undefined },
+  ) {
     this.#context = context;
     this.#folder = folder;
+    this.#order = order;
     this.#tally = tally;
+  }
+
+  /** Whether all files have arrived. */
+  get isComplete(): boolean {
+    return !this.#files.values().some(({ isPending }) => isPending);
   }
 
   async update({ yes }: { readonly yes: boolean }): Promise<Omit<MadeBackup, "folder">> {
@@ -149,6 +162,8 @@ class Backup {
     const paths = new Set(files.map(({ path }) => path));
     const old = before.filter(({ path, text }) => text === undefined && !paths.has(path));
     if (!yes) this.#assertIntended(before, files);
+    this.#assertNoLinks([...old, ...files]);
+    this.#followMoves(old, files.filter(({ text }) => text === undefined));
     for (const { path } of old) this.#remove(path);
     const wanted = await this.#compare(files, before);
     if (wanted.length > 0) await this.#writeList();
@@ -196,6 +211,33 @@ class Backup {
         `${numberText(has)}. If that is right, add --yes; to bring the files back: ` +
         `ring restore / --from ${this.#folder}`,
     );
+  }
+
+  /** Throws if a folder of these files has become a symbolic link: the backup would change files outside its folder. */
+  #assertNoLinks(files: readonly BackedFile[]): void {
+    const paths = files.flatMap(({ path, text }) => text === undefined ? foldersOf(path) : []);
+    const link = new Set(paths).values().find((path) => statOf(join(this.#folder, path))?.isSymlink);
+    if (link === undefined) return;
+    throw new LocalError(`Cannot back up to ${quoteText(join(this.#folder, link))}: it is a symbolic link; remove it`);
+  }
+
+  /** Renames the files that were moved in the ring. The copy here may be the last good one. */
+  #followMoves(old: readonly BackedFile[], files: readonly BackedFile[]): void {
+    const gone = Map.groupBy(old.filter(({ isPending }) => !isPending), ({ sha256 }) => sha256);
+    for (const { sha256, path } of gone.size === 0 ? [] : files) {
+      const place = join(this.#folder, path);
+      const source = gone.has(sha256) && statOf(place) === undefined ? gone.get(sha256)?.pop() : undefined;
+      if (source === undefined) continue;
+      try {
+        Deno.mkdirSync(dirname(place), { recursive: true });
+        Deno.renameSync(join(this.#folder, source.path), place);
+      } catch (error) {
+        // The file is missing, or another one is in the way. It is downloaded then.
+        if (!isMissing(error) && !(error instanceof Deno.errors.AlreadyExists)) {
+          throw localFailure(error, "move a file");
+        }
+      }
+    }
   }
 
   /** Finds the files that the folder does not have yet. */
@@ -381,7 +423,7 @@ class Backup {
   }
 
   async #writeList(): Promise<void> {
-    await writeBackupList(this.#folder, this.#files.values());
+    await writeBackupList(this.#folder, this.#files.values(), this.#order);
   }
 }
 

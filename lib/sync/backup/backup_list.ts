@@ -3,7 +3,7 @@
  * for each file:
  *
  * ```
- * {"ringbackup":1,"made":"2026-12-21T01:00:04.117Z","about":"…"}
+ * {"ringbackup":1,"made":"2026-12-21T01:00:04.117Z","lines":4,"about":"…"}
  * {"name":"index.html","size":812,"sha256":"9f86…","type":"text/html; charset=utf-8","modified":"2026-12-19T…"}
  * {"name":"hr/may.txt",…,"facts":{"acl":"private","meta":{"author":"Ada"}}}
  * {"name":"about","path":"about.file",…}
@@ -13,6 +13,9 @@
  * `path` is there if the file has another path in the folder than its name in the ring (`lib/sync/folder/disk_paths.ts`). `text` is the
  * content of one of the ring's own files, which has no file in the folder: this one is the marker of an empty folder.
  * `pending` marks a file that had not arrived when the list was written: its path may have another content.
+ *
+ * `lines` shows whether the list was cut off: its last lines say which folders are private. Kept backups are sorted by
+ * `order`, or else by `made`. Earlier releases write neither `lines` nor `order`.
  */
 import { join } from "node:path";
 import {
@@ -29,6 +32,7 @@ import { withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import { ifFound } from "../../storage/data_directory.ts";
 import { readLines } from "../folder/read_file.ts";
 import { saveFile } from "../folder/part_files.ts";
 import { LocalError, localFailure } from "../local_error.ts";
@@ -41,6 +45,8 @@ const formatVersion = 1;
 
 const about = "What the folder cannot hold of the files of a ring. To bring them back: " +
   "ring restore / --from FOLDER";
+
+const advice = ". If there are earlier backups beside it, move its folder away; otherwise back up into a new folder";
 
 /** How many lines are written at a time. */
 const linesAtOnce = 1000;
@@ -83,14 +89,25 @@ function readFacts(value: unknown, at: string): string {
   throw new ProtocolError(400, `Cannot read ${at}: it is not an object`);
 }
 
-/** Writes the list of a backup into its folder. */
-export async function writeBackupList(folder: string, files: Iterable<BackedFile>): Promise<void> {
-  await saveFile(join(folder, backupListName), linesOf(files));
+/** Writes the list of a backup into its folder. `order` is a time in milliseconds, later than that of earlier backups. */
+export async function writeBackupList(folder: string, files: Iterable<BackedFile>, order?: number): Promise<void> {
+  await saveFile(join(folder, backupListName), linesOf([...files], order));
 }
 
-async function* linesOf(files: Iterable<BackedFile>): AsyncGenerator<Uint8Array> {
+/** The place of a backup among others, as a time in milliseconds; `undefined` if its list does not say. */
+export function readOrder(folder: string): number | undefined {
+  const start = new Uint8Array(256);
+  ifFound(() => {
+    using file = Deno.openSync(join(folder, backupListName));
+    file.readSync(start);
+  });
+  const [, made = "", order] = /"made":"([^"]+)"(?:,"order":(\d+))?/.exec(new TextDecoder().decode(start)) ?? [];
+  return Number(order ?? Date.parse(made)) || undefined;
+}
+
+async function* linesOf(files: readonly BackedFile[], order: number | undefined): AsyncGenerator<Uint8Array> {
   const encoder = new TextEncoder();
-  const first = { ringbackup: formatVersion, made: new Date(), about };
+  const first = { ringbackup: formatVersion, made: new Date(), order, lines: files.length, about };
   let lines = [JSON.stringify(first)];
   for (const file of files) {
     if (lines.length === linesAtOnce) {
@@ -125,13 +142,14 @@ export async function readBackupList(folder: string): Promise<readonly BackedFil
   const path = join(folder, backupListName);
   const what = `read the list of the backup in ${quoteText(path)}`;
   const files: BackedFile[] = [];
-  let number = 0;
+  let [number, announced] = [0, 0];
   try {
     for await (const line of readLines(path)) {
       number++;
       if (line.trim() === "") continue;
       const value: unknown = JSON.parse(line);
       if (isJsonObject(value) && "ringbackup" in value) {
+        announced = Number(value["lines"] ?? 0);
         if (value["ringbackup"] === formatVersion) continue;
         throw new LocalError(`Cannot ${what}: a newer version of ring has written it`);
       }
@@ -145,7 +163,8 @@ export async function readBackupList(folder: string): Promise<readonly BackedFil
         ...optional("isPending", pending),
       });
     }
-    return files;
+    if (files.length >= announced) return files;
+    throw new LocalError(`Cannot ${what}: it has only ${files.length} of its ${announced} files${advice}`);
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return undefined;
     if (error instanceof TypeError) {
@@ -153,7 +172,7 @@ export async function readBackupList(folder: string): Promise<readonly BackedFil
     }
     if (error instanceof SyntaxError || error instanceof ProtocolError) {
       const reason = error instanceof SyntaxError ? "it is not JSON" : error.message;
-      throw new LocalError(`Cannot ${what}: line ${number} is damaged (${reason})`, { cause: error });
+      throw new LocalError(`Cannot ${what}: line ${number} is damaged (${reason})${advice}`, { cause: error });
     }
     throw localFailure(error, what);
   }

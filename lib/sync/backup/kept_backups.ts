@@ -16,7 +16,7 @@ import { logger } from "../../log.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
-import { backupListName, readBackupList, writeBackupList } from "./backup_list.ts";
+import { backupListName, readBackupList, readOrder, writeBackupList } from "./backup_list.ts";
 
 const log = logger("client");
 
@@ -27,15 +27,22 @@ const probeName = ".ringlinks";
 
 const backupNames = /^\d{4}-\d\d-\d\d_\d\d-\d\d-\d\d$/;
 
-/** The kept backups in a folder, the oldest first. */
+/** The kept backups in a folder, the oldest first. Their names do not decide, as clocks and time zones change. */
 export function listBackups(folder: string): readonly string[] {
   try {
-    return [...Deno.readDirSync(folder)].filter(({ name, isDirectory }) => isDirectory && backupNames.test(name)).map((
-      { name },
-    ) => join(folder, name)).sort();
+    const paths = [...Deno.readDirSync(folder)].filter(({ name, isDirectory }) => isDirectory && backupNames.test(name))
+      .map(({ name }) => join(folder, name)).sort();
+    const orders = new Map(paths.map((path) => [path, readOrder(path) ?? 0]));
+    return paths.sort((a, b) => (orders.get(a) ?? 0) - (orders.get(b) ?? 0));
   } catch (error) {
     throw localFailure(error, `read the folder ${quoteText(folder)}`);
   }
+}
+
+/** The `order` of the next backup in a folder. */
+export function nextOrder(folder: string): number {
+  const last = listBackups(folder).at(-1);
+  return Math.max(Date.now(), ((last === undefined ? last : readOrder(last)) ?? 0) + 1);
 }
 
 /**

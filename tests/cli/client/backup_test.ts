@@ -1,5 +1,5 @@
 /** `ring backup`, and the other users of its machine. */
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { replaceMethod } from "../../server/double.ts";
 import { testAsOwner } from "../owner.ts";
 
@@ -48,4 +48,36 @@ testAsOwner("a backup can be at the top of a new disk", async (owner) => {
   await owner.run("put ~/a.txt");
   assertEquals((await owner.run("backup ~/disk")).exitCode, 0);
   assertEquals(Deno.readTextFileSync(owner.path("disk/a.txt")), "a");
+});
+
+testAsOwner("a backup renames a file that was moved, and downloads nothing", async (owner) => {
+  owner.save({ "a.txt": "a" });
+  await owner.run("put ~/a.txt");
+  await owner.run("backup ~/one");
+  await owner.send({ method: "MOVE", target: "/a.txt", headers: { Destination: "/b.txt" } });
+  assertEquals((await owner.run("backup ~/one")).json?.files, []);
+  assertEquals(Deno.readTextFileSync(owner.path("one/b.txt")), "a");
+});
+
+testAsOwner("the order of kept backups does not depend on their names", async (owner) => {
+  const namesIn = () => Array.from(Deno.readDirSync(owner.path("many")), ({ name }) => name);
+  for (const text of ["1", "2", "3"]) {
+    await owner.send({ method: "PUT", target: "/a.txt", body: text });
+    await owner.run("backup ~/many --keep 2");
+    if (text === "1") Deno.renameSync(owner.path(`many/${namesIn()[0]}`), owner.path("many/2999-01-01_00-00-00"));
+  }
+  assertEquals(namesIn().map((name) => Deno.readTextFileSync(owner.path(`many/${name}/a.txt`))).sort(), ["2", "3"]);
+});
+
+testAsOwner("a backup writes through no link, and a list that was cut off is not restored", async (owner) => {
+  owner.save({ "site/docs/a.txt": "a", "outside/a.txt": "other" });
+  await owner.mark("docs/");
+  await owner.run("put ~/site/");
+  await owner.run("backup ~/one");
+  owner.save({ "one/docs": undefined });
+  Deno.symlinkSync("../outside", owner.path("one/docs"));
+  await assertRejects(() => owner.run("backup ~/one"), Error, "it is a symbolic link");
+  assertEquals(Deno.readTextFileSync(owner.path("outside/a.txt")), "other");
+  owner.save({ "one/.ringbackup": Deno.readTextFileSync(owner.path("one/.ringbackup")).replace(/.*\n$/, "") });
+  await assertRejects(() => owner.run("restore / --from ~/one"), Error, "it has only");
 });
