@@ -171,6 +171,7 @@ export const quickFiles = {
   "ring/replication/writes_test.ts": () => import("./ring/replication/writes_test.ts"),
   "ring/stamp_test.ts": () => import("./ring/stamp_test.ts"),
   "ring/utc_text_test.ts": () => import("./ring/utc_text_test.ts"),
+  "server/access/lost_permissions_test.ts": () => import("./server/access/lost_permissions_test.ts"),
   "server/bad_input_test.ts": () => import("./server/bad_input_test.ts"),
   "server/bodies/body_connections_test.ts": () => import("./server/bodies/body_connections_test.ts"),
   "server/bodies/body_transfers_test.ts": () => import("./server/bodies/body_transfers_test.ts"),

@@ -141,6 +141,8 @@ export interface Backend extends FileBackend {
   /** Present if the client is a guest with a link (`lib/files/access/guest_view.ts`). */
   readonly isForGuest?: boolean;
   folderOf?(name: string): WebFolder;
+  /** Whether this server lacks a record because of damage. A damaged permission counts as closed. */
+  isDamaged?(name: string): boolean;
   /** The state of the link whose key has this record. Other keys never end in this way. */
   linkStateOf(key: FileRecord): LinkState;
   /**

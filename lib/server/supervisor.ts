@@ -80,7 +80,12 @@ export class Supervisor implements RunningServer {
       options.onSecret?.(secret);
     };
     const followed = { ...options, onSecret };
-    return supervisor = new Supervisor(await start(followed, false), followed, start);
+    const server = await start(followed, false).catch((error) => {
+      const cause = error instanceof ServerError ? error.cause : error;
+      if (cause instanceof StoreDamagedError) return start(followed, true);
+      throw error;
+    });
+    return supervisor = new Supervisor(server, followed, start);
   }
 
   get address(): Address {

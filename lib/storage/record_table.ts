@@ -65,6 +65,9 @@ export interface RecordPage {
 /** For how many bodies the row is remembered: those of two pages of records. */
 const bodyRowsMax = 2 * pageRecordsMax;
 
+/** How many names of damaged rows are remembered. */
+const removedMax = 10_000;
+
 /** The largest body that is read together with its record, in bytes. */
 const aheadBytesMax = 16 * 1024;
 
@@ -231,6 +234,8 @@ export class RecordTable {
   readonly #saveTotals: StatementSync;
   /** The rows of records that were read last: their bodies are often read next. */
   readonly #bodyRows = new BoundedMap<string, bigint>(bodyRowsMax);
+  /** The names of the last damaged rows that were removed. */
+  readonly #removed = new BoundedMap<string, true>(removedMax);
   /** The small file that `look` has found last, until its body is read; with the body if that was read ahead. */
   #looked: { readonly sha256: string; readonly body: unknown } | undefined;
   /** Whether the body of the file before was read, too. Then `look` reads both with one query. */
@@ -307,6 +312,12 @@ export class RecordTable {
   find(name: string): FoundRow | undefined {
     const row = this.#find.get(name);
     return row === undefined ? undefined : storedOf(row) ?? damagedOf(row);
+  }
+
+  /** See {@linkcode Store.isDamaged}. */
+  isDamaged(name: string): boolean {
+    const found = this.find(name);
+    return found === undefined ? this.#removed.has(name) : storedIn(found) === undefined;
   }
 
   /** Whether a record or version is still in its row. */
@@ -412,7 +423,8 @@ export class RecordTable {
   removeDamaged(damaged: readonly DamagedRow[]): void {
     if (damaged.length === 0) return;
     this.reindex();
-    for (const { id } of damaged) {
+    for (const { id, name } of damaged) {
+      this.#removed.set(name, true);
       const body = this.#bodyOfRow.get(id)?.body;
       this.#removeRow.run(id);
       if (body instanceof Uint8Array) this.restoreBody(sha256Of(body), body);

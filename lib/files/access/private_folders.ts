@@ -145,7 +145,8 @@ export class PrivateFolders {
     if (known !== undefined || privateOf.has(folder)) return known;
     const path = folder.slice(0, -1);
     const marker = this.#backend.look(ownNames.markers + path);
-    const found = isClosing(marker) ? folder : this.#privateOf(path.slice(0, path.lastIndexOf("/") + 1));
+    const isClosed = marker === undefined ? this.#backend.isDamaged?.(ownNames.markers + path) : isClosing(marker);
+    const found = isClosed ? folder : this.#privateOf(path.slice(0, path.lastIndexOf("/") + 1));
     privateOf.set(folder, found);
     return found;
   }

@@ -66,7 +66,8 @@ export class RingPrivacy {
           records.set(record.name, record);
         }
       }
-      this.#stored = { version, privacy: privacyOf([...records.values()]) };
+      const isDamaged = !records.has(privateRingName) && this.#backend.isDamaged?.(privateRingName);
+      this.#stored = { version, privacy: isDamaged ? closed : privacyOf([...records.values()]) };
     }
     return this.#stored.privacy;
   }

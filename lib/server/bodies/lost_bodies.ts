@@ -50,6 +50,8 @@ export interface LostBodiesOptions {
   >;
   readonly driver: Pick<Driver, "repair" | "members" | "isCurrent" | "fail">;
   readonly fetcher: Pick<Fetcher, "fetch" | "isMissingAt">;
+  /** Called for a damaged record that no server has. */
+  readonly onLostRecord?: (name: string) => Promise<void>;
 }
 
 /** Repairs the files and versions of one server, and remembers the lost ones. */
@@ -121,6 +123,7 @@ export class LostBodies {
       const sha256 = lost.includes(name) ? store.look(name)?.sha256 : undefined;
       if (sha256 !== undefined) this.#noteFailure(sha256);
       this.damage.noteFile(name, { isLost: lost.includes(name), hasRecord: sha256 !== undefined });
+      if (lost.includes(name) && sha256 === undefined) await this.#options.onLostRecord?.(name);
     }
     return lost;
   }

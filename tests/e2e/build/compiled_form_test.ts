@@ -7,7 +7,7 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { buildCompiled } from "../../../lib/build/executable.ts";
 import { compiledFlags, isolationFlags } from "../../../lib/build/permissions.ts";
-import { bundleStart, writeProgramFiles } from "../../../lib/build/program_files.ts";
+import { bundleStart, makePictureFiles, writeProgramFiles } from "../../../lib/build/program_files.ts";
 import { tryRing } from "../../../lib/build/trial.ts";
 import { eventually } from "../../eventually.ts";
 import { needsOwnNetwork, OwnNetwork } from "../../own_network.ts";
@@ -24,7 +24,7 @@ for await (const connection of server) { console.log("connected"); connection.cl
 
 testOnMachine("the compiled form is the same program as the others", async (machine, t) => {
   const compiled = await compiledCommand(machine);
-  await t.step("it passes the trial of the build: a server, a file and the page", async () => {
+  await t.step("it passes the trial of the build: a server, a file, a small picture and the page", async () => {
     assertEquals(await tryRing(compiled), undefined);
   });
 
@@ -104,6 +104,7 @@ async function compiledCommand(machine: Machine): Promise<readonly string[]> {
     ["start.js", await bundleStart(built)],
     ["ring.js", await Deno.readFile(ringBundle("ring"))],
     ["client.js", await Deno.readFile(ringBundle("client"))],
+    ...await makePictureFiles(),
   ]);
   const output = machine.path("ring");
   const untried = () => Promise.resolve(undefined);

@@ -1,0 +1,22 @@
+/** A permission that is damaged on all servers may have been private. So its place is closed, and the owner is told. */
+import { receiveFile, sourceOf } from "../../files/file_request.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { logger } from "../../log.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { privateRingName } from "../../protocol/own_files/privacy.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
+
+const log = logger("server");
+
+/** Writes the permission of a folder or of the ring again, as private. Does nothing for the names of other records. */
+export async function closeLostPlace(backend: Backend, name: string): Promise<void> {
+  const place = name === privateRingName ? "/" : placeOf(name);
+  if (!place?.endsWith("/")) return;
+  const put = await receiveFile(backend, { name, size: 0 }, sourceOf(new Uint8Array(0)));
+  const { answer } = await backend.request({ ...put, replaces: "", more: withFacts(undefined, { acl: "private" }) });
+  log.warn(() =>
+    answer.status < 300
+      ? `The permission of ${place} was damaged, so it is private now. If it was public, type: ring public ${place}`
+      : `The permission of ${place} is damaged, and cannot be stored: ${answer.error}. Type: ring private ${place}`
+  );
+}
