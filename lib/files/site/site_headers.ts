@@ -47,6 +47,8 @@ const unsupported: ReadonlyMap<string, string> = new Map([
 
 interface Rule {
   readonly path: string;
+  /** With its comment, which may also be a part of a name. Passwords protect both paths. */
+  readonly written: string;
   /** Values by name; `undefined` for a field to remove. */
   readonly fields: Map<string, string | undefined>;
   /**
@@ -83,8 +85,9 @@ export class SiteHeaders {
       let reason: string | undefined;
       let isFlaw = false;
       if (/^(?:\/|https?:\/\/)/i.test(content)) {
-        rule = { path: content, fields: new Map() };
-        reason = this.#table.add(content, rule);
+        const path = content.replace(/\s+#.*/, "");
+        rule = { path, written: content, fields: new Map() };
+        reason = this.#table.add(path, rule);
         lost = reason;
         isFlaw = /\sbasic[\W_]?auth\s*:/i.test(content);
         if (isFlaw) reason = "write the passwords into the next line";
@@ -127,14 +130,16 @@ export class SiteHeaders {
     return values;
   }
 
-  /** The passwords for a decoded path; `undefined` if everybody may read it. The longest rule decides. */
+  /**
+   * The passwords for a decoded path; `undefined` if everybody may read it. The rule for the innermost folder decides. An
+   * exception counts only if it is the longest rule, too: `/*.html` opens nothing in `/staff/*`, nor the other way round.
+   */
   protectionOf(path: string): Protection | undefined {
     if (!this.hasPasswords) return undefined;
-    const paths = addressesOf(path);
-    const rule = paths.flatMap((path) => this.#protected.match(path)).map(({ rule }) => rule).reduce<Rule | undefined>(
-      longer,
-      undefined,
-    );
+    const rules = addressesOf(path).flatMap((path) => this.#protected.match(path)).map(({ rule }) => rule);
+    const byLength = rules.toSorted((one, other) => one.path.length - other.path.length);
+    const innermost = byLength.toSorted((one, other) => depthOf(one) - depthOf(other)).at(-1);
+    const rule = innermost?.users === undefined ? byLength.at(-1) : innermost;
     if (rule?.users === undefined) return undefined;
     const setsCaching = this.#table.match(path).some(({ rule: other }) =>
       other.path.length >= rule.path.length && other.fields.get("Cache-Control") !== undefined
@@ -144,7 +149,7 @@ export class SiteHeaders {
 
   /** Adds a line with passwords. If it cannot be used, nobody can read the path without the ring's secret. */
   #addUsers(rule: Rule, line: string): string | undefined {
-    if (!("users" in rule)) this.#protected.add(rule.path, rule);
+    for (const path of "users" in rule ? [] : new Set([rule.path, rule.written])) this.#protected.add(path, rule);
     if (line.startsWith("!")) return void (rule.users = undefined);
     const [, value = ""] = /^basic-auth\s*:(.*)$/i.exec(line) ?? [];
     const users = parseUsers(value);
@@ -172,8 +177,10 @@ export function headersProblem(bytes: Uint8Array): string | undefined {
 const wrongPair = "write names with their passwords, in ASCII and without spaces: " +
   "Basic-Auth: ada:secret grace:hopper. Until then, only clients with the ring's secret can read this path";
 
-function longer(one: Rule | undefined, other: Rule): Rule {
-  return one === undefined || other.path.length >= one.path.length ? other : one;
+/** How much of a path a rule names before its first placeholder. A rule without one names all of it. */
+function depthOf({ path }: Rule): number {
+  const at = path.search(/\*|(?<=\/):[A-Za-z]/);
+  return at < 0 ? Number.MAX_SAFE_INTEGER : at;
 }
 
 /**

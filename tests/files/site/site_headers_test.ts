@@ -302,3 +302,19 @@ testWithNet("a PUT and a PROPFIND give a file the same tag as a GET", async () =
     assertEquals((await site.ask(change)).status, 204);
   }
 });
+
+Deno.test("a password holds below a comment, and against a rule that is only longer", () => {
+  const [staff, open] = ["\n Basic-Auth: boss:secret\n", "\n ! Basic-Auth\n"];
+  const rows = [
+    [`/hr/* # staff only${staff}`, "/hr/a.html"],
+    [`/hr #1/*${staff}`, "/hr #1/a.html"],
+    [`/hr/*${staff}/*.html${open}`, "/hr/a.html"],
+    [`/hr/*${staff}/*.html\n Basic-Auth: ada:other\n`, "/hr/a.html"],
+    [`/en/hr/*${staff}/:language/*${open}`, "/en/hr/a"],
+    [`/docs/${staff}/docs/*${open}`, "/docs/index.html"],
+    [`/*.secret${staff}/a/*${open}`, "/a/b.secret"],
+  ] as const;
+  const { users } = new SiteHeaders(`/*${staff}`).protectionOf("/a") ?? {};
+  assertEquals(users?.length, 1);
+  for (const [text, path] of rows) assertEquals(new SiteHeaders(text).protectionOf(path)?.users, users, text);
+});
