@@ -169,9 +169,13 @@ export function confidentialIn(bytes: Uint8Array, name = ""): string | undefined
   if (keyTexts.some((pattern) => pattern.test(text))) {
     return isAboutKeys(text, name) ? undefined : "a private key";
   }
-  if (keyNameIn(text.trim()) !== undefined) return "the password of a key";
-  return Secret.isGenerated(text.trim()) ? "the secret of a ring" : undefined;
+  const first = firstValue.exec(text)?.[1] ?? text.trim();
+  if (keyNameIn(first) !== undefined) return "the password of a key";
+  return Secret.isGenerated(first) ? "the secret of a ring" : undefined;
 }
+
+/** The secret in a file that ring has written: the first of several lines, or the field in the file of `ring join`. */
+const firstValue = /^(?:(?=ring\.)|\{\s*"addresses": \[[^\]]*\],\s*"secret": ")([\w.-]+)["\n]/;
 
 /** Files that people read in a browser, with their scripts and styles. Sphinx adds .txt to the sources of its pages. */
 const pageNames = /\.(x?html?|xht|[cm]?js|css|xml|svg|rss|atom|(mdx?|markdown|rst|adoc)(\.txt)?)$/i;

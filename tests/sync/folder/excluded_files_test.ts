@@ -38,6 +38,14 @@ Deno.test("the secret of a ring is recognized", () => {
   }
 });
 
+Deno.test("the files of ring join, and of a change of the secret, are recognized", () => {
+  const joined = (secret: string) => JSON.stringify({ addresses: ["10.0.0.1:4043"], secret, joinedAt: 1 }, null, 2);
+  assertEquals(confidentialIn(bytes(joined(`key.ci.${"a".repeat(43)}`))), "the password of a key");
+  for (const text of [joined(Secret.generate()), joined(secretOfAnOldRing), `${Secret.generate()}\nother\n`]) {
+    assertEquals(confidentialIn(bytes(text)), "the secret of a ring");
+  }
+});
+
 const others: [string, string | Uint8Array][] = [
   ["nothing", ""],
   ["a public key", publicKey.export({ type: "spki", format: "pem" }).toString()],
