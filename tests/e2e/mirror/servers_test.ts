@@ -69,6 +69,7 @@ testOnMachine("changes at two servers that were apart are all kept", async (mach
   for (const text of [/both\.txt 4 B/, /deleted\.txt 6 B/, /renamed\.txt 7 B/]) await a.says(text);
   await Promise.all([a.stop(), first.stop("SIGKILL")]);
   await b.start(await machine.startServer(["--port", `${second.port}`]));
+  await b.isEqual();
   for (const text of ["1", "of b"]) {
     b.save({ "both.txt": text });
     await b.says(new RegExp(`put both\\.txt ${text.length} B`));
