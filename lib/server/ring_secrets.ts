@@ -41,7 +41,7 @@ export class RingSecrets {
    */
   constructor(given: Secret, folder: string | undefined) {
     this.#folder = folder;
-    const [saved] = this.#read("secret-replaced").includes(hashOf(given)) ? this.#read("secret") : [];
+    const [saved] = folder !== undefined && isReplaced(folder, given) ? this.#read("secret") : [];
     this.#admitted = saved === undefined || given.is(saved) ? given : new Secret(saved);
     this.#others = this.#read("secret-others").map((text) => new Secret(text));
     if (this.#admitted === given) return;
@@ -122,6 +122,15 @@ export class RingSecrets {
 export function forgetOtherSecrets(folder: string): void {
   const path = `${folder}/secret-others`;
   if (readIfFound(path)) replaceFile(path, "");
+}
+
+/**
+ * Whether `ring secret change` has replaced this secret at the server with this folder.
+ *
+ * @throws An error of the system if the folder cannot be read.
+ */
+export function isReplaced(folder: string, secret: Secret): boolean {
+  return readIfFound(`${folder}/secret-replaced`)?.includes(hashOf(secret)) ?? false;
 }
 
 function hashOf(secret: Secret): string {

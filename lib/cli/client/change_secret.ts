@@ -93,6 +93,8 @@ async function changeSecret(context: ClientContext, given: GivenFlags): Promise<
   };
   await take("learn");
   await take("use");
+  // A running server that is left out would get the next writes, and could not report them.
+  if (left.some(isLive)) await take("finish");
   const mounts = await context.ask((client) => encryptMounts(client, change));
   await context.ask(removeKeysAndLogins);
   await take("finish");

@@ -33,6 +33,8 @@ export class ClientContext extends Remote implements Report {
   #progress: ProgressBar | undefined;
   #outputError: unknown;
   #lastRemark = "";
+  /** The connections that may be open. */
+  #clients: readonly RingClient[] = [];
 
   constructor(options: ClientOptions & FoundRing) {
     super(remoteOptionsOf(options));
@@ -85,13 +87,20 @@ export class ClientContext extends Remote implements Report {
       ring.joinedAt > joined.joinedAt &&
       (ring.secret.is(joined.secret.reveal()) || ring.addresses.some((address) => known.includes(address)))
     );
-    if (later !== undefined) this.useJoined(later);
-    return later !== undefined;
+    if (later === undefined) return false;
+    this.useJoined(later);
+    if (later.secret.is(joined.secret.reveal())) return true;
+    // A server with the former secret may be a stolen one.
+    for (const client of this.#clients) client.close();
+    this.remark("Using the new secret of the ring");
+    return true;
   }
 
   override async connect(): Promise<RingClient> {
     try {
-      return await super.connect();
+      const client = await super.connect();
+      this.#clients = [...this.#clients.filter((other) => other !== client && !other.closed), client];
+      return client;
     } catch (error) {
       this.onNoConnection?.(error);
       throw error;

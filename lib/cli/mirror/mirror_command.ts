@@ -54,6 +54,9 @@ const connectMsMax = 2000;
 /** The pause between two tries to reach the ring at a start, in milliseconds. */
 const reachMs = 2000;
 
+/** How often a mirror looks for a new `ring join`, in milliseconds. */
+const joinMs = 1000;
+
 /** The surroundings of a mirror. By default, they are those of the process. */
 export interface MirrorOptions {
   /** Ends the mirror, as Ctrl-C does. */
@@ -69,7 +72,8 @@ export async function mirrorFolder(
   { signal, clock = systemClock, watchFs = watchInThread }: MirrorOptions = {},
 ): Promise<Outcome> {
   const { folder, dryRun, data } = action;
-  const restart = followRing(context);
+  using following = followRing(context);
+  const { restart } = following;
   // A first start creates nothing if the folder or the ring cannot be used.
   const isFirst = await isFirstStart(folder);
   const status = isFirst
@@ -126,10 +130,10 @@ export async function mirrorFolder(
 }
 
 /**
- * Lets a mirror take up a new `ring join`. The signal aborts if only a new process can go on, as this one may not reach
+ * Lets a mirror take up a new `ring join`. `restart` aborts if only a new process can go on, as this one may not reach
  * a new server, or has read a secret that was changed since. The service of the mirror then starts it again.
  */
-function followRing(context: ClientContext): AbortSignal {
+function followRing(context: ClientContext): { readonly restart: AbortSignal } & Disposable {
   const restart = new AbortController();
   context.onNoConnection = (error) => {
     if (context.takeUpJoin()) return;
@@ -140,7 +144,17 @@ function followRing(context: ClientContext): AbortSignal {
       restart.abort(new LocalError(`${error.message}. ${remedy}`));
     }
   };
-  return restart.signal;
+  // Also while a server answers: it may be the one that `ring secret change` has left out.
+  const takeUp = () => {
+    try {
+      context.takeUpJoin();
+    } catch (error) {
+      if (!(error instanceof LocalError || error instanceof Deno.errors.PermissionDenied)) throw error;
+      context.remarkOnce(error.message);
+    }
+  };
+  const timer = context.isJoined ? setInterval(takeUp, joinMs) : undefined;
+  return { restart: restart.signal, [Symbol.dispose]: () => clearInterval(timer) };
 }
 
 /**

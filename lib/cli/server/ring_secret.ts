@@ -17,7 +17,7 @@ import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, isWildcard } from "../../ring/address.ts";
 import { ServerError, type ServerOptions } from "../../server/options.ts";
 import { findOwnHost } from "../../server/own_address.ts";
-import { forgetOtherSecrets } from "../../server/ring_secrets.ts";
+import { forgetOtherSecrets, isReplaced } from "../../server/ring_secrets.ts";
 import { exists } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { assertNoKey, parseSecret, readSecret, secretVariable } from "../credential_files.ts";
@@ -88,9 +88,13 @@ export async function findRingSecret(command: ServeCommand, { given, onNewSecret
   if ((inFile ?? saved.secret ?? invitation ?? inVariable) === undefined) {
     assertSecretNotNeeded(command, expected);
   }
-  const accepted = inFile === undefined && invitation !== undefined
+  const offered = inFile === undefined && invitation !== undefined
     ? await acceptIfNew(invitation, inFolder)
     : undefined;
+  // The server of a service's first invitation may be the one that `ring secret change` has left out.
+  const isFormer = offered !== undefined && hasData && inFolder !== undefined && isReplaced(expected, offered.secret);
+  if (isFormer) log.warn("The invitation is for a former secret of the ring: this server keeps the new one");
+  const accepted = isFormer ? undefined : offered;
   if (inFile !== undefined && invitation !== undefined && !isInvitationOf(invitation, inFile)) {
     log.warn(`The invitation is not for the secret in ${secretFile}, which this server uses. Remove one of the two`);
   }
@@ -114,7 +118,7 @@ export async function findRingSecret(command: ServeCommand, { given, onNewSecret
       { follow: { ...optional("via", via), onMove: (ip: string) => keepFlags(home, { ...flags, ip }) } }),
     // A service has its first invitation for years. That machine may be somebody else's by now.
     ...(invitation !== undefined && accepted === undefined && hasData &&
-      invitationFault(invitation.end, Date.now()) !== undefined && { isInvitationSpent: true }),
+      (isFormer || invitationFault(invitation.end, Date.now()) !== undefined) && { isInvitationSpent: true }),
     ...(hasData && isNewcomer(command) &&
       {
         joining: {

@@ -41,7 +41,7 @@ export class MirroredFolder implements AsyncDisposable {
   }
 
   /** Starts the process, and waits until it has reached the ring. */
-  async start(server: ServerProcess): Promise<void> {
+  async start(server: Pick<ServerProcess, "clientFlags">): Promise<void> {
     const { flags = [], wrapper = [], isFar = false } = this.options;
     const cwd = this.machine.path(isFar ? "far" : "");
     await Deno.mkdir(cwd, { recursive: true });
