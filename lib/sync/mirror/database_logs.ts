@@ -89,7 +89,7 @@ export function findDatabaseConflicts(
  */
 export function rewritesOfDatabases(
   steps: readonly RingStep[],
-  { state, selection }: Pick<MirrorParts, "state" | "selection">,
+  { state, selection, tree }: Pick<MirrorParts, "state" | "selection" | "tree">,
 ): readonly Put[] {
   const logs = steps.filter((step) =>
     step.type === "put" && step.replaces === "" && isLog(step.name) && changesRows(step)
@@ -99,6 +99,8 @@ export function rewritesOfDatabases(
   return [...Map.groupBy(logs, ({ name }) => databaseOf(name))].flatMap(([name, [log]]) => {
     const synced = state.findFile(name);
     if (synced === undefined || planned.has(name) || selection.reasonForFile(name)) return [];
+    // The deletion of this database still waits: a write would record the file as equal.
+    if (tree.findFacts(name) === undefined) return [];
     const { sha256, stamp, isExecutable } = synced;
     const series = { after: stamp, first: log?.series.first ?? "" };
     return { type: "put", name, sha256, replaces: stamp, series, isExecutable, from: name };

@@ -192,9 +192,9 @@ export class Machine implements Host {
   *reportErrors(): Generator<string> {
     const { state, stuck = [], stuckCount = 0 } = this.#mirror?.report ?? {};
     const here = [...this.folder.files.keys()];
-    const behind = here.filter((name) => isUnfinished(name) || hasTwin(name, here)).filter((name) =>
-      !this.folder.isIgnored(name)
-    );
+    const isUnsent = (name: string) => this.folder.files.get(name) !== this.#ring.files.get(name)?.content;
+    const behind = here.filter((name) => (isUnfinished(name) && isUnsent(name)) || hasTwin(name, here))
+      .filter((name) => !this.folder.isIgnored(name));
     for (const name of behind) {
       if (!this.reportsStuck(name)) yield `does not report that ${name} stays behind`;
     }
