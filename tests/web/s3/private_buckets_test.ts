@@ -249,3 +249,24 @@ testWithNet("programs for S3 get its errors for requests without a signature", a
   const buckets = await ask(portOf(ring), { target: "/", headers });
   assertEquals([buckets.status, textsIn(buckets, "Name")], [200, []]);
 });
+
+testWithNet("an upload in parts is not public if its bucket or its object was closed after its beginning", async () => {
+  await using ring = await startS3Ring();
+  const s3 = clientOf(ring);
+  await s3({ method: "PUT", target: "/b01" });
+  await s3({ method: "PUT", target: "/b01/closed", body: "old" });
+  const upload = async (name: string, closed?: string) => {
+    const begun = await s3({ method: "POST", target: `${name}?uploads`, headers: { "x-amz-acl": "public-read" } });
+    const target = `${name}?uploadId=${textsIn(begun, "UploadId")}`;
+    const etag = (await s3({ method: "PUT", target: `${target}&partNumber=1`, body: "new" })).header("etag");
+    if (closed) await s3({ method: "PUT", target: `${closed}?acl`, headers: { "x-amz-acl": "private" } });
+    const part = `<Part><PartNumber>1</PartNumber><ETag>${etag}</ETag></Part>`;
+    await s3({ method: "POST", target, body: `<CompleteMultipartUpload>${part}</CompleteMultipartUpload>` });
+    assertEquals((await s3(name)).text, "new");
+    return await statuses(ring, name);
+  };
+  assertEquals(await upload("/b01/open"), [200]);
+  assertEquals(await upload("/b01/closed", "/b01/closed"), [401]);
+  await s3({ method: "PUT", target: "/b01?acl", headers: { "x-amz-acl": "public-read" } });
+  assertEquals(await upload("/b01/late", "/b01"), [401]);
+});
