@@ -8,13 +8,15 @@
  * An undo and a restore are plans: a list of steps, one for each file, which the client then carries out. Each step is
  * a conditional write, so it does not overwrite what others have changed in the meantime.
  */
+import { isMade } from "../protocol/own_files/marker.ts";
+import { ownNames } from "../protocol/own_files/own_files.ts";
 import { commandTime } from "../protocol/records/command_id.ts";
 import { commandKindOf, undoneBy } from "../protocol/records/command_kind.ts";
 import { factOf } from "../protocol/records/facts.ts";
 import { isMirrorCommand, mirrorSaveText, type Origin, originOf } from "../protocol/records/origin.ts";
 import { logCommandsMax, logRecordsMax } from "../protocol/wire/history_messages.ts";
 import { isLoopback } from "../ring/address.ts";
-import { type FileRecord, pageOf, pageRecordsMax } from "../ring/file_record.ts";
+import { type FileRecord, newerOf, pageOf, pageRecordsMax } from "../ring/file_record.ts";
 import type {
   HistoryRequest,
   ListAnswer,
@@ -25,7 +27,7 @@ import type {
 } from "../ring/request.ts";
 import { type Stamp, stampMillis } from "../ring/stamp.ts";
 import { utcText } from "../ring/utc_text.ts";
-import type { LogPage, Store } from "../storage/store.ts";
+import type { LogPage, ScanOptions, Store } from "../storage/store.ts";
 import { compareName } from "../storage/store_rules.ts";
 import { compareStamps, formatLogCursor, hasVersions, readLogCursor } from "../storage/version_rules.ts";
 import { Turns } from "../turn.ts";
@@ -258,16 +260,19 @@ export class History {
   /** Plans an undo without an ID. It never takes back what a mirror has saved: that would change every mirrored folder. */
   async #planUndoOfLast(client: string): Promise<PlanAnswer> {
     let lastSave: DatedCommand | undefined;
+    const marked = await this.#findLastMarking(client);
     for await (const command of this.#lastOf(client)) {
       if (isMirrorCommand(command)) {
         lastSave ??= command;
         continue;
       }
-      const { what = "" } = command;
+      const isMarkingLater = marked !== undefined && marked.time > command.time;
+      const { what = "" } = isMarkingLater ? marked : command;
       const plan = await this.#planUndoOf(command);
-      const changesContent = plan.steps.some(({ item, to, lost, changed }) =>
-        !lost && !changed && !haveSameContent(to, this.versions(item)[0])
-      );
+      const changesContent = !isMarkingLater &&
+        plan.steps.some(({ item, to, lost, changed }) =>
+          !lost && !changed && !haveSameContent(to, this.versions(item)[0])
+        );
       // To undo an older command instead could delete a whole site.
       const how = changesContent ? undefined : howToTakeBack(what);
       if (how !== undefined) {
@@ -289,6 +294,24 @@ export class History {
         ? "This server keeps no older versions (--keep-versions 0)"
         : `There is no command from this machine (${client}) that could be undone; \`ring log\` shows all`,
     );
+  }
+
+  /** A client's last `ring private` or `ring public` of a folder. The log lacks it, as markers have no versions. */
+  async #findLastMarking(client: string): Promise<Pick<DatedCommand, "what" | "time"> | undefined> {
+    let last: FileRecord | undefined;
+    const turns = new Turns();
+    for (let after: string | undefined = ""; after !== undefined; await turns.share()) {
+      const query: ScanOptions = { prefix: ownNames.markers, after, limit: pageRecordsMax, tombstones: false };
+      const markers = this.#read((store) => store.scan(query));
+      for (const marker of markers) {
+        const { by = "", ...origin } = originOf(marker);
+        const { type } = commandKindOf(origin);
+        const isMarking = type === "public" || (type === "private" && !isMade(marker));
+        if (isMarking && isSameMachine(by, client)) last = newerOf(last, marker);
+      }
+      after = markers.at(-1)?.name;
+    }
+    return last && { ...originOf(last), time: stampMillis(last.stamp) };
   }
 
   /** Whether a client asks for the lost files of a command, and no version has been dropped since that began. */

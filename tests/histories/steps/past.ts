@@ -16,6 +16,9 @@ interface Undo {
   readonly isAtFull?: true;
 }
 
+/** The steps that may run `ring private` or `ring public`. That is the last command, even if it has changed nothing. */
+const markingSteps = ["private", "public", "link", "privateMirror", "download"];
+
 /** Takes back the command of an earlier step. */
 export const undo: StepKind<Undo> = {
   weight: 22,
@@ -33,7 +36,9 @@ export const undo: StepKind<Undo> = {
     const isLastChange = model.lastChange === step &&
       namesIn(before, after).filter(isInRing).some((name) => before.get(name)?.content !== after.get(name)?.content);
     // Without an ID, `ring undo` takes the last command of this machine that is no undo, and no mirror's.
-    const isLast = isLastChange && past.by === "owner" && !["undo", "mirror", "privateMirror"].includes(past.do);
+    const isMarkedLater = [...model.steps].some(([id, later]) => id > step && markingSteps.includes(later.do));
+    const isLast = isLastChange && !isMarkedLater && past.by === "owner" &&
+      !["undo", "mirror", "privateMirror"].includes(past.do);
     const changed = namesIn(before, after).filter((name) => before.get(name) !== after.get(name));
     const writes = changed.filter(isInRing).flatMap((name) => {
       // A file that has another content by now stays. With the same content in a newer record, both are right.

@@ -1,5 +1,5 @@
 /** `ring public` of a folder with a person's files. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { setAcl } from "../../../lib/cli/client/private_command.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { testAsOwner } from "../../cli/owner.ts";
@@ -33,4 +33,31 @@ testAsOwner("the switch on the page keeps secrets private by their names", async
   await owner.mirrorOnce("~/docs --private");
   await owner.send({ method: "POST", target: "/_ring/access?folder=docs/&acl=public" });
   await owner.assertFiles({ public: ["docs/a.txt"], private: ["docs/.ssh/config", "docs/a.kdbx"] });
+});
+
+testAsOwner("ring undo after ring public or ring private of a folder leaves the earlier put", async (owner) => {
+  owner.save({ "docs/a.txt": "a" });
+  await owner.run("put ~/docs");
+  for (const [verb, opposite] of [["private", "public"], ["public", "private"]]) {
+    await owner.set(`${verb} docs/`);
+    const error = await owner.run("undo --yes").then(({ output }) => output, String);
+    assertStringIncludes(error, `which \`ring ${opposite} docs/\` takes back`);
+    assertEquals(await owner.names(), ["docs/a.txt"]);
+  }
+  owner.save({ "docs/b.txt": "b" });
+  await owner.run("put ~/docs");
+  await owner.run("undo --yes");
+  assertEquals(await owner.names(), ["docs/a.txt"]);
+});
+
+testAsOwner("ring public opens a folder with its past, but a purged file stays away", async (owner) => {
+  owner.save({ "docs/a.txt": "a", "docs/b.txt": "b" });
+  await owner.mark("docs/");
+  await owner.run("put ~/docs");
+  const time = new Date().toISOString();
+  await owner.run("delete docs/a.txt");
+  await owner.run("purge docs/b.txt");
+  await owner.set("public docs/");
+  await owner.run(`restore docs/ --at ${time}`);
+  await owner.assertFiles({ public: ["docs/a.txt"] });
 });
