@@ -120,7 +120,7 @@ export class SiteHeaders {
 
   #find(path: string): ReplyFields {
     const values: Record<string, string> = {};
-    const matches = [...this.#table.match(path)].sort((one, other) => one.rule.path.length - other.rule.path.length);
+    const matches = [...this.#table.match(path)].sort((one, other) => rankOf(one.rule) - rankOf(other.rule));
     for (const { rule, captures } of matches) {
       for (const [name, value] of rule.fields) {
         if (value === undefined) delete values[name];
@@ -176,6 +176,11 @@ export function headersProblem(bytes: Uint8Array): string | undefined {
 
 const wrongPair = "write names with their passwords, in ASCII and without spaces: " +
   "Basic-Auth: ada:secret grace:hopper. Until then, only clients with the ring's secret can read this path";
+
+/** Orders the rules for one header field by their length. `/docs/` comes after `/docs/*`, which only looks longer. */
+function rankOf({ path }: Rule): number {
+  return path.endsWith("*") ? path.length - 1.5 : path.length;
+}
 
 /** How much of a path a rule names before its first placeholder. A rule without one names all of it. */
 function depthOf({ path }: Rule): number {

@@ -32,6 +32,14 @@ Deno.test("a path gets the fields of all its rules in _headers; the longest path
   assertEquals(headers.problems, []);
 });
 
+Deno.test("the path of a start page counts before that of its whole folder, in both orders", () => {
+  const rules = ["/*\n X-A: all", "/\n X-A: home", "/docs/*\n X-A: docs", "/docs/\n X-A: start"];
+  for (const text of [rules.join("\n"), rules.toReversed().join("\n")]) {
+    const found = ["/a", "/", "/docs/a", "/docs/"].map((path) => new SiteHeaders(text).find(path)["X-A"]);
+    assertEquals(found, ["all", "home", "docs", "start"]);
+  }
+});
+
 const wrongPasswords =
   "write names with their passwords, in ASCII and without spaces: Basic-Auth: ada:secret grace:hopper. " +
   "Until then, only clients with the ring's secret can read this path";
