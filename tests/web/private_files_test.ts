@@ -128,6 +128,26 @@ for (const isPrivate of [true, false]) {
   });
 }
 
+testWithNet("a program that stores files gets neither a redirect nor the start page of an application", async () => {
+  const { site, key } = await openVault({ spa: true });
+  await using _ = site;
+  site.backend.put("index.html", "app");
+  site.backend.put("_redirects", "/* /index.html 200!");
+  const get = async (target: string, headers: HttpRequest["headers"]) => {
+    const { status, text } = await site.ask({ target, headers });
+    return status === 200 ? text : status;
+  };
+  const [owner, reader, dav] = [basic("ring", secretText), basic("reader", key), { "Depth": "0" }];
+  assertEquals(await get("/vault/a.txt", owner), hidden);
+  assertEquals(await get("/vault/state", owner), 404);
+  assertEquals(await get("/backups/config", { ...owner, ...restic }), 404);
+  assertEquals(await get("/open/forced", { ...owner, ...dav }), "open");
+  assertEquals(await get("/open/forced", { ...reader, ...dav }), "open");
+  assertEquals(await get("/open/forced", dav), "app");
+  assertEquals(await get("/open/forced", owner), "app");
+  assertEquals(await get("/vault/route", { ...owner, "User-Agent": "Mozilla/5.0 Gecko/20100101" }), "app");
+});
+
 const depth = (number: string) => ({ method: "PROPFIND", headers: { "Depth": number } });
 const json = { headers: { "Accept": "application/json" } };
 const s3 = { headers: { "amz-sdk-invocation-id": "1" } };

@@ -109,6 +109,13 @@ testOnMachine("s3cmd can upload, copy and delete files, and make signed links", 
   assertEquals(await (await fetch(link)).text(), "home");
   await s3cmd(first, "get", "s3://site/large", "back");
   assertEquals(await Deno.readTextFile(`${cwd}/back`), large);
+  await s3cmd(first, "setacl", "--acl-public", "s3://site/copy");
+  for (const [flags, status] of [[[], 200], [["--acl-private"], 401]] as const) {
+    await s3cmd(first, "cp", ...flags, "s3://site/copy", `s3://site/${status}`);
+    const answer = await fetch(new URL(`/site/${status}`, webOrigin(first)));
+    await answer.body?.cancel();
+    assertEquals(answer.status, status);
+  }
   await s3cmd(second, "del", "--recursive", "--force", "s3://site");
   assertStringIncludes(await s3cmd(first, "ls"), "s3://site");
 }, needsProgram("s3cmd"));
