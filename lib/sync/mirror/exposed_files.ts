@@ -1,8 +1,11 @@
 /**
  * Warns about a private file that may have come back renamed and changed. A mirror knows a renamed file by its content, so
  * a changed one counts as new, and is public. Only the user knows whether it is the same file.
+ *
+ * A file that comes back unchanged stays private. It may have had a name meanwhile that takes no part, such as `a.txt~`.
  */
 import { extname } from "node:path";
+import { emptySha256 } from "../../ring/file_record.ts";
 import { isProtected } from "../public_places.ts";
 import { namesText, shellWord } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
@@ -17,6 +20,7 @@ const rememberedMax = 100;
 /** A name, and when it was deleted or added, by the monotonic clock. */
 interface Dated {
   readonly name: string;
+  readonly sha256: string;
   readonly at: number;
 }
 
@@ -31,6 +35,17 @@ export class ExposedFiles {
     this.#parts = parts;
   }
 
+  /** Gives a new file the name of a deleted private one with the same content as its old name. */
+  withOldNames(steps: readonly RingStep[]): readonly RingStep[] {
+    const oldNames = new Map(this.#deleted.map(({ sha256, name }) => [sha256, name]));
+    oldNames.delete(emptySha256);
+    return steps.map((step) => {
+      if (step.type !== "put" || step.replaces || step.from || step.oldName) return step;
+      const oldName = oldNames.get(step.sha256) ?? step.name;
+      return oldName === step.name ? step : { ...step, oldName };
+    });
+  }
+
   /** Notes steps before they are carried out. */
   async noteSteps(steps: readonly RingStep[]): Promise<void> {
     const { remote, ring, place, clock } = this.#parts;
@@ -39,12 +54,14 @@ export class ExposedFiles {
     const puts = steps.filter((step) => step.type === "put");
     const renamed = new Set(puts.map(({ from, oldName }) => from ?? oldName));
     const added = puts.filter(({ replaces, from, oldName }) => !replaces && !from && !oldName);
-    this.#added = [...this.#added, ...added.map(({ name }) => ({ name, at }))].slice(-rememberedMax);
+    this.#added = [...this.#added, ...added.map(({ name, sha256 }) => ({ name, sha256, at }))].slice(-rememberedMax);
     const deleted = steps.filter(({ type, name }) => type === "remove" && !renamed.has(name)).slice(0, rememberedMax);
     if (deleted.length === 0) return;
     const closed = await remote.ask((client) =>
       Promise.all(
-        deleted.map(async ({ name }) => await isProtected(client, ring.nameInRing(name)) ? [{ name, at }] : []),
+        deleted.map(async ({ name, sha256 }) =>
+          await isProtected(client, ring.nameInRing(name)) ? [{ name, sha256, at }] : []
+        ),
       )
     );
     this.#deleted = [...this.#deleted, ...closed.flat()].slice(-rememberedMax);

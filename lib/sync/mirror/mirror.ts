@@ -278,7 +278,7 @@ export class Mirror {
     const databases = findDatabaseConflicts(whole, this.#parts);
     for (const name of databases) await this.#folderChanges.keepDatabase(name);
     if (databases.length > 0) return alarm.ring();
-    const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(whole.ring) };
+    const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(this.#exposed.withOldNames(whole.ring)) };
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
     if (await this.#ringChanges.beginRenamed(plan.ring, contents)) return alarm.ring();
     for (const { name, record } of plan.notes) {

@@ -274,9 +274,10 @@ export class MirroredFolder implements Disposable {
       }
       // Each download causes events.
       const isChanged = isKnown
-        ? this.changed.has(name) || this.doubted.has(name) || !this.#isSynced(name)
+        ? this.doubted.has(name) || !this.#isSynced(name)
         : type === "file" && this.#takesPart(name, search);
-      if (isChanged) this.changed.set(name, at);
+      // A new file may be renamed while it is sent. The state does not have it yet.
+      if (isChanged || this.changed.has(name)) this.changed.set(name, at);
       if (type === "file") search.seen.add(name);
       if (type === "reserved") this.passedOver.add(name);
       if (type === "folder" && this.#takesPart(`${name}/`, search)) {

@@ -36,6 +36,10 @@ export function* findRenamedFolders(
     return old?.type === "erase" && next?.type === "get" && next.sha256 === undefined &&
       next.record.sha256 === old.sha256 && tree.isUnchanged(name, contents.get(name)?.facts);
   };
+  // A deleted folder and a new one may have an equal file, such as a licence.
+  const erased = steps.filter(({ type }) => type === "erase").map(({ name }) => name);
+  const areMostMoved = ({ from }: Renaming) =>
+    2 * [...state.names(from)].length >= erased.filter((name) => name.startsWith(`${from}/`)).length;
   const tried = new Set<string>();
   for (const step of steps) {
     const source = step.type === "get" ? byName.get(step.from ?? "") : undefined;
@@ -49,7 +53,7 @@ export function* findRenamedFolders(
       tried.add(JSON.stringify(renaming));
       // Older mirrors and S3 do not say whether the folder is gone. Mirrors mark a folder that stays.
       const isGone = removes === undefined
-        ? !state.findFolder(from)?.stamp
+        ? !state.findFolder(from)?.stamp && areMostMoved(renaming)
         : removes > 0 && removes <= depthOf(ring.nameInRing(`${from}/`));
       const isRenamed = isGone && isFree(renaming, parts) &&
         state.names(from).every((name) => isMoved(name, renaming)) &&

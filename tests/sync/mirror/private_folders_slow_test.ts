@@ -1,6 +1,7 @@
 /** A private folder in a public mirror stays private, however it is renamed. */
 import { eventually } from "../../eventually.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { PlayedMirrors } from "./played_mirrors.ts";
 
 function rename(owner: Owner, from: string, to: string): void {
   Deno.renameSync(owner.path(from), owner.path(to));
@@ -37,4 +38,30 @@ testAsOwner("a private folder and a private file stay private if two mirrors ren
   const renamed = ["site/alone-a", "site/alone-b", "site/in-a/one", "site/in-b/one"];
   await waitForNames(owner, [...renamed, "site/keep"].join(" "));
   await owner.assertFiles({ private: renamed, public: ["site/keep"] });
+});
+
+testAsOwner("a private file stays private if it is renamed again while its rename is sent", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  await owner.mark("in/");
+  owner.save({ "a/in/one": "1", "a/in/stays": "2" });
+  await mirrors.pass(3000);
+  mirrors.a.slowLine = { ms: 5000, bytesMin: 0 };
+  rename(owner, "a/in/one", "a/first");
+  await mirrors.pass(1000);
+  rename(owner, "a/first", "a/second");
+  await mirrors.pass(60_000);
+  await owner.assertFiles({ private: ["in/stays", "second"] });
+});
+
+testAsOwner("a private file stays private if it has a hidden name for a while", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  await owner.mark("in/");
+  owner.save({ "a/in/one": "1", "a/open": "2" });
+  await mirrors.pass(3000);
+  rename(owner, "a/in/one", "a/.one");
+  await mirrors.pass(30_000);
+  await owner.assertFiles({ public: ["open"] });
+  rename(owner, "a/.one", "a/one");
+  await mirrors.pass(3000);
+  await owner.assertFiles({ private: ["one"], public: ["open"] });
 });

@@ -47,6 +47,21 @@ testAsOwner("a folder is not renamed if it stays, or if an ignored file would be
   assertEquals(await owner.names(), ["new/a.txt", "other/b.txt"]);
 });
 
+testAsOwner("a deleted folder is not renamed to a new one that has one equal file", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "a/old/LICENSE": "text", "a/old/a.txt": "a", "a/old/b.txt": "b", "b/old/.git/HEAD": "old" });
+  owner.save({ "a/1": "1", "a/2": "2", "a/3": "3" });
+  await mirrors.pass(3000);
+  await mirrors.b.stop();
+  owner.save({ "a/old": undefined });
+  await mirrors.pass(30_000);
+  owner.save({ "a/new/LICENSE": "text" });
+  await mirrors.pass(3000);
+  await mirrors.b.start(0);
+  await mirrors.pass(30_000);
+  mirrors.assertTexts({ "b/old/.git/HEAD": "old", "b/new/.git/HEAD": undefined, "b/new/LICENSE": "text" });
+});
+
 testAsOwner("two folders that swap names are noticed, also with equal sizes and dates", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const texts = { "a/blue/sub/v.txt": "1", "a/green/sub/v.txt": "2" };
