@@ -153,6 +153,19 @@ testOnMachine("a backup refuses to lose most files, to mix with others, and a ke
   for (const name of ["a", "b", "c"]) await send(ring, `DELETE /${name}`);
   for (const name of ["a2", "b2", "c2"]) await send(ring, `PUT /${name}`, name);
   assertEquals((await run(machine, ring, "backup", "site")).code, 0);
+  const deploy = async (names: readonly string[]) => {
+    const folder = machine.path(crypto.randomUUID());
+    await Deno.mkdir(folder);
+    for (const name of names) await Deno.writeTextFile(`${folder}/${name}`, name);
+    assertEquals((await run(machine, ring, "sync", folder, "--yes")).code, 0);
+    return await run(machine, ring, "backup", "site");
+  };
+  const five = [1, 2, 3, 4, 5];
+  assertEquals((await deploy(five.map((number) => `app.${number}f9a2c1b.js`))).code, 0);
+  assertEquals((await deploy(five.map((number) => `good${number}`))).code, 0);
+  const wrong = await deploy(five.map((number) => `wrong${number}`));
+  assertStringIncludes(wrong.stderr, "The backup stays as it is: it has 5 files, and the ring lacks 5 of them");
+  assertEquals(await Deno.readTextFile(machine.path("site/good1")), "good1");
   const { stdout } = await run(machine, ring, "key", "add", "ada", "--write", "/");
   const [password = ""] = /key\.ada\.\S+/.exec(stdout) ?? [];
   await Deno.writeTextFile(machine.path("ada"), password, { mode: 0o600 });

@@ -16,6 +16,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
+import { isHashedName } from "../../protocol/records/hashed_name.ts";
 import { foldersOf, quoteText } from "../../protocol/records/name.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { diskError } from "../../storage/disk_error.ts";
@@ -128,6 +129,9 @@ function openLockFile(folder: string): Deno.FsFile {
   return Deno.openSync(`${locks}/${name}`, { write: true, create: true });
 }
 
+/** Fewer files may be replaced by others without a question, such as the daily dumps of a database. */
+const replacedMin = 4;
+
 /** A folder that becomes equal to the ring. */
 class Backup {
   readonly #context: Remote & Report;
@@ -199,17 +203,21 @@ class Backup {
   }
 
   /**
-   * Throws if the ring has lost most of its files: perhaps it was set up again, or somebody has deleted them. A new build
-   * of a site may give most files other names, and is no such loss.
+   * Throws if the ring has lost most of its files, also if it has others instead: perhaps it was set up again, or the wrong
+   * folder was deployed. Renamed files are not lost, and neither are the assets of a site's earlier build.
    */
-  #assertIntended(before: readonly BackedFile[], files: readonly BackedFile[]): void {
-    const [had, has] = [before, files].map((list) => list.filter(({ text }) => text === undefined).length);
-    if (had === undefined || has === undefined) return;
-    if (!isDrasticDeletion({ deleted: had - has, ringFiles: had, localFiles: has })) return;
+  #assertIntended(before: readonly BackedFile[], after: readonly BackedFile[]): void {
+    const [old = [], files = []] = [before, after].map((list) => list.filter(({ text }) => text === undefined));
+    const known = new Set(files.flatMap(({ name, sha256 }) => [name, sha256]));
+    const lost = old.filter(({ name, sha256 }) => !known.has(name) && !known.has(sha256) && !isHashedName(name));
+    const isDrastic = (deleted: number) =>
+      isDrasticDeletion({ deleted, ringFiles: old.length, localFiles: files.length });
+    const hasShrunk = isDrastic(old.length - files.length);
+    if (!hasShrunk && !(lost.length >= replacedMin && isDrastic(lost.length))) return;
+    const loss = hasShrunk ? `only ${numberText(files.length)}` : `lacks ${numberText(lost.length)} of them`;
     throw new LocalError(
-      `The backup stays as it is: it has ${countText(had, ["file", "files"])}, and the ring only ` +
-        `${numberText(has)}. If that is right, add --yes; to bring the files back: ` +
-        `ring restore / --from ${this.#folder}`,
+      `The backup stays as it is: it has ${countText(old.length, ["file", "files"])}, and the ring ${loss}. ` +
+        `If that is right, add --yes; to bring the files back: ring restore / --from ${this.#folder}`,
     );
   }
 

@@ -13,12 +13,12 @@ import type { Backend } from "../../files/server_backend.ts";
 import { markerNameOf } from "../../protocol/own_files/marker.ts";
 import { privateRingName, publicationOf } from "../../protocol/own_files/privacy.ts";
 import { type CommandKind, commandKindOf } from "../../protocol/records/command_kind.ts";
+import { isHashedName } from "../../protocol/records/hashed_name.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { BodyDamagedError } from "../../storage/store.ts";
-import { isHashedName } from "./hashed_name.ts";
 
 /** How long an asset is sent after its deletion, in milliseconds: a day. */
 const sentMs = 86_400_000;

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { isHashedName } from "../../../lib/web/files/hashed_name.ts";
+import { isHashedName } from "../../../lib/protocol/records/hashed_name.ts";
 
 /** Names from the output of build tools. */
 const hashed = {

@@ -1,10 +1,11 @@
 /**
  * Hashed names: tells whether a build tool has put a hash of the content into the name of a file, as in
- * `app.3f9a2c1b.js` or `index-BcD3_x9Z.css`. Two decisions depend on it:
+ * `app.3f9a2c1b.js` or `index-BcD3_x9Z.css`. Three decisions depend on it:
  *
  * - New content gets a new name, so browsers may keep such a file forever, and never ask again.
  * - Only build tools have made such a file, and pages that are open may still load it after a deploy has deleted it
- *   (`deleted_assets.ts`). All other files are gone at once.
+ *   (`lib/web/files/deleted_assets.ts`). All other files are gone at once.
+ * - Each build replaces such files, so a backup does not count them as lost.
  *
  * So a name that a person may have chosen does not count as hashed, although some hashes look like
  * `theme-DarkMode.css`.
