@@ -53,7 +53,23 @@ export async function* partsOfJpeg(file: Window, { isHeadOnly = false } = {}): A
     const isExif = type === jpegTypes.exif && name.startsWith(exifName);
     yield isExif ? exifPart({ start: start + exifName.length, end: at }) : { start, end: at };
   }
-  yield { start: at, end: file.size };
+  // In a file that lacks its end marker, the trailer would count as pixels.
+  yield { start: Math.min(at, await findSamsungTrailer(file)), end: file.size };
+}
+
+/**
+ * The position of the data that Samsung's phones append, or the size of the file. They end with a directory, its length, and
+ * `SEFT`. Each entry of the directory says how far before it a block begins.
+ */
+async function findSamsungTrailer(file: Window): Promise<number> {
+  const foot = await file.read(Math.max(0, file.size - 8), 8);
+  if (lettersOf(foot.subarray(4)) !== "SEFT") return file.size;
+  const length = Math.min(viewOf(foot).getUint32(0, true), file.size - 8, windowBytes);
+  const start = file.size - 8 - length;
+  const directory = viewOf(await file.read(start, length));
+  let distance = 0;
+  for (let at = 12; at + 12 <= length; at += 12) distance = Math.max(distance, directory.getUint32(at + 4, true));
+  return Math.max(0, start - distance);
 }
 
 /** The position of the next segment, or the size of the file. In a scan, `ff` is followed by 0 or by `d0` to `d7`. */

@@ -46,6 +46,14 @@ Deno.test("a photo keeps its size and its pixels, whatever its name is, and lose
   assertEquals((await send(png([2, 2], () => [0, 0, 0, 0])))?.includes("SECRET"), false);
 });
 
+Deno.test("a panorama without its end marker loses the trailer of a Samsung phone", async () => {
+  const picture = join("\xff\xd8", segment(0xda, join("\0")), "PIXELS");
+  const block = "\0\0\xa1\x0a\x08\0\0\0MCC_DataSECRET";
+  const directory = "SEFHk\0\0\0\x01\0\0\0\0\0\xa1\x0a\x16\0\0\0\x16\0\0\0";
+  const panorama = join(picture, block, directory, "\x18\0\0\0SEFT");
+  assertEquals(await send(panorama), join(picture, "\0".repeat(panorama.length - picture.length)));
+});
+
 Deno.test("Exif keeps the orientation, and loses the list with the place", () => {
   const tiff = join(
     "MM\0*\0\0\0\x08\0\x02",
