@@ -125,6 +125,7 @@ Deno.test({
     const text = new Date(longAgo).toUTCString();
     assertEquals(await dateOf({ "X-OC-Mtime": String(longAgo / 1000) }), { told: text, heeded: "accepted" });
     assertEquals((await dateOf({ "Last-Modified": text })).told, text);
+    assertEquals((await dateOf({ "X-OC-Mtime": "-152409600" })).told, new Date(0).toUTCString());
     for (const headers of [{ "Last-Modified": "Fri, 01 Jan 2100 00:00:00 GMT" }, {}]) {
       const begun = Date.now();
       const told = Date.parse((await dateOf(headers)).told);

@@ -122,7 +122,8 @@ export class Uploads {
     const { status } = this.#ring;
     const choice: Choice = { ifTaken: "ask" };
     for (const { name: chosen, file } of files) {
-      const name = isAdder(status) ? lastPart(chosen) : chosen;
+      // The ring takes the two encodings of an accent for one name.
+      const name = (isAdder(status) ? lastPart(chosen) : chosen).normalize();
       this.#names.set(name, (this.#names.get(name) ?? 0) + 1);
       this.#waiting.push({ name, file, choice, isAlone: file.size > smallBytesMax });
     }
@@ -221,7 +222,7 @@ export class Uploads {
     if (outcome.type === "taken") return void this.#askAbout(job);
     if (outcome.type === "failed") this.#failed.push(job);
     const name = outcome.type === "stored" && !isAdder(this.#ring.status) && outcome.name;
-    if (name && name !== job.name.normalize()) this.#numbered.push(name);
+    if (name && name !== job.name) this.#numbered.push(name);
     // The rest of a failed file will not be sent: it counts as done.
     this.#total.handleProgress(job.file.size);
     this.#total.handleEnd(outcome.type);

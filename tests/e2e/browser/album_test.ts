@@ -93,3 +93,17 @@ Deno.test({
       await waitForFile(`${origins[0]}/a.txt`, text);
     }),
 });
+
+Deno.test({
+  name: "two chosen files whose names differ by the encoding of an accent are both added, without a question",
+  ...needsBrowser(),
+  fn: async () => {
+    await using album = await startAlbum([]);
+    await album.ask("PUT trip/a.txt", "a");
+    await using watched = await album.open(await openBrowser(), await album.linkOf("share?folder=trip/&kind=write"));
+    const files = [chosenFile("\u00fc.txt", "one"), chosenFile("u\u0308.txt", "two")];
+    await watched.page.setInputFiles("#choose-files-input", files);
+    await watched.waitForText("#toast-text", "2 files added");
+    assertEquals((await album.filesIn("trip/")).length, 3);
+  },
+});
