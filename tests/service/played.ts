@@ -103,6 +103,8 @@ Deno.test("a ring at home, by the manual", async (t) => {
     assertEquals([code, await rented.type("sudo cat /etc/ring.env")], [1, settings]);
     await rented.type("sudo ring status");
     assertStringIncludes((await home.tryTyping("sudo ring service --install --data /home/ada")).output, "other files");
+    const { output: atOtherPort } = await rented.tryTyping("sudo ring service --install --port 5000");
+    assertStringIncludes(atOtherPort, 'without its files: add --data "/var/lib/ring/ring-data/4043"');
   });
 
   await t.step("a server that is killed, or hangs, is started again", async () => {

@@ -15,6 +15,7 @@ import { flagsOf, parseFlags } from "../flags/parse_flags.ts";
 import { parseServerCommand, serverFlags } from "../flags/server_flags.ts";
 import { readVariable, variableOf } from "../flags/variables.ts";
 import { printLine } from "../output.ts";
+import { findRunning, folderOf, isServerFolder } from "./server_folder.ts";
 import { checkFiles, textsOf, writtenFolders } from "./service_flags.ts";
 import { execute, isPackaged, packagedProgram, systemctl } from "./systemctl.ts";
 import { fixedUnit, foldersDropIn, settingsFile, unitFolder } from "./systemd_units.ts";
@@ -41,6 +42,7 @@ export function installServer(args: readonly string[], program: string): void {
   const command = parseServerCommand([], (name) => variables.get(name));
   if (command.type === "help") return;
   assertNoFlagLost(before.get(unitFile) ?? "", variables);
+  if (command.data === undefined) assertNoDataLeft(command.options.port);
   const hasPackageUnit = isPackaged(program);
   if (!hasPackageUnit && isPackaged(packagedProgram)) {
     throw new LocalError(`${quoteText(program)} hides the program of the package: remove it, and repeat this command`);
@@ -130,6 +132,13 @@ function assertNoFlagLost(unit: string, variables: ReadonlyMap<string, string>):
   if (lost.length === 0) return;
   const flags = lost.map((name) => `--${name}`).join(", ");
   throw new LocalError(`${unitFile} has ${flags}: repeat what it has, or remove that file first`);
+}
+
+/** Throws if the service would start empty, as its default folder is named after its port. */
+function assertNoDataLeft(port: number | undefined): void {
+  const folder = findRunning(serviceFolder);
+  if (port === undefined || folder === undefined || isServerFolder(`${serviceFolder}/${folderOf(port)}`)) return;
+  throw new LocalError(`At port ${port}, the server would start without its files: add --data ${quoteText(folder)}`);
 }
 
 function assertSystemd(): void {

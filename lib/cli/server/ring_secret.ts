@@ -101,6 +101,12 @@ export async function findRingSecret(command: ServeCommand, { given, onNewSecret
   const chosen = inFile ?? accepted?.secret ?? inFolder ?? inVariable;
   // A saved address must not open a server to other machines that has no secret now.
   const isGuarded = (chosen ?? saved.secret) !== undefined || command.isInsecure;
+  if (!isGuarded && options.ip === undefined && saved.ip !== undefined && !isLoopback(saved.ip)) {
+    log.warn(
+      `This server was at ${saved.ip}, and has no secret now. So only this machine reaches it, and all its users may ` +
+        `read every file. If ${secretPathIn(expected ?? "")} is lost, put it back, and add --ip ${saved.ip}`,
+    );
+  }
   const addresses = findAddresses(command, { saved: isGuarded ? saved : {}, joinedFrom: accepted?.localHost });
   const named = optional("name", options.name);
   const flags: SavedFlags = {
