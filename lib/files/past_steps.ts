@@ -1,4 +1,5 @@
 /** Decides for one file which step an undo or a restore needs. `history.ts` collects these steps into a plan. */
+import { commandTime } from "../protocol/records/command_id.ts";
 import { undoneBy } from "../protocol/records/command_kind.ts";
 import { factOf, type Facts, factsBytesMax, withFacts } from "../protocol/records/facts.ts";
 import { isFromGuest } from "../protocol/records/guest_files.ts";
@@ -18,13 +19,27 @@ type KeptVersions = Pick<Store, "endOf" | "mayLack" | "versionsFrom">;
  */
 export type PastFile = FileRecord | "missing" | "forgotten";
 
+/** A stamp in the future that is later than the start of its command by more than this, in milliseconds, is wrong. */
+const commandMsMax = 86_400_000;
+
 /** The record that was current at a time. `records` are all records of a name, the newest first. */
 export function recordAt(records: readonly FileRecord[], at: number): FileRecord | undefined {
-  const then = records.find(({ stamp }) => stampMillis(stamp) <= at);
+  const then = records.find((record) => writtenAt(record) <= at);
   const first = records.at(-1);
   if (then !== undefined || first === undefined) return then;
   // The object had the same content while an older server had hidden it.
   return (factOf(first, "since") ?? Infinity) <= at ? first : undefined;
+}
+
+/**
+ * When a record was written. After one write with a clock that was far ahead, all stamps are dated ahead, perhaps for
+ * years. The ID of the command then has the real time.
+ */
+function writtenAt(record: FileRecord): number {
+  const stamped = stampMillis(record.stamp);
+  const { command } = stamped > Date.now() ? originOf(record) : {};
+  const begun = command === undefined ? stamped : commandTime(command);
+  return stamped - begun > commandMsMax ? begun : stamped;
 }
 
 /** The state of a file at a time. `records` are all of its records, the newest first. */
