@@ -133,7 +133,7 @@ testWithNet("a program that stores files gets neither a redirect nor the start p
   await using _ = site;
   site.backend.put("index.html", "app");
   site.backend.put("_redirects", "/* /index.html 200!");
-  const get = async (target: string, headers: HttpRequest["headers"]) => {
+  const get = async (target: string, headers: NonNullable<HttpRequest["headers"]>) => {
     const { status, text } = await site.ask({ target, headers });
     return status === 200 ? text : status;
   };
