@@ -38,6 +38,7 @@ export const quickFiles = {
   "cli/client/site_advice_test.ts": () => import("./cli/client/site_advice_test.ts"),
   "cli/client/sync_test.ts": () => import("./cli/client/sync_test.ts"),
   "cli/client/text_test.ts": () => import("./cli/client/text_test.ts"),
+  "cli/client/undo_test.ts": () => import("./cli/client/undo_test.ts"),
   "cli/client/verify_test.ts": () => import("./cli/client/verify_test.ts"),
   "cli/failure_test.ts": () => import("./cli/failure_test.ts"),
   "cli/flags/client_flags_test.ts": () => import("./cli/flags/client_flags_test.ts"),

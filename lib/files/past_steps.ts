@@ -169,3 +169,12 @@ function hasReplaced(store: KeptVersions, record: FileRecord, version: FileRecor
   const hasEndedBefore = end !== undefined && end < moment && !version.deleted;
   return end === moment || !(hasEndedBefore || store.mayLack(moment));
 }
+
+/**
+ * Keeps the files that an undo would delete, if other files cannot come back under names that the command has freed. The
+ * command may have moved these, and the new names then have the only copies.
+ */
+export function keepMovedFiles(steps: readonly PlannedStep[]): readonly PlannedStep[] {
+  if (!steps.some(({ lost, replaces }) => lost && replaces === "")) return steps;
+  return steps.map((step) => step.to || step.lost || step.changed ? step : { ...step, lost: true, moved: true });
+}

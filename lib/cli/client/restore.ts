@@ -1,6 +1,7 @@
 /** `ring undo` and `ring restore`: bring files back as they were. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { keepMovedFiles } from "../../files/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
@@ -27,7 +28,11 @@ export async function undoCommand(
 ): Promise<Outcome> {
   const { steps, command = id, undone } = await context.askPast(async (client) => {
     const plan = await client.plan({ undo: id });
-    return { ...plan, undone: plan.undone ?? await findCommand(client, plan.command ?? id) };
+    return {
+      ...plan,
+      steps: keepMovedFiles(plan.steps),
+      undone: plan.undone ?? await findCommand(client, plan.command ?? id),
+    };
   });
   if (undone !== undefined) {
     // Older servers choose the saves of mirrors, too.
@@ -138,7 +143,9 @@ function printSteps(
 function obstacleTo({ item, changed, lost, moved }: PlannedStep): RingError | undefined {
   const name = quoteText(item);
   if (moved) {
-    const text = "it was moved out of a bucket, and is the only copy; you can move it back";
+    const text = lost
+      ? "it may be the only copy of a file that cannot come back; you can move or delete it"
+      : "it was moved out of a bucket, and is the only copy; you can move it back";
     return new RingError("conflict", `${name} stays as it is: ${text}`);
   }
   if (changed) {
