@@ -14,6 +14,7 @@
 import { dirname, join } from "node:path";
 import { logger } from "../../log.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { exists } from "../folder/write_file.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { backupListName, readBackupList, readOrder, writeBackupList } from "./backup_list.ts";
@@ -31,12 +32,17 @@ const backupNames = /^\d{4}-\d\d-\d\d_\d\d-\d\d-\d\d$/;
 export function listBackups(folder: string): readonly string[] {
   try {
     const paths = [...Deno.readDirSync(folder)].filter(({ name, isDirectory }) => isDirectory && backupNames.test(name))
-      .map(({ name }) => join(folder, name)).sort();
+      .map(({ name }) => join(folder, name)).filter(isBackup).sort();
     const orders = new Map(paths.map((path) => [path, readOrder(path) ?? 0]));
     return paths.sort((a, b) => (orders.get(a) ?? 0) - (orders.get(b) ?? 0));
   } catch (error) {
     throw localFailure(error, `read the folder ${quoteText(folder)}`);
   }
+}
+
+/** Whether a folder with the name of a backup may be deleted as one. Cameras give their folders such names, too. */
+function isBackup(path: string): boolean {
+  return exists(join(path, backupListName)) || [...Deno.readDirSync(path)].length === 0;
 }
 
 /** The `order` of the next backup in a folder. */
@@ -120,9 +126,8 @@ export function closeFolder(path: string): void {
 
 /** Gives a complete backup its name, and deletes the oldest ones. Returns its folder. */
 export function finishBackup(folder: string, { keep, now }: { readonly keep: number; readonly now: number }): string {
-  const names = new Set(listBackups(folder));
   let time = now;
-  while (names.has(join(folder, nameAt(time)))) time += 1000;
+  while (exists(join(folder, nameAt(time)))) time += 1000;
   const finished = join(folder, nameAt(time));
   Deno.renameSync(join(folder, incompleteName), finished);
   // After the clock was set back, as at the end of summer time, the new backup does not have the last name.

@@ -34,8 +34,10 @@ interface Chosen {
 export async function openBackup(
   given: string,
 ): Promise<{ readonly folder: string; readonly backed: readonly BackedFile[] }> {
-  const folder = listBackups(given).at(-1) ?? given;
-  const backed = await readBackupList(folder);
+  // A backup may have folders of the ring that look like kept backups.
+  const own = await readBackupList(given);
+  const folder = own === undefined ? listBackups(given).at(-1) ?? given : given;
+  const backed = own ?? await readBackupList(folder);
   if (backed !== undefined) return { folder, backed };
   throw new LocalError(
     `Cannot find a backup in ${quoteText(folder)}: \`ring backup\` makes one. To upload the ` +

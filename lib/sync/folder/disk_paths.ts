@@ -74,7 +74,9 @@ export function separatePaths<File extends { readonly name: string; readonly pat
   { disk = openRules, taken = [] }: { readonly disk?: DiskRules; readonly taken?: readonly string[] } = {},
 ): File[] {
   const keyOf = (path: string) => disk.foldsCase ? path.normalize().toLowerCase() : path;
-  const usable = files.map((file) => ({ ...file, path: pathOn(disk, file.path) }));
+  const besideTaken = (path: string) =>
+    path.replace(/^[^/]+(?=\/)/, (top) => taken.map(keyOf).includes(keyOf(top)) ? withDigits(top, top) : top);
+  const usable = files.map((file) => ({ ...file, path: besideTaken(pathOn(disk, file.path)) }));
   const folders = new Set(usable.flatMap(({ path }) => foldersOf(keyOf(path))));
   const wanted = new Set(usable.map(({ path }) => keyOf(path)));
   const names = new Map(taken.map((path) => [keyOf(path), ""]));

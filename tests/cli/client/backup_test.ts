@@ -81,3 +81,25 @@ testAsOwner("a backup writes through no link, and a list that was cut off is not
   owner.save({ "one/.ringbackup": Deno.readTextFileSync(owner.path("one/.ringbackup")).replace(/.*\n$/, "") });
   await assertRejects(() => owner.run("restore / --from ~/one"), Error, "it has only");
 });
+
+testAsOwner("--keep leaves a person's folder with the name of a backup", async (owner) => {
+  owner.save({ "a.txt": "a", "many/2020-01-01_00-00-00/photo.jpg": "mine" });
+  await owner.run("put ~/a.txt");
+  for (let count = 0; count < 2; count++) await owner.run("backup ~/many --keep 1");
+  assertEquals([...Deno.readDirSync(owner.path("many"))].length, 2);
+  assertEquals(Deno.readTextFileSync(owner.path("many/2020-01-01_00-00-00/photo.jpg")), "mine");
+});
+
+testAsOwner("a backup has folders of the ring that have the names of its own files and folders", async (owner) => {
+  const names = [".ringbackup/a", ".ringprivate/b", "2026-01-01_00-00-00/.ringbackup"];
+  for (const name of names) await owner.send({ method: "PUT", target: `/${name}`, body: name });
+  await owner.mark("closed/");
+  for (const line of ["one", "many --keep 2", "many --keep 2"]) {
+    assertEquals((await owner.run(`backup ~/${line}`)).exitCode, 0);
+  }
+  for (const folder of ["one", "many"]) {
+    await owner.run("delete / --yes");
+    await owner.run(`restore / --from ~/${folder}`);
+    assertEquals(await owner.names(), names);
+  }
+});
