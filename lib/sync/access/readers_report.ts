@@ -195,7 +195,9 @@ export function reportKeys(
 ): Pick<ReadersResult, "links" | "keys"> {
   if (keys === undefined || names.length === 0) return {};
   const reached = new Set(names.flatMap((name) => ["", ...foldersAbove(name), name]));
-  const reaching = keys.filter(({ places }) => places.some((place) => reached.has(place)));
+  const folders = names.filter((name) => name.endsWith("/"));
+  const isReached = (place: string) => reached.has(place) || folders.some((folder) => place.startsWith(folder));
+  const reaching = keys.filter(({ places }) => places.some(isReached));
   const namesOf = (
     areLinks: boolean,
   ) => [...new Set(reaching.filter(({ isLink = false }) => isLink === areLinks).map(({ name }) => name))];

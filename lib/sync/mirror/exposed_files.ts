@@ -4,12 +4,13 @@
  *
  * A file that comes back unchanged stays private. It may have had a name meanwhile that takes no part, such as `a.txt~`.
  */
-import { extname } from "node:path";
+import { basename, extname } from "node:path";
+import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { isProtected } from "../public_places.ts";
 import { namesText, shellWord } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
-import type { RingStep } from "./plan.ts";
+import type { Put, RingStep } from "./plan.ts";
 
 /** How long before or after the deletion a new file is suspected, in milliseconds: any, and one with the same ending. */
 const suspectedMs = { any: 60_000, sameEnding: 3_600_000 };
@@ -35,13 +36,26 @@ export class ExposedFiles {
     this.#parts = parts;
   }
 
-  /** Gives a new file the name of a deleted private one with the same content as its old name. */
+  /**
+   * Gives a new file an old name, so that it stays as private as that: the name of a deleted private file with the same
+   * content, or the same name in a folder that is gone.
+   */
   withOldNames(steps: readonly RingStep[]): readonly RingStep[] {
-    const oldNames = new Map(this.#deleted.map(({ sha256, name }) => [sha256, name]));
-    oldNames.delete(emptySha256);
+    const { place, folder, state, tree } = this.#parts;
+    const isNew = (step: RingStep): step is Put => step.type === "put" && !step.replaces && !step.from && !step.oldName;
+    const leaves = new Set(steps.filter(isNew).map(({ name }) => basename(name)));
+    if (place.isPrivate || leaves.size === 0) return steps;
+    const byContent = new Map(this.#deleted.map(({ sha256, name }) => [sha256, name]));
+    byContent.delete(emptySha256);
+    const gone = folder.changed.keys().filter((name) =>
+      name.includes("/") && leaves.has(basename(name)) && state.findFile(name) &&
+      tree.look(parentOf(name)).type === "absent"
+    );
+    const byLeaf = Map.groupBy(gone, (name) => basename(name));
     return steps.map((step) => {
-      if (step.type !== "put" || step.replaces || step.from || step.oldName) return step;
-      const oldName = oldNames.get(step.sha256) ?? step.name;
+      if (!isNew(step)) return step;
+      const oldName = byContent.get(step.sha256) ?? withLongestEnd(byLeaf.get(basename(step.name)), step.name) ??
+        step.name;
       return oldName === step.name ? step : { ...step, oldName };
     });
   }
@@ -90,4 +104,10 @@ export class ExposedFiles {
     );
     notes.noteEvent({ type: "exposure", name: first.name, count: open.length });
   }
+}
+
+/** The name among these that ends with the most folders of `name`. */
+function withLongestEnd(names: readonly string[] = [], name: string): string | undefined {
+  const ends = foldersOf(name).map((folder) => name.slice(folder.length));
+  return ends.values().map((end) => names.find((other) => other.endsWith(end))).find(Boolean);
 }

@@ -24,6 +24,7 @@ import { asideDays, asideFolder } from "./folder_writer.ts";
 import { LastingDeletions } from "./lasting_deletions.ts";
 import { withOlderVersions } from "./lost_state.ts";
 import { type Plan, planMirror } from "./plan.ts";
+import { closeLost, notePlacePrivacy } from "./private_folders.ts";
 import { withProofs } from "./proofs.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
 import { Reporter } from "./reporter.ts";
@@ -79,6 +80,8 @@ export class Mirror {
   #olderSince = Infinity;
   /** The stuck files when the user was told that the others are equal; `undefined` at the start, and after a failure. */
   #toldExceptions: string | undefined;
+  /** Whether the mirror has started, or has planned files, since both sides were equal last. */
+  #hasWorked = true;
 
   constructor(parts: MirrorParts) {
     this.#parts = parts;
@@ -187,6 +190,7 @@ export class Mirror {
     this.#transfers.dropOutdated({ all: !hasRules });
     if (!hasRules) return lookMs.busy;
     assertPlaceExists(this.#parts);
+    await closeLost(this.#parts);
     await receiveFolders(this.#parts);
     const now = clock.now();
     const unplanned = folder.changed.keys().filter((name) => !this.#books.isHeld(name));
@@ -202,6 +206,7 @@ export class Mirror {
     if (olderMs > 0) return olderMs;
     if (await forgetRestored(due.contents, this.#parts)) return 0;
     if (due.entries.length > 0) await this.#carryOut(await this.#plan(due));
+    this.#hasWorked ||= due.entries.length > 0;
     this.#tellSetAside();
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
     await this.#books.save();
@@ -220,6 +225,10 @@ export class Mirror {
       this.#toldExceptions = undefined;
     }
     if (!isEqual) return Math.min(due.nextMs, foldersMs, lookMs.busy);
+    if (this.#hasWorked && ring.connection !== undefined) {
+      await notePlacePrivacy(this.#parts);
+      this.#hasWorked = false;
+    }
     if (stuck.size === 0) writer.dropParts();
     if (undeleted.size === 0) state.noteFact("restored", "");
     // The next start has to list the ring again to find the files that are left there.

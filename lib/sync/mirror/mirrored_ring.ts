@@ -286,6 +286,7 @@ export class MirroredRing {
     }
     this.#isLagging = !isWhole && lost.length > 0;
     if (!isWhole || lost.length === 0) return;
+    state.noteFact("ringRestored", "true");
     this.#notes.note(
       `The ring lacks the last changes of ${countText(lost.length, ["file", "files"])}, ` +
         `as after a restore of its servers, and gets them again${namesText(lost)}`,

@@ -1,5 +1,5 @@
 /**
- * Keeps a private folder private when it is renamed on this machine.
+ * Keeps a private folder private when it is renamed on this machine, or when the servers have lost its permission.
  *
  * The ring does that itself when it moves the files. But the folder may be empty, its files may have changed, or another
  * mirror may have moved them first. So the mirror remembers the inode of each private folder, and closes the new name before
@@ -9,6 +9,9 @@ import { isClosing, markerLine } from "../../protocol/own_files/marker.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { ifFound } from "../../storage/data_directory.ts";
+import { planAccess } from "../access/access_plan.ts";
+import { findPublic } from "../public_places.ts";
+import { sendAll } from "../send/send.ts";
 import { shellWord } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 
@@ -40,6 +43,33 @@ export async function closeRenamed(names: readonly string[], parts: MirrorParts)
     closed.add(folder);
   }
   return closed;
+}
+
+/** Notes whether the mirrored folder itself is private. Call this only while both sides are equal. */
+export async function notePlacePrivacy({ remote, place, state }: MirrorParts): Promise<void> {
+  if (place.isPrivate) return;
+  const open = await remote.ask((client) => findPublic(client, [place.prefix]));
+  state.noteFact("closed", open.length === 0 ? "true" : "");
+}
+
+/** Closes the private folders again after the servers have lost files, before these are sent again. */
+export async function closeLost(parts: MirrorParts): Promise<void> {
+  const { remote, ring, place, state, report } = parts;
+  if (state.fact("ringRestored") === "") return;
+  const inner = Object.entries(readKnown(parts)).filter(([identity, name]) => identityOf(name, parts) === identity);
+  const closed = [
+    ...state.fact("closed") ? [place.prefix] : [],
+    ...inner.map(([, name]) => ring.nameInRing(`${name}/`)),
+  ];
+  for (const open of await remote.ask((client) => findPublic(client, closed))) {
+    const name = open || "/";
+    const command = remote.another(`private ${name}`);
+    const { steps, change: { status } } = await command.ask((client) => planAccess(client, [name], "private"));
+    ring.noteOwnChange();
+    await sendAll(command, steps, { mode: "whole", report, status });
+    report.note(`${name} is private again, as the servers had lost that; to open it: ring public ${shellWord(name)}`);
+  }
+  state.noteFact("ringRestored", "");
 }
 
 function identityOf(name: string, { tree }: MirrorParts): string | undefined {

@@ -173,7 +173,7 @@ export class RingChanges {
     planned: readonly RingStep[],
     { remote, contents, mode }: Command & Pick<SendOptions, "mode">,
   ): Promise<void> {
-    const { path, report, tree, ring, place: { prefix, isPrivate } } = this.#parts;
+    const { path, report, place: { prefix, isPrivate } } = this.#parts;
     const unkept = await this.#keepLosers(planned);
     const steps = planned.filter(({ name }) => !unkept.has(name));
     if (steps.length === 0) return;
@@ -197,7 +197,7 @@ export class RingChanges {
     const listed = await this.#parts.selection.findListed(puts);
     const privateParts = await planPrivate(remote, listed);
     await closeFolders(remote, privateParts);
-    const sent = await stepsToSend(steps, { remote, tree, ring, contents });
+    const sent = await stepsToSend(steps, { ...this.#parts, remote, contents });
     const options: SendOptions = areRenamed ? { mode, report } : { mode, report, privateParts };
     const failed = new Map<string, unknown>();
     const count = { put: 0, remove: 0 };

@@ -18,9 +18,9 @@ export type SentSteps = ReadonlyMap<Step, readonly RingStep[]>;
 /** Makes the steps for `send`. Moved files come first, and deletions last. */
 export async function stepsToSend(
   steps: readonly RingStep[],
-  { contents, ...parts }: Pick<MirrorParts, "remote" | "tree" | "ring"> & { readonly contents: Contents },
+  { contents, ...parts }: Pick<MirrorParts, "remote" | "tree" | "ring" | "state"> & { readonly contents: Contents },
 ): Promise<SentSteps> {
-  const { remote, tree, ring } = parts;
+  const { remote, tree, ring, state } = parts;
   const puts = steps.filter((step) => step.type === "put");
   const removals = new Map(steps.flatMap((step) => step.type === "remove" ? [[step.name, step]] : []));
   const sources = await findSources(puts, parts);
@@ -32,9 +32,16 @@ export async function stepsToSend(
     replaces,
     mirrored: { series },
   });
-  // Other mirrors rename a folder only if it is gone here.
-  const factsOfMove = ({ name }: RingStep) => {
-    const gone = foldersOf(name).find((folder) => tree.look(folder).type !== "folder");
+  const inodeOf = (folder: string) => {
+    const found = tree.look(folder);
+    return found.type === "folder" ? found.inode : undefined;
+  };
+  // Other mirrors rename a folder, and its links end, only if it is gone here. A new folder may have taken its name.
+  const factsOfMove = ({ name }: RingStep, to: string) => {
+    const isRenamed = (folder: string) =>
+      state.formerInodes.has(folder) &&
+      foldersOf(to).some((other) => other !== folder && inodeOf(other) === state.formerInodes.get(folder));
+    const gone = foldersOf(name).find((folder) => inodeOf(folder) === undefined || isRenamed(folder));
     return removalFacts(ring.nameInRing(gone === undefined ? name : `${gone}/`));
   };
   const moves = new Map<Step, readonly RingStep[]>();
@@ -53,7 +60,8 @@ export async function stepsToSend(
       name: upload.name,
       replaces,
       mirrored: { series },
-      ...(removal && { old: { ...deletionFor(removal), more: factsOfMove(removal), isMoved: source !== undefined } }),
+      ...(removal &&
+        { old: { ...deletionFor(removal), more: factsOfMove(removal, put.name), isMoved: source !== undefined } }),
     };
     const step: Step = source !== undefined && !hasKey
       ? { type: "copy", ...base, content: { ...fields, sha256, size: upload.size } }

@@ -57,6 +57,10 @@ type FactName =
   | "private"
   /** The private folders in a public mirror: see `private_folders.ts`. */
   | "privateFolders"
+  /** Whether the folder of a public mirror was private when both sides were equal last. */
+  | "closed"
+  /** Whether the servers have lost files, and perhaps permissions. */
+  | "ringRestored"
   /** The path of the folder at the last start. */
   | "root"
   /** The version of `.ringignore`. */
@@ -102,6 +106,8 @@ export class MirrorState {
   readonly #getInode: StatementSync;
   readonly #putInode: StatementSync;
   readonly #unsavedInodes = new Map<string, string>();
+  /** The former inodes of the folders that others have replaced since the start. */
+  readonly formerInodes = new Map<string, string>();
   /** `undefined` stands for a name that was forgotten. */
   readonly #unsaved = new Map<string, SyncedFile | SyncedDeletion | undefined>();
   #fileCount: number;
@@ -257,6 +263,7 @@ export class MirrorState {
     const before = this.#unsavedInodes.get(folder) ?? this.#getInode.get(folder)?.inode;
     if (before === inode) return;
     this.#unsavedInodes.set(folder, inode);
+    if (before !== undefined) this.formerInodes.set(folder, String(before));
     for (const name of before === undefined ? [] : [...this.names(folder)]) {
       const file = this.findFile(name);
       if (file !== undefined) {

@@ -1,4 +1,5 @@
 /** A private folder in a public mirror stays private, however it is renamed. */
+import { assertEquals, assertMatch } from "@std/assert";
 import { eventually } from "../../eventually.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
@@ -64,4 +65,39 @@ testAsOwner("a private file stays private if it has a hidden name for a while", 
   rename(owner, "a/.one", "a/one");
   await mirrors.pass(3000);
   await owner.assertFiles({ private: ["one"], public: ["open"] });
+});
+
+testAsOwner("a private file stays private if it is edited, and its public folder is renamed", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "a/old/open": "1", "a/old/edited": "2", "a/old/closed": "3", "a/old/sub/closed": "4" });
+  await mirrors.pass(3000);
+  await owner.set("private old/closed");
+  await mirrors.pass(3000);
+  owner.save({ "a/old/edited": "5", "a/old/closed": "6", "a/old/sub/closed": "7" });
+  rename(owner, "a/old", "a/new");
+  await mirrors.pass(30_000);
+  await owner.assertFiles({ private: ["new/closed"], public: ["new/edited", "new/open", "new/sub/closed"] });
+});
+
+testAsOwner("a link ends when a mirror renames its folder, and makes a new one of that name", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  await owner.mark("album/");
+  owner.save({ "a/album/one": "1" });
+  await mirrors.pass(3000);
+  const password = await owner.addKey({ name: "guest", read: ["album/"], write: [], isLink: true });
+  const read = (name: string) =>
+    owner.send({ target: `/album/${name}`, headers: { Authorization: `Bearer ${password}` } });
+  assertEquals(await read("one"), 200);
+  rename(owner, "a/album", "a/old");
+  owner.save({ "a/album/later": "2" });
+  await mirrors.pass(30_000);
+  mirrors.assertTexts({ "b/old/one": "1", "b/album/later": "2" });
+  await eventually(async () => await read("later") === 401);
+});
+
+testAsOwner("a private mirror names a link to a folder in it", async (owner) => {
+  owner.save({ "a/album/one": "1" });
+  await owner.mirrorOnce("~/a --private");
+  await owner.addKey({ name: "guest", read: ["a/album/"], write: [], isLink: true });
+  assertMatch(await owner.mirrorOnce("~/a"), /open to the link "guest"/);
 });

@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { cpSync } from "node:fs";
 import { startServer } from "../../../lib/server/server.ts";
+import { findPublic } from "../../../lib/sync/public_places.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { ip } from "../../server/ring.ts";
 import { folderTexts } from "./folder_texts.ts";
@@ -12,6 +13,7 @@ async function withServer(owner: Owner, data: string, act: () => Promise<unknown
     ip,
     port: Number(owner.address?.split(":")[1] ?? 0),
     dataDirectory: () => owner.path(data),
+    web: { ip, port: 0 },
     ...(owner.secret && { secret: owner.secret }),
   });
   owner.address = server.address;
@@ -58,6 +60,25 @@ testAsOwner("a restored server gets the saves, deletions and renames again", asy
   });
   assertEquals(folderTexts(owner, "a"), { "plan.txt": "new", "renamed.txt": "2", "same.txt": "3" });
 });
+
+for (const [place, to] of [["/", "/"], ["/", "docs/"], ["docs/", "docs/"], ["docs/tax/", "docs/"]]) {
+  testAsOwner(`a mirror of ${to} closes ${place} again before it refills a restored server`, async (owner) => {
+    owner.save({ "a/open.txt": "1" });
+    await withServer(owner, "data", () => owner.mirrorOnce(`~/a --to ${to}`));
+    cpSync(owner.path("data"), owner.path("backup"), { recursive: true });
+    owner.save({ "a/tax/2026.txt": "2" });
+    await withServer(owner, "data", async () => {
+      await owner.set(`private ${place}`);
+      await owner.mirrorOnce("~/a");
+    });
+    await withServer(owner, "backup", async () => {
+      assertMatch(await owner.mirrorOnce("~/a"), /is private again, as the servers had lost that/);
+      const name = `${to}tax/2026.txt`.replace(/^\//, "");
+      assert((await owner.names()).includes(name));
+      assertEquals(await owner.context().ask((client) => findPublic(client, [name])), []);
+    });
+  });
+}
 
 testAsOwner("files whose versions have ended are set aside, and become no copies", async (owner) => {
   owner.save({ "a/deleted.txt": "1", "a/sub/changed.txt": "2", "a/purged.txt": "3" });
