@@ -1,4 +1,4 @@
-/** Compares a server with 100,000 files and one with 1,000 files. */
+/** Compares a server with 100,000 files with one that has 1,000 files, and with nginx. */
 import { createHash } from "node:crypto";
 import { StampClock, stampZero } from "../../../lib/ring/stamp.ts";
 import type { RecordWrite } from "../../../lib/ring/step.ts";
@@ -7,41 +7,44 @@ import { Machine } from "../../e2e/ring_process.ts";
 import { webUrl } from "../../e2e/web_front.ts";
 import { type Comparison, inTurn, type Pair, type Row } from "../comparison.ts";
 import { residentMiB } from "../../e2e/process_cost.ts";
-import { runWrk } from "../wrk.ts";
+import { type Load, runLoad, type Target } from "../http_load.ts";
+import { startNginx } from "../peers/nginx.ts";
 
 const many = 100_000;
 const few = 1000;
 const bodyBytes = 1024;
 const commitRecords = 1000;
-const connections = 32;
-const warmUpSeconds = 1;
+const warmUpSeconds = 2;
 const seconds = 3;
 
 const peer = "1,000 files";
 const rate: Row = { work: "100,000 files of 1 KiB: GET rate, names at random", peer, unit: "/s" };
 const hotRate: Row = { work: "100,000 files of 1 KiB: GET rate, 1,000 of the names at random", peer, unit: "/s" };
+const cost: Row = { work: "100,000 files of 1 KiB: CPU time of a GET, names at random", peer: "nginx", unit: "µs" };
 const start: Row = { work: "100,000 files: from the start of the process to the first GET", unit: "s" };
 const memory: Row = { work: "100,000 files: peak memory (VmHWM) at the end of it", unit: "MiB" };
 
 /** Results for one server, with many or few files. */
 interface Figures {
   readonly startSeconds: number;
-  readonly rate: number;
-  readonly hotRate: number;
+  readonly load: Load;
+  readonly hotLoad: Load;
   readonly peakMiB: number;
 }
 
 export const manyFiles: Comparison = {
-  rows: [rate, hotRate, start, memory],
-  programs: ["wrk"],
+  rows: [rate, hotRate, cost, start, memory],
+  programs: ["wrk", "nginx"],
   fairness: "One server alone, once with 100,000 files and once with 1,000. Its data directory is " +
     "filled before it starts. `wrk` runs with one thread and 32 connections, and asks for a " +
-    "random name each time: first of all files, then of the same 1,000 files in both cases.",
+    "random name each time: first of all files, then of the same 1,000 files in both cases. " +
+    "nginx has one worker, and the same 100,000 files in one folder.",
   async measure(round) {
     const { ours, theirs } = await inTurn(round, () => measureServer(many), () => measureServer(few));
     return new Map<Row, Pair>([
-      [rate, { ours: ours.rate, theirs: theirs.rate }],
-      [hotRate, { ours: ours.hotRate, theirs: theirs.hotRate }],
+      [rate, { ours: rateOf(ours.load), theirs: rateOf(theirs.load) }],
+      [hotRate, { ours: rateOf(ours.hotLoad), theirs: rateOf(theirs.hotLoad) }],
+      [cost, { ours: microsecondsOf(ours.load), theirs: microsecondsOf(await measureNginx()) }],
       [start, { ours: ours.startSeconds }],
       [memory, { ours: ours.peakMiB }],
     ]);
@@ -58,19 +61,41 @@ async function measureServer(files: number): Promise<Figures> {
   const { byteLength } = await response.arrayBuffer();
   const startSeconds = (performance.now() - begun) / 1000;
   if (byteLength !== bodyBytes) throw new Error(`The first GET is answered: ${response.status}`);
-  const url = webUrl(server, "");
-  const ask = async (names: number) => {
-    const script = randomScript(names);
-    await runWrk({ url, script, connections, seconds: warmUpSeconds });
-    const report = await runWrk({ url, script, connections, seconds });
-    return report.requests / report.seconds;
-  };
+  const target = { url: webUrl(server, ""), pids: [server.pid] };
   return {
     startSeconds,
-    rate: await ask(files),
-    hotRate: await ask(few),
+    load: await askAtRandom(target, files),
+    hotLoad: await askAtRandom(target, few),
     peakMiB: await residentMiB(server.pid, "VmHWM"),
   };
+}
+
+async function measureNginx(): Promise<Load> {
+  await using machine = await Machine.create();
+  const root = machine.path("site");
+  Deno.mkdirSync(`${root}/folder`, { recursive: true });
+  for (let index = 0; index < many; index++) Deno.writeFileSync(`${root}/${nameOf(index)}`, bodyOf(index));
+  const { url, process } = await startNginx(machine, root);
+  await using _ = process;
+  return await askAtRandom({ url, pids: [process.pid] }, many);
+}
+
+async function askAtRandom(server: Target, names: number): Promise<Load> {
+  const target = { ...server, script: randomScript(names) };
+  await runLoad(target, warmUpSeconds);
+  return await runLoad(target, seconds);
+}
+
+function rateOf({ requests, seconds }: Load): number {
+  return requests / seconds;
+}
+
+function microsecondsOf({ requests, cpuSeconds }: Load): number {
+  return 1e6 * cpuSeconds / requests;
+}
+
+function bodyOf(index: number): Uint8Array {
+  return new TextEncoder().encode(`${index}`.padStart(bodyBytes, "x"));
 }
 
 /** Returns the name of a file. All names have the same length, for any number of files. */
@@ -102,7 +127,7 @@ function fill(directory: string, files: number): void {
 }
 
 function writeOf(index: number, stamp: string): RecordWrite {
-  const body = new TextEncoder().encode(`${index}`.padStart(bodyBytes, "x"));
+  const body = bodyOf(index);
   const sha256 = createHash("sha256").update(body).digest("hex");
   const record = { name: nameOf(index), stamp, sha256, size: bodyBytes, contentType: "text/html" };
   return { record, body };
