@@ -218,7 +218,8 @@ export class Mirror {
     const isEqual = !folder.changed.keys().some(isOpen) && !ring.changed.keys().some(isOpen) &&
       this.#transfers.fileCount + folder.changedFolders.size + ring.markers.size === 0 &&
       ring.isReady;
-    this.#stuck.refresh(due.waiting.filter((name) => folder.changed.has(name) && !this.#books.isHeld(name)));
+    const isUnsent = (name: string) => folder.isWriting(name) || !this.#books.isHeld(name);
+    this.#stuck.refresh(due.waiting.filter((name) => folder.changed.has(name) && isUnsent(name)));
     const stuck = this.#stuck.reasons;
     this.#reporter.noteTurn({ isIdle: isEqual, stuck });
     if (stuck.keys().some((name) => folder.changed.has(name) && isOpen(name))) {

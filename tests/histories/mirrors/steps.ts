@@ -26,13 +26,15 @@ export function planBesideMirrors(
   if (step.do === "undo" && batchCount > 1) return undefined;
   const plan = kinds.get(step.do)?.plan(step, scene);
   if (plan === undefined || !["undo", "restore"].includes(step.do)) return plan;
-  return withLosers(withoutBlocked(plan, scene.machines), scene);
+  return withLosers(withoutBlocked(plan, scene), scene);
 }
 
 /** Expects that no file comes back in the place of an empty folder: a mirror marks that in a command of its own. */
-function withoutBlocked(plan: Plan, { emptyFolders }: Machines): Plan {
+function withoutBlocked(plan: Plan, { machines, view }: Scene & { machines: Machines }): Plan {
   if (plan.returnsTo === undefined) return plan;
-  const files = [...plan.returnsTo.files].filter(([name]) => !emptyFolders.isMarked(name));
+  const files = [...plan.returnsTo.files].filter(([name]) =>
+    view.files.has(name) || !machines.emptyFolders.isMarked(name)
+  );
   return { ...plan, returnsTo: { ...plan.returnsTo, files: new Map(files) } };
 }
 
