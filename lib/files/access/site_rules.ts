@@ -355,6 +355,8 @@ interface Place {
 
 /** The passwords for a path in a `_headers`. */
 function protectionIn(headers: FoundHeaders, path: string): FoundProtection {
+  // A compressed copy may have passwords that the `_headers` beside it no longer has.
+  if (path === `/${headersName}.gz` || path === `/${headersName}.br`) return secretOnly;
   if (headers === undefined || "detail" in headers) return headers;
   if (headers.flaw !== undefined) return siteClosed;
   return headers.hasPasswords && headersFile.test(path) ? secretOnly : headers.protectionOf(path);

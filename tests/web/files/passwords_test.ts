@@ -181,6 +181,7 @@ testWithNet("_headers with passwords is only for clients with the secret", async
   }
   site.backend.put("_headers", "/*\n X-A: 1");
   assertEquals((await site.ask("/_headers")).status, 200);
+  assertEquals((await site.ask("/_headers.gz")).status, 401);
   site.backend.put("_headers", "/*\n # Basic-Auth: ada:old");
   assertEquals((await site.ask("/_headers")).status, 401);
 });
