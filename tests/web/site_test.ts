@@ -135,6 +135,14 @@ testWithNet('a refused client that waits for "100 Continue" does not get it', as
   assertEquals([answer.status, answer.interim, answer.header("connection")], [409, [], "close"]);
 });
 
+testWithNet('an empty upload gets its "100 Continue" even if it is refused: boto3 would hang', async () => {
+  await using site = await openSite();
+  using connection = await site.connect();
+  await connection.send("PUT /_ring/a HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 0\r\n\r\n");
+  const { status, interim } = await connection.receive();
+  assertEquals([status >= 400, interim.length], [true, 1]);
+});
+
 testWithNet("pages of other origins may not read files without --cors", async () => {
   await using site = await openSite({}, { "a": "abc" });
   const headers = { Origin: "https://page.test" };

@@ -460,7 +460,9 @@ export function listenForRequests(server: Server, connections: ReadonlyMap<Duple
   // Other expectations than "100-continue" may be ignored (RFC 9110, section 10.1.1).
   server.on("checkExpectation", take);
   server.on("checkContinue", (request: WebRequest & IncomingMessage, response) => {
-    request.sendContinue = () => response.writeContinue();
+    // After a refusal without it, boto3 misreads the next answer on this connection.
+    if (request.headers["content-length"] === "0") response.writeContinue();
+    else request.sendContinue = () => response.writeContinue();
     take(request, response);
   });
   server.on("connect", ({ socket }) => connections.get(socket)?.refuse(connectProblem));
