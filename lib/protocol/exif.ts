@@ -15,6 +15,8 @@ export const exifName = "Exif\0\0";
 const detailsField = 0x8769;
 const dateField = 0x9003;
 const zoneField = 0x9011;
+/** When the picture was stored. Scanners and some editors write only this date. */
+const storedField = 0x9004;
 
 /** The fields that say nothing about a GPS position. */
 const harmlessFields: ReadonlySet<number> = new Set([
@@ -23,7 +25,7 @@ const harmlessFields: ReadonlySet<number> = new Set([
   // Exposure time, aperture, sensitivity, flash and focal length.
   ...[0x829a, 0x829d, 0x8827, 0x9209, 0x920a],
   // The version of Exif, and dates.
-  ...[0x9000, 0x0132, dateField, 0x9004, zoneField, detailsField],
+  ...[0x9000, 0x0132, dateField, storedField, zoneField, detailsField],
 ]);
 
 /** The bytes of one value, by the number of its type. */
@@ -54,10 +56,10 @@ interface FieldList {
  */
 export function dateIn(tiff: Uint8Array): string | undefined {
   const [, details] = listsIn(tiff);
-  const [date = "", zone = ""] = [dateField, zoneField].map((wanted) =>
+  const [date = "", stored = "", zone = ""] = [dateField, storedField, zoneField].map((wanted) =>
     new TextDecoder().decode(details?.fields.find(({ number }) => number === wanted)?.value)
   );
-  const [, year, month, day, time] = /^(\d{4}):(\d\d):(\d\d) ([\d:]{8})/.exec(date) ?? [];
+  const [, year, month, day, time] = /^(\d{4}):(\d\d):(\d\d) ([\d:]{8})/.exec(date || stored) ?? [];
   const [offset = ""] = /^[+-]\d\d:\d\d/.exec(zone) ?? [];
   const taken = `${year}-${month}-${day}T${time}${offset}`;
   return isRealDate(taken) ? taken : undefined;

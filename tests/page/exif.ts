@@ -5,6 +5,8 @@ export interface Exif {
   readonly preview: Uint8Array;
   /** As cameras write it: `2024:07:14 15:30:00`. */
   readonly date?: string;
+  /** The number of the field with the date. */
+  readonly dateField?: number;
   /** For example `+02:00`. */
   readonly zone?: string;
   readonly orientation?: number;
@@ -23,11 +25,13 @@ export function segment(type: number, content: Uint8Array): number[] {
 }
 
 /** The segment of Exif: a TIFF file with three lists of fields, followed by two texts and the preview. */
-export function exifSegment({ preview, date = "", zone = "", orientation = 1, isLittle = true }: Exif): number[] {
+export function exifSegment(
+  { preview, date = "", dateField = 0x9003, zone = "", orientation = 1, isLittle = true }: Exif,
+): number[] {
   const at = { photo: 8, details: 40, small: 72, date: 104, zone: 124, preview: 132 };
   const lists: readonly (readonly [at: number, fields: readonly Field[], next: number])[] = [
     [at.photo, [[0x0112, orientation, 2], [0x8769, at.details, 4]], at.small],
-    [at.details, [[0x9003, at.date, 20], [0x9011, at.zone, 7]], 0],
+    [at.details, [[dateField, at.date, 20], [0x9011, at.zone, 7]], 0],
     [at.small, [[0x0201, at.preview, 4], [0x0202, preview.length, 4]], 0],
   ];
   const tiff = new Uint8Array(at.preview + preview.length);

@@ -25,6 +25,7 @@ Deno.test("the date of a photo is in the zone that it names, or else in that of 
     assertEquals(findDate(photo({ date, zone: "-04:00", isLittle })), Date.UTC(2024, 6, 14, 19, 30));
   }
   assertEquals(findDate(photo({ date })), new Date(2024, 6, 14, 15, 30).getTime());
+  assertEquals(findDate(photo({ date, dateField: 0x9004 })), findDate(photo({ date })));
   // Cameras whose clock was never set write these.
   for (const date of ["", "0000:00:00 00:00:00", "    :  :     :  :  "]) {
     assertEquals(findDate(photo({ date })), undefined);
