@@ -48,6 +48,9 @@ export async function liveThroughYears(t: Deno.TestContext, household: Household
       await spare.type(`sudo ring service --install --join ${invitationIn(await rented.type("sudo ring invite"))}`);
       await untilAlive(spare, 3);
       await rented.until("sudo ring leave");
+      await rented.until("sudo test -e /var/lib/ring/left");
+      assert((await rented.tryTyping("sudo ring service --install --ip 203.0.113.99")).code !== 0);
+      await rented.type("sudo test -e /var/lib/ring/left");
       rented = spare;
       await spare.until("sudo ring forget rented");
       await untilSaved();

@@ -57,13 +57,15 @@ export function installServer(args: readonly string[], program: string): void {
   ]);
   const startedAt = Math.floor(Date.now() / 1000);
   writeFiles(after);
-  ifFound(() => Deno.removeSync(leftFile));
+  const hadLeft = exists(leftFile);
+  if (hadLeft) Deno.removeSync(leftFile);
   if (systemctl("enable", "--quiet", "ring") && systemctl("restart", "ring")) {
     return printLine(`the service runs with the settings in ${settingsFile}; sudo ring status shows its ring`);
   }
   const reason = lastError(startedAt);
   systemctl(...before.get(unitFile) === undefined && !hasPackageUnit ? ["disable", "--now"] : ["stop"], "ring");
   writeFiles(before);
+  if (hadLeft) writePrivateFile(leftFile, "");
   const outcome = wasActive && systemctl("start", "ring")
     ? "It runs with its former settings"
     : "Nothing was installed";
