@@ -270,3 +270,21 @@ testWithNet("an upload in parts is not public if its bucket or its object was cl
   await s3({ method: "PUT", target: "/b01?acl", headers: { "x-amz-acl": "public-read" } });
   assertEquals(await upload("/b01/late", "/b01"), [401]);
 });
+
+testWithNet("a proxy may not pass the reply to a signed request on to visitors", async () => {
+  await using ring = await startS3Ring({ size: 1 });
+  const s3 = clientOf(ring);
+  await s3({ method: "PUT", target: "/b01" });
+  await s3({ method: "PUT", target: "/b01/a", body: "text", headers: { "cache-control": "public, max-age=60" } });
+  const found = await s3("/b01/a");
+  assertEquals([found.header("cache-control"), found.header("vary")], ["public, max-age=60", "Authorization"]);
+});
+
+testWithNet("a part without the ID of its upload replaces no object", async () => {
+  await using ring = await startS3Ring({ size: 1 });
+  const s3 = clientOf(ring);
+  await s3({ method: "PUT", target: "/b01" });
+  await s3({ method: "PUT", target: "/b01/a", body: "whole" });
+  assertEquals((await s3({ method: "PUT", target: "/b01/a?partNumber=2", body: "part" })).status, 501);
+  assertEquals((await s3("/b01/a")).text, "whole");
+});
