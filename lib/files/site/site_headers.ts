@@ -142,7 +142,7 @@ export class SiteHeaders {
     const rule = innermost?.users === undefined ? byLength.at(-1) : innermost;
     if (rule?.users === undefined) return undefined;
     const setsCaching = this.#table.match(path).some(({ rule: other }) =>
-      other.path.length >= rule.path.length && other.fields.get("Cache-Control") !== undefined
+      isWithin(other.path, rule.path) && other.fields.get("Cache-Control") !== undefined
     );
     return { path: rule.path, users: rule.users, setsCaching };
   }
@@ -218,4 +218,10 @@ function addField({ fields }: Rule, line: string): string | undefined {
 /** The spelling that replies use: `Cache-Control`. */
 function canonicalName(name: string): string {
   return name.toLowerCase().replace(/(?<![^-])[a-z]/g, (letter) => letter.toUpperCase());
+}
+
+/** Whether the paths of one rule are certainly among those of another. */
+function isWithin(inner: string, outer: string): boolean {
+  const [start = "", end, ...more] = outer.split("*");
+  return inner === outer || (end !== undefined && more.length === 0 && inner.startsWith(start) && inner.endsWith(end));
 }

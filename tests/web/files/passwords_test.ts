@@ -307,6 +307,7 @@ testWithNet("only browsers keep protected files, unless the site sets Cache-Cont
   const cases = [
     ["", "private, no-cache", "private, max-age=31536000, immutable"],
     ["/*\n Cache-Control: public, max-age=60", "private, max-age=60", "private, max-age=60"],
+    ["/*.3f9a2c1b.js\n Cache-Control: public, max-age=60", "private, no-cache", "private, max-age=60"],
     ["/members/*\n Cache-Control: public, max-age=60", "public, max-age=60", "public, max-age=60"],
   ];
   for (const [more = "", page, asset] of cases) {
