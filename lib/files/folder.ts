@@ -19,6 +19,8 @@ export interface Folder {
   readonly groupsNames?: boolean;
   /** The size of all files with a prefix, if that is known without a list. */
   countBytes?(prefix: string): number | undefined;
+  /** The address of a file in its store. Two mounted folders may show the same object. */
+  addressOf?(name: string): string;
   /** Prepares a copy within the folder: the bucket itself copies the file when the PUT request follows. */
   prepareCopy?(source: Pick<FileRecord, "name" | "size">): ReceivedBody;
 }

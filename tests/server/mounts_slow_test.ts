@@ -515,3 +515,13 @@ testWithNet("one POST /_ring/put stores files in a bucket and in the ring", () =
     assertEquals([await read("/films/a.txt"), await read("/b.txt")], ["1", "22"]);
     assertEquals((await s3In(store)({ method: "GET", target: "/films/a.txt" })).text, "1");
   }));
+
+testWithNet("a file is not moved onto itself if two mounted folders show it", () =>
+  withMount(async (mounted) => {
+    const { ask, ring } = mounted;
+    await mountFolder(mounted, { folder: "new/", prefix: "2026/" });
+    await statusOf(ask("films/2026/a", { method: "PUT", body: "a" }));
+    const headers = { "Destination": new URL("new/a", ring.server().web).href };
+    assertEquals(await statusOf(ask("films/2026/a", { method: "MOVE", headers })), 409);
+    assertEquals((await ask("films/2026/a")).text, "a");
+  }));

@@ -294,6 +294,11 @@ export class MountedFolder implements ServedFolder {
     return { sha256: emptySha256, size: bytes, upload };
   }
 
+  addressOf(name: string): string {
+    const { endpoint, bucket, prefix, folder } = this.mount;
+    return `${endpoint}${bucket}/${prefix}${name.slice(folder.length)}`.normalize();
+  }
+
   prepareCopy({ name, size }: Pick<FileRecord, "name" | "size">): ReceivedBody {
     const upload = `copy ${name} ${++this.#lastUpload}`;
     const drop = () => {
