@@ -1,9 +1,10 @@
 /** Decides for one file which step an undo or a restore needs. `history.ts` collects these steps into a plan. */
+import { optional } from "../protocol/field.ts";
 import { commandTime } from "../protocol/records/command_id.ts";
 import { undoneBy } from "../protocol/records/command_kind.ts";
 import { factOf, type Facts, factsBytesMax, withFacts } from "../protocol/records/facts.ts";
 import { isFromGuest } from "../protocol/records/guest_files.ts";
-import { isLongerThan } from "../protocol/records/name.ts";
+import { foldersOf, isLongerThan } from "../protocol/records/name.ts";
 import { factsBesideOrigin, originOf } from "../protocol/records/origin.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { PlannedStep } from "../ring/request.ts";
@@ -12,6 +13,8 @@ import type { Store } from "../storage/store.ts";
 
 /** The methods of a store that tell which versions may have been dropped. */
 type KeptVersions = Pick<Store, "endOf" | "mayLack" | "versionsFrom">;
+
+type UndoStore = KeptVersions & Pick<Store, "look" | "scan" | "recordsOf">;
 
 /**
  * The state of a file at a time: its record, `"missing"` if there was none, `"forgotten"` if that is not known any
@@ -126,7 +129,7 @@ export function factsToRestore(version: FileRecord, restores: Facts["restores"])
  * that file.
  */
 export function undoStep(
-  store: KeptVersions,
+  store: UndoStore,
   record: FileRecord,
   { command, past }: { readonly command: string; readonly past: ReturnType<Store["recordsOf"]> },
 ): PlannedStep | undefined {
@@ -146,7 +149,8 @@ export function undoStep(
   if (current !== undefined && undoneBy(originOf(current)) === command) return undefined;
   // Compares the content and not the stamp: an undo of later commands may have restored what this command had written.
   if (!haveSameContent(record, current)) {
-    return { item: record.name, replaces: fileIn(current)?.stamp ?? "", changed: true };
+    const removed = record.deleted ? fileIn(before)?.sha256 : undefined;
+    return { item: record.name, replaces: fileIn(current)?.stamp ?? "", changed: true, ...optional("sha256", removed) };
   }
   // If the first write was a deletion, there was a file before it, which may have been purged.
   const isLost = before === undefined
@@ -155,7 +159,18 @@ export function undoStep(
   if (isLost) {
     return { item: record.name, replaces: fileIn(current)?.stamp ?? "", lost: true };
   }
-  return stepTo(before, current, command);
+  const step = stepTo(before, current, command);
+  if (step?.to === undefined) return step && { ...step, sha256: record.sha256 };
+  const isBlocked = step.replaces === "" && isNameTaken(store, record, isOwn);
+  return isBlocked ? { item: step.item, replaces: "", changed: true, sha256: step.to.sha256 } : step;
+}
+
+/** Whether others have made a folder of this name since, or a file of one of its folders. `isOwn` finds the undone writes. */
+function isNameTaken(store: UndoStore, { name, stamp }: FileRecord, isOwn: (record: FileRecord) => boolean): boolean {
+  const inside = store.scan({ prefix: `${name}/`, after: "", limit: 1, tombstones: false });
+  const above = foldersOf(name).flatMap((folder) => fileIn(store.look(folder)) ?? []);
+  const isOlder = (record: FileRecord) => record.stamp < stamp || isOwn(record);
+  return [...inside, ...above].some(({ name }) => !store.recordsOf([name]).get(name)?.some(isOlder));
 }
 
 /**
@@ -175,6 +190,10 @@ function hasReplaced(store: KeptVersions, record: FileRecord, version: FileRecor
  * command may have moved these, and the new names then have the only copies.
  */
 export function keepMovedFiles(steps: readonly PlannedStep[]): readonly PlannedStep[] {
-  if (!steps.some(({ lost, replaces }) => lost && replaces === "")) return steps;
-  return steps.map((step) => step.to || step.lost || step.changed ? step : { ...step, lost: true, moved: true });
+  const isAnyLost = steps.some(({ lost, replaces }) => lost && replaces === "");
+  const blocked = new Set(steps.flatMap(({ changed, sha256 }) => changed && sha256 ? [sha256] : []));
+  return steps.map((step) => {
+    const deletes = !step.to && !step.lost && !step.changed;
+    return deletes && (isAnyLost || blocked.has(step.sha256 ?? "")) ? { ...step, lost: true, moved: true } : step;
+  });
 }

@@ -119,6 +119,8 @@ export interface PlannedStep {
   readonly to?: FileRecord;
   /** The facts for the line that deletes the file, as in {@linkcode ListedFile}. */
   readonly more?: string;
+  /** In an undo: the content that the step deletes; with `changed`, the one that the command has removed from this name. */
+  readonly sha256?: string;
   /** Present, and true, if others have changed the file since: the client must not change it. */
   readonly changed?: true;
   /** Present, and true, if the earlier version is not kept any more: the client must not change the file. */

@@ -8,6 +8,7 @@ import {
   oneOf,
   readCount,
   readDate,
+  readDigest,
   type Reader,
   readError,
   readLabel,
@@ -109,7 +110,7 @@ export const answerReaders: readonly [string, Reader<LogAnswer | VersionsAnswer 
         steps: listOf(
           objectOf(
             { item: readName, replaces: emptyOr(readStamp) },
-            { to: readRecord, more: readMore, changed: readTrue, lost: readTrue, moved: readTrue },
+            { to: readRecord, more: readMore, sha256: readDigest, changed: readTrue, lost: readTrue, moved: readTrue },
           ),
           pageRecordsMax,
         ),

@@ -1,9 +1,10 @@
-/** `ring undo` when versions are missing. */
+/** `ring undo` when a file cannot come back. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { testAsOwner } from "../owner.ts";
 
 testAsOwner("the undo of a move keeps the new name if the old one cannot come back", async (owner) => {
-  await owner.send({ method: "PUT", target: "/old/a", body: "the only copy" });
+  owner.save({ a: "the only copy" });
+  await owner.run("put ~/a --to old/");
   await owner.send({ method: "MOVE", target: "/old/", headers: { Destination: "/new/" } });
   const [{ id = "" } = {}] = await owner.context().ask((client) => Array.fromAsync(client.log()));
   await owner.run("purge old/ --yes");
@@ -13,3 +14,15 @@ testAsOwner("the undo of a move keeps the new name if the old one cannot come ba
   assertEquals(await owner.send({ method: "POST", target: `/_ring/undo?id=${id}` }), 200);
   assertEquals(await owner.names(), ["new/a"]);
 });
+
+for (const taken of ["m", "m/inside"]) {
+  testAsOwner(`the undo of a move keeps the new name if ${taken} has taken the old one`, async (owner) => {
+    owner.save({ m: "one" });
+    await owner.run("put ~/m");
+    await owner.send({ method: "MOVE", target: "/m", headers: { Destination: "/n" } });
+    const [{ id = "" } = {}] = await owner.context().ask((client) => Array.fromAsync(client.log()));
+    owner.save({ m: "other" });
+    await owner.run(`put ~/m --as ${taken}`);
+    assertEquals([(await owner.run(`undo ${id}`)).exitCode === 0, await owner.names()], [false, [taken, "n"]]);
+  });
+}
