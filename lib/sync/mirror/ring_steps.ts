@@ -47,7 +47,7 @@ export async function stepsToSend(
   const moves = new Map<Step, readonly RingStep[]>();
   const others = new Map<Step, readonly RingStep[]>();
   for (const put of puts) {
-    const { replaces, series, sha256, oldName } = put;
+    const { replaces, series, sha256, oldName = put.from === put.name ? undefined : put.from } = put;
     const removal = removals.get(put.from ?? "");
     // A moved file keeps its old name until it has the new one.
     removals.delete(put.from ?? "");
@@ -60,8 +60,9 @@ export async function stepsToSend(
       name: upload.name,
       replaces,
       mirrored: { series },
+      // The step fails if another mirror has moved the file first. The next plan then names it as the source.
       ...(removal &&
-        { old: { ...deletionFor(removal), more: factsOfMove(removal, put.name), isMoved: source !== undefined } }),
+        { old: { ...deletionFor(removal), more: factsOfMove(removal, put.name), isMoved: true } }),
     };
     const step: Step = source !== undefined && !hasKey
       ? { type: "copy", ...base, content: { ...fields, sha256, size: upload.size } }
