@@ -34,7 +34,7 @@ import { MirroredRing } from "../../sync/mirror/mirrored_ring.ts";
 import { assertNotNested } from "../../sync/mirror/nested_mirrors.ts";
 import { Notes } from "../../sync/mirror/notes.ts";
 import type { FolderStep, RingStep } from "../../sync/mirror/plan.ts";
-import { dropForeignLog, noteClosed } from "../../sync/mirror/seal.ts";
+import { dropForeignLog, hasSeal, noteClosed } from "../../sync/mirror/seal.ts";
 import { MirrorState } from "../../sync/mirror/state.ts";
 import { numberText, sizeText } from "../../sync/words.ts";
 import { realPath } from "../../system/files.ts";
@@ -201,6 +201,12 @@ async function prepareRing(
     if (joined !== undefined) context.useJoined(joined);
   }
   const before = placeIn(state);
+  if (before === undefined && action.from === undefined && !action.isPrivate && hasSeal(path)) {
+    throw new LocalError(
+      `The state of ${quoteText(path)} is lost, so say again what it mirrors: add --private or --to NAME/, ` +
+        "as at its first start, or --to / for the whole ring",
+    );
+  }
   const isKnown = before !== undefined && !action.dryRun;
   const assertState = isKnown ? guardState(path, { state, place: before }) : () => {};
   const canAsk = !context.json && Deno.stdin.isTerminal() && Deno.stdout.isTerminal();

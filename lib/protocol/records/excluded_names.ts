@@ -25,11 +25,18 @@ export function isConflictCopy(name: string): boolean {
   return conflictCopy.test(name);
 }
 
+/** The name of the file of which this is a conflict copy; for other files, their own. */
+export function originalOf(name: string): string {
+  return name.replace(conflictCopy, "");
+}
+
 /** Files and folders that are left out because of their names. The first pattern counts. */
 const patterns: readonly (readonly [ExclusionReason, RegExp])[] = [
   ["confidential", /^(\.env.*|\.dev\.vars.*|\.ssh|\.gnupg|\.password-store|\.vault-token|.*\.kdbx)$/i],
   ["confidential", /^(\.netrc|_netrc|\.pgpass|\.my\.cnf|\.mylogin\.cnf|\.ht(passwd|digest))$/i],
   ["confidential", /^\.(git-credentials|npmrc|yarnrc(\.yml)?|pypirc|gem|cargo|m2|dockercfg|docker)$/i],
+  // Copies of a site's rules, which may have passwords.
+  ["confidential", /^_headers(\.(bak|backup|old|off|orig|save)|[ -]+copy.*)$/i],
   // Editors: their settings can have the passwords of servers.
   ["confidential", /^\.(vscode|idea|vs|fleet|zed)$/i],
   // Clouds, and programs that upload a site.

@@ -22,6 +22,7 @@ import { sendAll } from "../send/send.ts";
 import type { Upload } from "../send/step.ts";
 import { dateText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
+import { noteLoser } from "./exposed_files.ts";
 import { databaseEndings } from "./database_logs.ts";
 import { copyChecked } from "./local_bodies.ts";
 
@@ -166,6 +167,7 @@ export class ConflictCopies {
     const { writer } = this.#parts;
     const { copy, isThere } = await this.#chooseName(name, loser);
     if (isThere) return copy;
+    noteLoser(this.#parts, { name, sha256: loser.sha256 });
     const path = writer.newTemporaryPath();
     try {
       const dated = { ...record, modified: loser.modified };

@@ -37,15 +37,15 @@ export class ExposedFiles {
   }
 
   /**
-   * Gives a new file an old name, so that it stays as private as that: the name of a deleted private file with the same
-   * content, or the same name in a folder that is gone.
+   * Gives a new file an old name, so that it stays as private as that: the name of a deleted private file or of a conflict
+   * with the same content, or the same name in a folder that is gone.
    */
   withOldNames(steps: readonly RingStep[]): readonly RingStep[] {
     const { place, folder, state, tree } = this.#parts;
     const isNew = (step: RingStep): step is Put => step.type === "put" && !step.replaces && !step.from && !step.oldName;
     const leaves = new Set(steps.filter(isNew).map(({ name }) => basename(name)));
     if (place.isPrivate || leaves.size === 0) return steps;
-    const byContent = new Map(this.#deleted.map(({ sha256, name }) => [sha256, name]));
+    const byContent = new Map([...readLosers(this.#parts), ...this.#deleted].map(({ sha256, name }) => [sha256, name]));
     byContent.delete(emptySha256);
     const gone = folder.changed.keys().filter((name) =>
       name.includes("/") && leaves.has(basename(name)) && state.findFile(name) &&
@@ -110,4 +110,17 @@ export class ExposedFiles {
 function withLongestEnd(names: readonly string[] = [], name: string): string | undefined {
   const ends = foldersOf(name).map((folder) => name.slice(folder.length));
   return ends.values().map((end) => names.find((other) => other.endsWith(end))).find(Boolean);
+}
+
+/** A content that has lost a conflict for this name. */
+type Loser = Pick<Dated, "name" | "sha256">;
+
+/** Remembers the content of a conflict copy: under a name of the user's, it has to be as private as its file. */
+export function noteLoser(parts: MirrorParts, loser: Loser): void {
+  if (parts.place.isPrivate) return;
+  parts.state.noteFact("losers", JSON.stringify([...readLosers(parts), loser].slice(-rememberedMax)));
+}
+
+function readLosers({ state }: MirrorParts): readonly Loser[] {
+  return JSON.parse(state.fact("losers") || "[]");
 }

@@ -118,7 +118,7 @@ export class FolderChanges {
 
   /** Renames the folders whose files are all moved. Returns the facts of these files by their new names. */
   async #renameFolders(steps: readonly FolderStep[], contents: Contents): Promise<ReadonlyMap<string, FileFacts>> {
-    const { writer, state, notes } = this.#parts;
+    const { writer, folder, state, notes } = this.#parts;
     const renamed = new Map<string, FileFacts>();
     try {
       for (const { from, to } of findRenamedFolders(steps, { contents, parts: this.#parts })) {
@@ -128,6 +128,11 @@ export class FolderChanges {
           const facts = contents.get(name)?.facts;
           if (facts !== undefined) renamed.set(to + name.slice(from.length), facts);
         }
+        // New files that still wait have moved, too.
+        const waiting = [...folder.changed.keys()].filter((name) =>
+          name.startsWith(`${from}/`) && !state.findFile(name)
+        );
+        for (const name of waiting) this.#books.planAgain(to + name.slice(from.length));
         renameFolders({ from, to }, this.#parts);
         for (const name of [from, to]) await writer.syncFolder(parentOf(name));
       }

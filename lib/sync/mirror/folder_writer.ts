@@ -7,6 +7,7 @@
  * 4. Without one, it is set aside in `.ring/replaced` for 30 days.
  */
 import { dirname } from "node:path";
+import { originalOf } from "../../protocol/records/excluded_names.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { assertSyncUnsupported, isSystemError, readableNames, syncPath } from "../../system/files.ts";
@@ -235,7 +236,9 @@ export class FolderWriter {
     const target = this.#tree.pathOf(name);
     // A file that only its owner could read stays so.
     this.#setGroup(path, { target, isNew: replaces === undefined });
-    this.#setMode(path, { record, like: replaces === undefined ? path : target });
+    const original = originalOf(name);
+    const likeNew = original !== name && this.#tree.findFacts(original) ? this.#tree.pathOf(original) : path;
+    this.#setMode(path, { record, like: replaces === undefined ? likeNew : target });
     const facts = factsOf(Deno.lstatSync(path));
     if (replaces && !this.#giveUp(name, { ...replaces, record, keepsName: true })) return undefined;
     try {

@@ -25,6 +25,11 @@ function pathIn(root: string): string {
   return `${root}/${ownFolder}/seal`;
 }
 
+/** Whether a folder has been a mirror, even if its state is gone. */
+export function hasSeal(root: string): boolean {
+  return exists(pathIn(root));
+}
+
 /** Notes that the state at `statePath` was closed, unless its log is left, as on a full disk. */
 export function noteClosed(root: string, statePath: string): void {
   if (exists(`${statePath}-wal`)) return;

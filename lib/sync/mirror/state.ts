@@ -59,6 +59,8 @@ type FactName =
   | "privateFolders"
   /** Whether the folder of a public mirror was private when both sides were equal last. */
   | "closed"
+  /** The contents of the last conflict copies, and the names of their files: see `exposed_files.ts`. */
+  | "losers"
   /** Whether the servers have lost files, and perhaps permissions. */
   | "ringRestored"
   /** The path of the folder at the last start. */

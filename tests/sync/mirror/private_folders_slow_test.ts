@@ -1,5 +1,5 @@
 /** A private folder in a public mirror stays private, however it is renamed. */
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { eventually } from "../../eventually.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
@@ -100,4 +100,42 @@ testAsOwner("a private mirror names a link to a folder in it", async (owner) => 
   await owner.mirrorOnce("~/a --private");
   await owner.addKey({ name: "guest", read: ["a/album/"], write: [], isLink: true });
   assertMatch(await owner.mirrorOnce("~/a"), /open to the link "guest"/);
+});
+
+testAsOwner("a private mirror that has lost its state does not become a public one", async (owner) => {
+  owner.save({ "a/tax.txt": "1" });
+  await owner.mirrorOnce("~/a --private");
+  Deno.removeSync(owner.path("a/.ring/mirror.db"));
+  await assertRejects(() => owner.mirrorOnce("~/a"), Error, "say again what it mirrors");
+  await owner.mirrorOnce("~/a --private");
+  assertEquals(await owner.names(), ["a/tax.txt"]);
+});
+
+/** Lets the file `pay` of the folder `b` lose against that of `a`. */
+async function makeConflict(owner: Owner): Promise<void> {
+  owner.save({ "a/pay": "winner", "b/pay": "loser" });
+  Deno.utimeSync(owner.path("b/pay"), 1000, 1000);
+  for (const folder of ["a", "b", "a"]) await owner.mirrorOnce(`~/${folder}`);
+}
+
+function findCopy(owner: Owner, folder: string): string {
+  return `${folder}/${[...Deno.readDirSync(owner.path(folder))].find(({ name }) => name.includes("conflict"))?.name}`;
+}
+
+testAsOwner("the conflict copy of a private file stays private under another name", async (owner) => {
+  owner.save({ "a/pay": "1" });
+  for (const folder of ["a", "b"]) await owner.mirrorOnce(`~/${folder} --to site/`);
+  await owner.set("private site/pay");
+  await makeConflict(owner);
+  rename(owner, findCopy(owner, "b"), "b/mine");
+  await owner.mirrorOnce("~/b");
+  await owner.assertFiles({ private: ["site/mine", "site/pay"] });
+});
+
+testAsOwner("a conflict copy has the permissions of its file on every machine", async (owner) => {
+  owner.save({ "a/pay": "1" });
+  for (const folder of ["a", "b"]) await owner.mirrorOnce(`~/${folder} --to docs/ --private`);
+  Deno.chmodSync(owner.path("a/pay"), 0o600);
+  await makeConflict(owner);
+  assertEquals((Deno.statSync(owner.path(findCopy(owner, "a"))).mode ?? 0) & 0o777, 0o600);
 });
