@@ -50,6 +50,8 @@ export function choose(
   field.setAttribute("aria-label", title);
   find("question-choices", HTMLElement).replaceChildren(...choices.map((text) => new Option(text)));
   dialog.returnValue = "";
+  // No submit button: Enter would press it, as it comes first.
+  find("question-other", HTMLElement).addEventListener("click", () => dialog.close("other"), { signal });
   find("question-cancel", HTMLElement).addEventListener("click", () => dialog.close(), { signal });
   return new Promise((resolve) => {
     dialog.addEventListener("close", () => {

@@ -256,6 +256,8 @@ export class FileList {
 
   #openFolder(name: string): void {
     const search = this.#search.value.trim();
+    // Otherwise Delete would also remove files that the list no longer shows.
+    if (search !== this.#folder.search) this.#selection.clear();
     this.#folder.open(name, search);
     this.#renderCrumbs();
     this.#render();

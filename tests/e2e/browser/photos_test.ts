@@ -185,11 +185,17 @@ Deno.test({
       await page.click("#question-confirm");
       await watched.waitForText("#files-empty h2", "This folder is empty");
       await page.click("#crumbs a");
+      // A search ends the selection.
+      await page.getByLabel("Select 3.txt").check();
+      await page.fill("#files-search", "1.txt");
+      await watched.waitForText("#files-summary", "1 file found");
+      await page.fill("#files-search", "");
+      await watched.waitForCount("#files-body tr", 4);
       await page.getByLabel("Select 1.txt").check();
       await page.getByLabel("Select 2.txt").check();
       await page.click("#selection-move");
       await page.fill("#question-input", "best");
-      await page.click("#question-confirm");
+      await page.keyboard.press("Enter");
       await watched.waitForText("#toast-text", "2 files moved to best/");
       // The message stays while it has the focus.
       await page.focus("#toast-action");
