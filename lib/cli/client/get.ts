@@ -5,7 +5,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
-import { keptPathIn, partPathBeside, removeAtInterrupt, saveFile } from "../../sync/folder/part_files.ts";
+import { keptPathIn, partPathBeside, placePart, removeAtInterrupt, saveFile } from "../../sync/folder/part_files.ts";
 import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
 import { findOutput, findTarget, outputOf } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
@@ -207,7 +207,7 @@ async function saveFiles(
         const { size, sha256, modified } = result.answer;
         // With the same date, a later sync sees at once that the file has not changed.
         if (modified !== undefined) Deno.utimeSync(result.path, new Date(), new Date(modified));
-        if (target.replace) Deno.renameSync(result.path, target.path);
+        if (target.replace) placePart(result.path, target.path);
         else await saveFile(output, (await Deno.open(result.path)).readable);
         bytes += size;
         tally.files.push({ name, output, size, sha256 });

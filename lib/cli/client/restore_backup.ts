@@ -52,7 +52,12 @@ export async function restoreBackup(
   }
   // A dry run also tests the backup.
   const checked = dryRun ? chosen.all : chosen.files;
-  const failures = await checkRestored(context, { folder, files: checked, mounts: status.mounts });
+  const failures = await checkRestored(context, {
+    folder,
+    files: checked,
+    mounts: status.mounts,
+    clashes: chosen.clashes,
+  });
   const damaged = new Set(failures.map(({ path }) => path));
   const readersOf = await readBackupReaders(folder, backed);
   const mayClose = name === "/" && secret !== undefined && secret.user === undefined;

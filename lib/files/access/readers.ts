@@ -270,14 +270,17 @@ export class ReaderFinder {
     return kept;
   }
 
-  /** The places that protect these files, as the answer to a LIST has them. */
-  async findPlaces(files: readonly FileRecord[], prefix: string): Promise<ReadonlySet<string>> {
+  /** The places that protect these files, as the answer to a LIST has them. `hasRules`: the client can read `_headers`. */
+  async findPlaces(
+    files: readonly FileRecord[],
+    { prefix, hasRules }: { readonly prefix: string; readonly hasRules: boolean },
+  ): Promise<ReadonlySet<string>> {
     const outside = prefix.slice(0, prefix.lastIndexOf("/") + 1);
     const places = new Set<string>();
     const turns = new Turns();
     for (const { name } of files) {
       await turns.share();
-      const guard = await this.#rules.guardOf(name, { outside });
+      const guard = await this.#rules.guardOf(name, hasRules ? { outside } : {});
       if (guard === undefined) continue;
       const place = guard.closed ?? guard.place;
       places.add(place.length < outside.length ? outside : place);

@@ -35,7 +35,7 @@ import { currentVersion, receive } from "../receive.ts";
 import type { Progress, Report } from "../report.ts";
 import { findRecord } from "../ring_files.ts";
 import { countText, numberText, sizeText } from "../words.ts";
-import { type BackedFile, readBackupList, writeBackupList } from "./backup_list.ts";
+import { type BackedFile, readBackupList, readServers, writeBackupList } from "./backup_list.ts";
 import { backedFile, listRing, placeFiles } from "./backup_records.ts";
 import { beginBackup, closeFolder, finishBackup, listBackups, nextOrder } from "./kept_backups.ts";
 
@@ -47,6 +47,9 @@ const dateMsMax = 2000;
 
 /** How often a file is fetched while others change it at the same time. */
 const roundsMax = 5;
+
+/** How often the ring is listed while others delete or move files. */
+const listingsMax = 3;
 
 /** Only the owner has access to a new backup: it also has the private files. */
 const folderMode = 0o700;
@@ -140,6 +143,9 @@ class Backup {
   /** The files as they will be in the list, by their names. */
   readonly #files = new Map<string, BackedFile>();
   readonly #tally: BackupTally;
+  /** The files that were deleted in the ring since it was listed. */
+  #gone: BackedFile[] = [];
+  #servers: readonly string[] | undefined;
   #bytes = 0;
 
   constructor(
@@ -159,13 +165,40 @@ class Backup {
 
   async update({ yes }: { readonly yes: boolean }): Promise<Omit<MadeBackup, "folder">> {
     removeIfExists(join(this.#folder, partName));
-    const before = await readBackupList(this.#folder) ?? await this.#begin();
-    const ring = await this.#context.ask(listRing);
+    const first = await readBackupList(this.#folder) ?? await this.#begin();
     const disk = await findDiskRules(this.#folder);
-    const files = placeFiles(ring.records, disk);
-    const paths = new Set(files.map(({ path }) => path));
-    const old = before.filter(({ path, text }) => text === undefined && !paths.has(path));
-    if (!yes) this.#assertIntended(before, files);
+    const known = await readServers(this.#folder);
+    // A file that is gone when its turn comes may have been moved, so the ring is listed again.
+    for (let [before, listings] = [first, 1];; listings++) {
+      const ring = await this.#context.ask(listRing);
+      const files = placeFiles(ring.records, disk);
+      const isOtherRing = known?.some((id) => ring.servers.includes(id)) === false;
+      if (!yes && isOtherRing) assertNothingLost(first, files);
+      if (!yes) this.#assertIntended(first, files);
+      this.#servers = ring.servers;
+      await this.#makeEqual(files, { before, places: ring.places, disk });
+      if (this.#gone.length > 0 && listings < listingsMax) {
+        before = [...this.#files.values()];
+        continue;
+      }
+      for (const file of this.#gone) this.#forget(file);
+      this.#makeFolders(disk);
+      await this.#writeList();
+      for (const sentence of ring.missing) this.#context.remark(sentence);
+      const saved = [...this.#files.values()].filter(({ text }) => text === undefined);
+      const deleted = outdated(first, saved).map(({ name }) => name);
+      return { fileCount: saved.length, bytes: this.#bytes, deleted };
+    }
+  }
+
+  /** Changes the folder from the files `before` to those of the ring. `places` are the private ones. */
+  async #makeEqual(
+    files: readonly BackedFile[],
+    { before, places, disk }: { before: readonly BackedFile[]; places: readonly string[]; disk: DiskRules },
+  ): Promise<void> {
+    const old = outdated(before, files);
+    this.#files.clear();
+    this.#gone = [];
     this.#assertNoLinks([...old, ...files]);
     this.#followMoves(old, files.filter(({ text }) => text === undefined));
     for (const { path } of old) this.#remove(path);
@@ -173,16 +206,11 @@ class Backup {
     if (wanted.length > 0) await this.#writeList();
     // First: `ring put` also keeps the files of an interrupted backup private.
     await writePrivateList(this.#folder, {
-      places: ring.places.map((place) => this.#files.get(place)?.path ?? pathOn(disk, place)),
+      places: places.map((place) => this.#files.get(place)?.path ?? pathOn(disk, place)),
       from: "",
     });
     await this.#get(wanted);
     removePartsIn(this.#folder);
-    this.#makeFolders(disk);
-    await this.#writeList();
-    for (const sentence of ring.missing) this.#context.remark(sentence);
-    const { length: fileCount } = [...this.#files.values()].filter(({ text }) => text === undefined);
-    return { fileCount, bytes: this.#bytes, deleted: old.map(({ name }) => name) };
   }
 
   /** Begins a backup in an empty folder. */
@@ -337,7 +365,7 @@ class Backup {
         if (sha256 === file.sha256) this.#note(saved);
         else changed.push({ ...saved, sha256 });
       } catch (error) {
-        if (error instanceof RingError && error.kind === "notFound") this.#forget(file);
+        if (error instanceof RingError && error.kind === "notFound") this.#gone.push(file);
         else this.#failToSave(file, error);
       }
     }
@@ -363,7 +391,7 @@ class Backup {
       for (const got of changed) {
         const record = await findRecord(client, got.name);
         if (record === undefined) {
-          this.#forget(got);
+          this.#gone.push(got);
           continue;
         }
         const file = { ...backedFile(record), path: got.path, ...optional("text", got.text) };
@@ -431,8 +459,25 @@ class Backup {
   }
 
   async #writeList(): Promise<void> {
-    await writeBackupList(this.#folder, this.#files.values(), this.#order);
+    await writeBackupList(this.#folder, this.#files.values(), { order: this.#order, servers: this.#servers });
   }
+}
+
+/** Throws if the backup of one ring would lose a file to another ring. */
+function assertNothingLost(before: readonly BackedFile[], after: readonly BackedFile[]): void {
+  const contents = new Set(after.map(({ sha256 }) => sha256));
+  const lost = before.find(({ text, sha256 }) => text === undefined && !contents.has(sha256));
+  if (lost === undefined) return;
+  throw new LocalError(
+    `The backup stays as it is: it is of a ring with other servers, and would lose ${quoteText(lost.name)}. ` +
+      "If this ring has taken its place, restore the files that it lacks, or add --yes. Otherwise use another folder",
+  );
+}
+
+/** The files on the disk whose paths none of the new files has. */
+function outdated(before: readonly BackedFile[], files: readonly BackedFile[]): readonly BackedFile[] {
+  const paths = new Set(files.map(({ path }) => path));
+  return before.filter(({ path, text }) => text === undefined && !paths.has(path));
 }
 
 function statOf(path: string): Deno.FileInfo | undefined {

@@ -15,7 +15,7 @@
  * `pending` marks a file that had not arrived when the list was written: its path may have another content.
  *
  * `lines` shows whether the list was cut off: its last lines say which folders are private. Kept backups are sorted by
- * `order`, or else by `made`. Earlier releases write neither `lines` nor `order`.
+ * `order`, or else by `made`. `servers` tells one ring from another. Earlier releases write none of these three.
  */
 import { join } from "node:path";
 import {
@@ -89,9 +89,30 @@ function readFacts(value: unknown, at: string): string {
   throw new ProtocolError(400, `Cannot read ${at}: it is not an object`);
 }
 
-/** Writes the list of a backup into its folder. `order` is a time in milliseconds, later than that of earlier backups. */
-export async function writeBackupList(folder: string, files: Iterable<BackedFile>, order?: number): Promise<void> {
-  await saveFile(join(folder, backupListName), linesOf([...files], order));
+/** The facts about a backup as a whole. */
+interface Heading {
+  /** A time in milliseconds, later than that of earlier backups. */
+  readonly order?: number | undefined;
+  /** The IDs of the ring's servers: a ring has no ID of its own. */
+  readonly servers?: readonly string[] | undefined;
+}
+
+/** Writes the list of a backup into its folder. */
+export async function writeBackupList(
+  folder: string,
+  files: Iterable<BackedFile>,
+  heading: Heading = {},
+): Promise<void> {
+  await saveFile(join(folder, backupListName), linesOf([...files], heading));
+}
+
+/** The servers of the ring that a backup was made of; `undefined` if its list does not say. Read the list itself first. */
+export async function readServers(folder: string): Promise<readonly string[] | undefined> {
+  for await (const line of readLines(join(folder, backupListName))) {
+    const servers: unknown = line.trim() === "" ? undefined : JSON.parse(line).servers;
+    return Array.isArray(servers) ? servers.map(String) : undefined;
+  }
+  return undefined;
 }
 
 /** The place of a backup among others, as a time in milliseconds; `undefined` if its list does not say. */
@@ -105,9 +126,9 @@ export function readOrder(folder: string): number | undefined {
   return Number(order ?? Date.parse(made)) || undefined;
 }
 
-async function* linesOf(files: readonly BackedFile[], order: number | undefined): AsyncGenerator<Uint8Array> {
+async function* linesOf(files: readonly BackedFile[], { order, servers }: Heading): AsyncGenerator<Uint8Array> {
   const encoder = new TextEncoder();
-  const first = { ringbackup: formatVersion, made: new Date(), order, lines: files.length, about };
+  const first = { ringbackup: formatVersion, made: new Date(), order, lines: files.length, servers, about };
   let lines = [JSON.stringify(first)];
   for (const file of files) {
     if (lines.length === linesAtOnce) {

@@ -10,10 +10,11 @@ import { isClosing } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
-import { foldersOf, headersName, isHeadersFile } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";
 import type { Readers } from "../../ring/request.ts";
 import { sha256Of } from "../../storage/body.ts";
-import type { BackedFile } from "./backup_list.ts";
+import { exists } from "../folder/write_file.ts";
+import { type BackedFile, backupListName, readBackupList } from "./backup_list.ts";
 
 /** Finds the readers of a file by the rules of a backup; `undefined` for everybody. */
 export type ReadersOf = (file: Pick<BackedFile, "name" | "more">) => Readers | undefined;
@@ -36,6 +37,29 @@ export async function readBackupReaders(folder: string, files: readonly BackedFi
     });
     return guard && readersAt(guard);
   };
+}
+
+/**
+ * The places whose passwords an upload of `part` would leave behind, as their `_headers` is above it. Finds none if `folder`
+ * is no backup.
+ */
+export async function findLeftPasswords(folder: string, part: string): Promise<readonly string[]> {
+  const above = part === "" ? [] : foldersAbove(part.replace(/\/$/, "")).concat("").map((name) => name + headersName);
+  if (!above.some((name) => isInBackup(folder, name))) return [];
+  const files = await readBackupList(folder) ?? [];
+  const readersOf = await readBackupReaders(folder, files.filter(({ name }) => above.includes(name)));
+  const places = files.flatMap((file) => isWithin(file.path, part) ? readersOf(file)?.place ?? [] : []);
+  return [...new Set(places)];
+}
+
+function isInBackup(folder: string, name: string): boolean {
+  try {
+    return exists(join(folder, backupListName)) && exists(join(folder, name));
+  } catch (error) {
+    // A folder above the uploaded one may be closed to the user.
+    if (error instanceof Deno.errors.PermissionDenied) return false;
+    throw error;
+  }
 }
 
 async function readHeaders(folder: string, { path, sha256 }: BackedFile): Promise<SiteHeaders | "damaged"> {

@@ -8,6 +8,7 @@ import { foldersAbove, isOwnFile } from "../../protocol/records/name.ts";
 import { factsBesideOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256, type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { type DiskRules, separatePaths } from "../folder/disk_paths.ts";
+import { isPartName } from "../folder/part_files.ts";
 import { privateListName } from "../folder/private_list.ts";
 import { countLegacyObjects } from "../ring_files.ts";
 import { countText } from "../words.ts";
@@ -19,6 +20,8 @@ export interface RingFiles {
   readonly records: readonly FileRecord[];
   /** The private files and folders, as in a LIST. */
   readonly places: readonly string[];
+  /** The IDs of its servers. */
+  readonly servers: readonly string[];
   /** A sentence for each thing that is not in the backup. */
   readonly missing: readonly string[];
 }
@@ -61,6 +64,7 @@ export async function listRing(client: RingClient): Promise<RingFiles> {
   return {
     records: [...records, ...missingMarkers(records, places), ...recordsOfPrivacy(status)],
     places: [...places.union(unpublishedPlaces(status, files))],
+    servers: status.members.map(({ id }) => id),
     missing,
   };
 }
@@ -90,7 +94,10 @@ export function placeFiles(records: readonly FileRecord[], disk: DiskRules): rea
     ({ name }) => isOwnFile(name) ? "own" : "site",
   );
   return [
-    ...separatePaths(site, { disk, taken: [backupListName, privateListName] }),
+    ...separatePaths(site, {
+      disk,
+      taken: [backupListName, privateListName, ...site.map(({ path }) => path).filter(isPartName)],
+    }),
     // The ring's internal files are only text in the list.
     ...own.map((file) => ({ ...file, text: "" })),
   ];

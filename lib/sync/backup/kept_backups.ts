@@ -17,7 +17,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { exists } from "../folder/write_file.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
-import { backupListName, readBackupList, readOrder, writeBackupList } from "./backup_list.ts";
+import { backupListName, readBackupList, readOrder, readServers, writeBackupList } from "./backup_list.ts";
 
 const log = logger("client");
 
@@ -79,7 +79,10 @@ export async function beginBackup(folder: string, report: Pick<Report, "note">):
   if (isBegun) return incomplete;
   const files = await readBackupList(last) ?? [];
   // The list alone still shows whether the ring has lost most of its files.
-  if (!canLink) return await writeBackupList(incomplete, files).then(() => incomplete);
+  if (!canLink) {
+    return await writeBackupList(incomplete, files, { servers: files.length > 0 ? await readServers(last) : undefined })
+      .then(() => incomplete);
+  }
   const paths = files.filter(({ text }) => text === undefined).map(({ path }) => path);
   const folders = new Set<string>();
   for (const path of [...paths, backupListName]) {

@@ -4,7 +4,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { ownNames, placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { foldersOf, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Replaceable } from "../../ring/request.ts";
 import type { LocalFailure } from "../folder/local_files.ts";
@@ -22,6 +22,8 @@ interface Chosen {
   /** Its files that are not in the ring, or differ there. */
   readonly files: readonly BackedFile[];
   readonly own: readonly BackedFile[];
+  /** The reasons why some of these cannot be restored, by their names: a file or a folder is in the way. */
+  readonly clashes: ReadonlyMap<string, string>;
   /** All its files. */
   readonly all: readonly BackedFile[];
   /** The private folders of the backup that the part is in. */
@@ -68,6 +70,7 @@ export async function chooseRestored(
   const differs = (file: BackedFile) => lost.has(file.sha256) || !isSame(file, records.get(file.name));
   return {
     all: site,
+    clashes: findClashes(site, records),
     files: site.filter(differs),
     own: own.filter(differs),
     replacedBy: (name) => records.get(name)?.stamp ?? "",
@@ -77,6 +80,20 @@ export async function chooseRestored(
       return isPrivate && isAbove(place, name) ? [place] : [];
     }),
   };
+}
+
+/** A backup may have a file and a folder of one name, so only files that it lacks are in the way. */
+function findClashes(files: readonly BackedFile[], records: ReadonlyMap<string, FileRecord>): Chosen["clashes"] {
+  const backed = new Set(files.map(({ name }) => name));
+  const others = new Set(records.keys().filter((name) => !backed.has(name)));
+  const folders = new Set(others.values().flatMap(foldersOf));
+  const clashes = new Map<string, string>();
+  for (const name of backed.values().filter((name) => !records.has(name))) {
+    const file = foldersOf(name).find((folder) => others.has(folder));
+    if (file !== undefined) clashes.set(name, `${quoteText(file)} is a file now`);
+    else if (folders.has(name)) clashes.set(name, "it is a folder now");
+  }
+  return clashes;
 }
 
 /** Whether a folder contains a file or another folder; `name` is `/` for everything. */
@@ -106,7 +123,7 @@ function isSame(file: BackedFile, record: FileRecord | undefined): boolean {
 /** Reads files of a backup. Returns those that cannot be restored. */
 export async function checkRestored(
   context: Report,
-  { folder, files, mounts }: {
+  { folder, files, mounts, clashes }: Pick<Chosen, "clashes"> & {
     readonly folder: string;
     readonly files: readonly BackedFile[];
     readonly mounts: readonly string[] | undefined;
@@ -117,9 +134,12 @@ export async function checkRestored(
   const failures: LocalFailure[] = [];
   for (const file of files) {
     const path = join(folder, file.path);
-    const error = areInBucket([file], mounts)
-      ? new LocalError(`Cannot restore ${quoteText(file.name)}: its folder is in a bucket now; use \`ring put\``)
-      : await damageOf(path, file);
+    const obstacle = areInBucket([file], mounts)
+      ? "its folder is in a bucket now; use `ring put`"
+      : clashes.get(file.name);
+    const error = obstacle === undefined
+      ? await damageOf(path, file)
+      : new LocalError(`Cannot restore ${quoteText(file.name)}: ${obstacle}`);
     if (error !== undefined) failures.push({ path, error });
     progress.addFile();
     progress.add(file.size);

@@ -97,6 +97,13 @@ export function removePart(path: string, kept: string | undefined): void {
   removeIfExists(path);
 }
 
+/** Renames a complete part to `path`. It gets the permissions of the file that it replaces. */
+export function placePart(part: string, path: string): void {
+  const mode = exists(path) ? Deno.statSync(path).mode : null;
+  if (mode !== null && mode !== Deno.statSync(part).mode) Deno.chmodSync(part, mode & 0o777);
+  Deno.renameSync(part, path);
+}
+
 /** Removes all parts in a folder. */
 export function removePartsIn(folder: string): void {
   for (const { name } of Deno.readDirSync(folder)) {
@@ -149,7 +156,7 @@ async function replaceFile(
   using _ = removeAtInterrupt(() => temporary, () => kept);
   try {
     await writePart(temporary, { body, kept });
-    await Deno.rename(temporary, path);
+    placePart(temporary, path);
     if (kept !== undefined) removeIfExists(kept);
   } catch (error) {
     removePart(temporary, error instanceof RingError ? kept : undefined);

@@ -18,6 +18,7 @@
  */
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { foldersAbove, foldersOf, isWithin, nameError, quoteText } from "../../protocol/records/name.ts";
+import { findLeftPasswords } from "../backup/backup_readers.ts";
 import { LocalError } from "../local_error.ts";
 import { readTextFile } from "./read_file.ts";
 
@@ -96,7 +97,7 @@ export async function findPrivate(
     const inside = relative(folder, whole).split(sep).join("/");
     const name = (inside === "" || !isFolder ? inside : `${inside}/`).normalize();
     const isMoved = list.origin !== undefined && list.origin + name !== `/${to.normalize()}`;
-    for (const place of list.places) {
+    for (const place of [...list.places, ...await findLeftPasswords(folder, name)]) {
       if (isWithin(name, place)) return [{ place: "", isMoved }];
       if (isFolder && place.startsWith(name)) {
         found.push({ place: place.slice(name.length), isMoved });

@@ -1,6 +1,7 @@
 /** `ring backup`, and the other users of its machine. */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { replaceMethod } from "../../server/double.ts";
+import { makeBackup } from "../../../lib/sync/backup/backup.ts";
 import { testAsOwner } from "../owner.ts";
 
 testAsOwner("only its owner can open a backup in a folder that existed", async (owner) => {
@@ -91,7 +92,7 @@ testAsOwner("--keep leaves a person's folder with the name of a backup", async (
 });
 
 testAsOwner("a backup has folders of the ring that have the names of its own files and folders", async (owner) => {
-  const names = [".ringbackup/a", ".ringprivate/b", "2026-01-01_00-00-00/.ringbackup"];
+  const names = [".ring-abc.part", ".ringbackup/a", ".ringprivate/b", "2026-01-01_00-00-00/.ringbackup"];
   for (const name of names) await owner.send({ method: "PUT", target: `/${name}`, body: name });
   await owner.mark("closed/");
   for (const line of ["one", "many --keep 2", "many --keep 2"]) {
@@ -102,4 +103,67 @@ testAsOwner("a backup has folders of the ring that have the names of its own fil
     await owner.run(`restore / --from ~/${folder}`);
     assertEquals(await owner.names(), names);
   }
+});
+
+testAsOwner("a backup has the files of a folder that is moved while it runs", async (owner) => {
+  for (const name of ["a", "b", "c"]) await owner.send({ method: "PUT", target: `/old/${name}`, body: name });
+  const context = owner.context();
+  const ask = context.ask.bind(context);
+  context.ask = async (request) => {
+    context.ask = ask;
+    const listed = await ask(request);
+    await owner.send({ method: "MOVE", target: "/old/", headers: { Destination: "/new/" } });
+    return listed;
+  };
+  const tally = { files: [], fail: (_: unknown, error: unknown) => assertEquals(error, undefined) };
+  const { fileCount } = await makeBackup(context, { folder: owner.path("b"), keep: undefined, yes: false, tally });
+  assertEquals([fileCount, Deno.readTextFileSync(owner.path("b/new/c"))], [3, "c"]);
+});
+
+testAsOwner("a restore names the files that clash with the ring's, and brings back the others", async (owner) => {
+  for (const name of ["about", "docs/a", "keep"]) await owner.send({ method: "PUT", target: `/${name}`, body: name });
+  await owner.run("backup ~/b");
+  await owner.run("delete / --yes");
+  for (const name of ["about/z", "docs"]) await owner.send({ method: "PUT", target: `/${name}`, body: name });
+  for (const flags of [" --dry-run", ""]) assertEquals((await owner.run(`restore / --from ~/b${flags}`)).exitCode, 1);
+  assertEquals(await owner.names(), ["about/z", "docs", "keep"]);
+});
+
+testAsOwner("a download keeps the permissions of the file that it replaces", async (owner) => {
+  await owner.send({ method: "PUT", target: "/a", body: "new" });
+  for (const line of ["get a -o ~/out/a", "get / -o ~/out"]) {
+    owner.save({ "out/a": "old" });
+    Deno.chmodSync(owner.path("out/a"), 0o600);
+    await owner.run(line);
+    const { mode } = Deno.statSync(owner.path("out/a"));
+    assertEquals([Deno.readTextFileSync(owner.path("out/a")), (mode ?? 0) & 0o777], ["new", 0o600]);
+  }
+});
+
+testAsOwner("files with a password stay closed if they are uploaded without their _headers", async (owner) => {
+  owner.save({ "site/_headers": "/m/*\n  Basic-Auth: u:pw", "site/m/x": "1", "site/open/y": "2" });
+  Deno.copyFileSync(owner.path("site/_headers"), owner.path("site/_headers.bak"));
+  await owner.run("put ~/site/ --to site/");
+  assertEquals(await owner.names(), ["site/_headers", "site/m/x", "site/open/y"]);
+  await owner.run("backup ~/b");
+  for (const part of ["m", "open"]) await owner.run(`put ~/b/site/${part}/ --to new/${part}/`);
+  owner.logIn(await owner.addKey({ name: "ada", read: ["site/"], write: [] }));
+  await owner.run("get site/ -o ~/got");
+  owner.logIn();
+  await owner.run("put ~/got/ --to got/");
+  await owner.assertFiles({
+    private: ["got/m/x", "new/m/x", "site/_headers", "site/m/x"],
+    public: ["got/open/y", "new/open/y", "site/open/y"],
+  });
+});
+
+testAsOwner("the backup of one ring loses no file to another ring", async (owner) => {
+  await owner.send({ method: "PUT", target: "/index.html", body: "mine" });
+  await owner.run("backup ~/b");
+  const list = owner.path("b/.ringbackup");
+  Deno.writeTextFileSync(list, Deno.readTextFileSync(list).replace(/"servers":\[.*?\]/, '"servers":["other"]'));
+  await owner.send({ method: "PUT", target: "/index.html", body: "theirs" });
+  await assertRejects(() => owner.run("backup ~/b"), Error, 'other servers, and would lose "index.html"');
+  assertEquals(Deno.readTextFileSync(owner.path("b/index.html")), "mine");
+  for (const flags of [" --yes", ""]) assertEquals((await owner.run(`backup ~/b${flags}`)).exitCode, 0);
 });
