@@ -244,6 +244,8 @@ async function mark(names: readonly string[], parts: MirrorParts): Promise<void>
     } catch (error) {
       if (!isRefusal(error)) throw error;
       state.noteFolder(name, onlyHere);
+      // A file of this name waits for its place. A change after its last try ends that wait.
+      if (ring.changed.has(name)) parts.folder.changed.set(name, parts.clock.now() + 1);
       parts.notes.note(`The empty folder ${name}/ stays only here: ${refusalTexts[error.kind] ?? error.message}`);
     }
   });
