@@ -267,6 +267,7 @@ export class DueNames {
     if (found.type === "folder" && state.names(name).some((file) => ring.changed.has(file))) {
       return { type: "waits", ms: restMs.added };
     } else if (found.type === "folder" && now < Infinity && makeRoom(name, this.#parts)) {
+      this.#books.planAgain(name);
       return { type: "waits", ms: 0 };
     } else this.#books.noteObstacle(name, found.type);
     return skipped;
