@@ -341,7 +341,7 @@ export function canUseS3({ actor, files, setup }: Scene, name: string): boolean 
 }
 
 /** The field with which the page gives its name to a command. */
-function commandNamed(what: string): Fields {
+export function commandNamed(what: string): Fields {
   return { "ring-command": `${commandId(Date.now())} ${encodeURIComponent(what)}` };
 }
 

@@ -2,6 +2,7 @@
 import type { Actor, Result } from "../actor.ts";
 import { buckets, type Content, encodePath, isWithin, mountedFolder, textOf } from "../names.ts";
 import type { StepKind } from "./step.ts";
+import { commandNamed } from "./files.ts";
 
 /** The first file of a program in a new folder. */
 interface FirstFile {
@@ -26,8 +27,10 @@ const programs = {
     leaf: "config",
     closes: "place",
     async begin(actor: Actor, { place, name, content }: FirstFile): Promise<Result> {
-      await actor.http({ method: "POST", path: `${place}?create=true`, fields: restic });
-      return actor.http({ method: "POST", path: name, fields: restic, body: textOf(content) });
+      // Without a name, the ring would take two such steps for one command.
+      const fields = { ...restic, ...commandNamed("restic") };
+      await actor.http({ method: "POST", path: `${place}?create=true`, fields });
+      return actor.http({ method: "POST", path: name, fields, body: textOf(content) });
     },
   },
   terraform: {
