@@ -93,8 +93,11 @@ export class Owner {
     const says = async (text: RegExp) => {
       let hasEnded = false;
       const said = eventually(() => hasEnded || text.test(context.output), { what: `${text}` });
-      await Promise.race([said, running]).finally(() => hasEnded = true);
-      await said;
+      // Also after a failure: otherwise the timer of `said` outlives the test.
+      await Promise.race([said, running]).finally(() => {
+        hasEnded = true;
+        return said;
+      });
     };
     await says(/equal with the ring/);
     return {

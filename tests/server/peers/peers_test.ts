@@ -114,10 +114,12 @@ Deno.test({
       await eventually(() => unreachable.length === hop, { what: "the broken connection" });
     }
     server[Symbol.dispose]();
-    peers.send(address, ack(3));
-    peers.send(address, ack(4));
-    await eventually(() => unreachable.length === 3, { what: "the refusal" });
-    assertEquals(unreachable, [`${address} closed`, `${address} closed`, `${address} refused`]);
+    assertEquals(unreachable, [`${address} closed`, `${address} closed`]);
+    // The port may stay open for a moment: a process that another test starts inherits it until its exec.
+    await eventually(() => {
+      peers.send(address, ack(3));
+      return unreachable.includes(`${address} refused`);
+    }, { what: "the refusal" });
   },
 });
 
