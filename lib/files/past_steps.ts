@@ -162,7 +162,7 @@ export function undoStep(
   const step = stepTo(before, current, command);
   if (step?.to === undefined) return step && { ...step, sha256: record.sha256 };
   const isBlocked = step.replaces === "" && isNameTaken(store, record, isOwn);
-  return isBlocked ? { item: step.item, replaces: "", changed: true, sha256: step.to.sha256 } : step;
+  return isBlocked ? { ...step, sha256: step.to.sha256 } : step;
 }
 
 /** Whether others have made a folder of this name since, or a file of one of its folders. `isOwn` finds the undone writes. */
@@ -191,7 +191,7 @@ function hasReplaced(store: KeptVersions, record: FileRecord, version: FileRecor
  */
 export function keepMovedFiles(steps: readonly PlannedStep[]): readonly PlannedStep[] {
   const isAnyLost = steps.some(({ lost, replaces }) => lost && replaces === "");
-  const blocked = new Set(steps.flatMap(({ changed, sha256 }) => changed && sha256 ? [sha256] : []));
+  const blocked = new Set(steps.flatMap(({ to, changed, sha256 }) => (to || changed) && sha256 ? [sha256] : []));
   return steps.map((step) => {
     const deletes = !step.to && !step.lost && !step.changed;
     return deletes && (isAnyLost || blocked.has(step.sha256 ?? "")) ? { ...step, lost: true, moved: true } : step;

@@ -119,7 +119,10 @@ export interface PlannedStep {
   readonly to?: FileRecord;
   /** The facts for the line that deletes the file, as in {@linkcode ListedFile}. */
   readonly more?: string;
-  /** In an undo: the content that the step deletes; with `changed`, the one that the command has removed from this name. */
+  /**
+   * In an undo: the content that the step deletes. With `to` or `changed`, the content that cannot come back, as others
+   * have taken its name.
+   */
   readonly sha256?: string;
   /** Present, and true, if others have changed the file since: the client must not change it. */
   readonly changed?: true;

@@ -144,7 +144,7 @@ testOnMachine("a backup refuses to lose most files, to mix with others, and a ke
   await using empty = await startS3Ring();
   const lost = await run(machine, empty, "backup", "nas");
   assertEquals(lost.code, 1);
-  assertStringIncludes(lost.stderr, "The backup stays as it is: it has 3 files, and the ring only 0");
+  assertStringIncludes(lost.stderr, "The backup stays as it is: it is of a ring with other servers");
   assertEquals(await Deno.readTextFile(machine.path("nas/a")), "a");
   assertEquals((await run(machine, empty, "backup", "nas", "--yes")).code, 0);
   // A new build of a site, in which all files have other names.

@@ -173,7 +173,7 @@ class Backup {
       const ring = await this.#context.ask(listRing);
       const files = placeFiles(ring.records, disk);
       const isOtherRing = known?.some((id) => ring.servers.includes(id)) === false;
-      if (!yes && isOtherRing) assertNothingLost(first, files);
+      if (!yes && isOtherRing) assertNothingLost(this.#folder, { before: first, after: files });
       if (!yes) this.#assertIntended(first, files);
       this.#servers = ring.servers;
       await this.#makeEqual(files, { before, places: ring.places, disk });
@@ -464,13 +464,14 @@ class Backup {
 }
 
 /** Throws if the backup of one ring would lose a file to another ring. */
-function assertNothingLost(before: readonly BackedFile[], after: readonly BackedFile[]): void {
+function assertNothingLost(folder: string, { before, after }: Record<"before" | "after", readonly BackedFile[]>): void {
   const contents = new Set(after.map(({ sha256 }) => sha256));
   const lost = before.find(({ text, sha256 }) => text === undefined && !contents.has(sha256));
   if (lost === undefined) return;
   throw new LocalError(
     `The backup stays as it is: it is of a ring with other servers, and would lose ${quoteText(lost.name)}. ` +
-      "If this ring has taken its place, restore the files that it lacks, or add --yes. Otherwise use another folder",
+      `For another ring, use another folder. If this one has taken its place, add --yes, or bring the files back: ` +
+      `ring restore / --from ${folder}`,
   );
 }
 

@@ -167,3 +167,10 @@ testAsOwner("the backup of one ring loses no file to another ring", async (owner
   assertEquals(Deno.readTextFileSync(owner.path("b/index.html")), "mine");
   for (const flags of [" --yes", ""]) assertEquals((await owner.run(`backup ~/b${flags}`)).exitCode, 0);
 });
+
+testAsOwner("a backup keeps its files if the ring has lost most of them", async (owner) => {
+  for (const name of ["a", "b", "c"]) await owner.send({ method: "PUT", target: `/${name}`, body: name });
+  await owner.run("backup ~/b");
+  await owner.run("delete / --yes");
+  await assertRejects(() => owner.run("backup ~/b"), Error, "it has 3 files, and the ring only 0");
+});
