@@ -10,6 +10,7 @@
  *
  * If a backup is only guessed (`restored_files.ts`), the third rule does not apply, and the fourth holds for any deletion.
  */
+import { DatabaseSync } from "node:sqlite";
 import type { RingClient } from "../../client/client.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
@@ -23,7 +24,7 @@ import { MirroredFolder } from "./mirrored_folder.ts";
 import { type MirroredPlace, notePlace } from "./mirrored_place.ts";
 import { type Entry, isExecutable } from "./plan.ts";
 import { findNewest, findPurge, findVersion } from "./ring_versions.ts";
-import { Seal } from "./seal.ts";
+import { dropForeignLog, Seal } from "./seal.ts";
 import { MirrorState } from "./state.ts";
 
 /** How often to look whether the folder is back, in milliseconds. */
@@ -94,6 +95,30 @@ export async function regainState(
   }
   // It may be a copy that is still being made.
   await waitForRest(parts, signal);
+  if (signal.aborted || !isStateDamaged(path)) return;
+  report.note(`The state of ${path} is damaged: comparing all files again`);
+  beginState(path, belonging);
+}
+
+/** Whether the state of a folder is damaged, as in a copy that has mixed it with the log of another one. */
+function isStateDamaged(folder: string): boolean {
+  const path = MirroredFolder.statePath(folder);
+  if (!exists(path)) return false;
+  // Checks a copy: closing the state would remove its log, which tells the mirror that it was interrupted.
+  const [copy, endings] = [`${path}.check`, ["", "-wal"]];
+  try {
+    dropForeignLog(folder, path);
+    for (const ending of endings) ifFound(() => Deno.copyFileSync(path + ending, copy + ending));
+    using database = new DatabaseSync(copy);
+    // As the state itself: without this, SQLite would need a file for shared memory.
+    database.exec("PRAGMA locking_mode = EXCLUSIVE");
+    return database.prepare("PRAGMA quick_check(1)").get()?.quick_check !== "ok";
+  } catch (error) {
+    // The next opening reports all other errors.
+    return /malformed|not a database/.test(String(error));
+  } finally {
+    for (const ending of endings) ifFound(() => Deno.removeSync(copy + ending));
+  }
 }
 
 /** Waits until no program writes into a folder. */
