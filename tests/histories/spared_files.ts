@@ -50,7 +50,8 @@ export function putByAfter(write: Write | undefined, { replaced, ended, person, 
   return before ?? (isByLink ? copied ?? own : own ?? copied) ?? fresh;
 }
 
-function isDeploy(putBy: PutBy): boolean {
+/** Whether a deploy owns a file. */
+export function isDeploy(putBy: PutBy): boolean {
   return putBy?.startsWith("deploy ") === true;
 }
 

@@ -215,6 +215,8 @@ export const move: StepKind<Route & ByGuest & { readonly via: "dav" | "page" | "
     const { actor, files } = scene;
     const copies = copiesOf(files, { place, to });
     if (copies.length === 0 || (via === "cli" && !actor.person.login)) return undefined;
+    // If an object of S3 has the name of a folder, the command means the folder.
+    if (via === "cli" && files.keys().some((name) => name.startsWith(`${place}/`))) return undefined;
     return {
       writes: [...via === "dav" ? overwritten(files, to) : [], ...deletionsAt(files, place), ...copies],
       run: () =>

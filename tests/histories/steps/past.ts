@@ -8,6 +8,7 @@ import { Ring, type Server } from "../servers.ts";
 import { look } from "../view.ts";
 import { canUseS3, deletionsAt } from "./files.ts";
 import type { ByGuest, Dice, StepKind } from "./step.ts";
+import { isDeploy } from "../spared_files.ts";
 
 interface Undo {
   readonly step: number;
@@ -211,7 +212,8 @@ export const backup: StepKind = {
       const result = await actor.ring("backup", `backup${id}/`);
       const lines = [...model.files.values()].filter(({ name }) => isInRing(name)).map(({ name, content, ...file }) => {
         const readers = model.keptReadersOf({ name, content, ...file });
-        return [name, { name, content, stamp: "", readers, author: file.author }] as const;
+        const putBy = isDeploy(file.putBy) ? file.putBy : undefined;
+        return [name, { name, content, stamp: "", readers, author: file.author, putBy }] as const;
       });
       if (result.isOk) model.backups.set(id, new Map(lines));
       model.backupPrivacies.set(id, model.privacy);
@@ -239,7 +241,12 @@ export const recover: StepKind<Earlier> = {
         const isClosed = before.hides(name) && !privacy.hides(name);
         if (isClosed) model.guarded.add(name);
         const readers: Readers = isClosed ? new Set() : line.readers;
-        const write = { name, ...copyOf({ name, ...line, readers }) };
+        // A backup remembers which deploy has put a file.
+        const write: Write = {
+          name,
+          ...copyOf({ name, ...line, readers }),
+          ...(isDeploy(line.putBy) && { putBy: "either" }),
+        };
         if (isWithin(name, place)) return [write];
         return above.includes(name) && !files.has(name) ? [{ ...write, isOptional: true }] : [];
       }),
