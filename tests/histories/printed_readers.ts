@@ -45,7 +45,11 @@ function* wrongGuests({ result: { text }, after, model }: Evidence): Generator<s
     const isNamed = line.includes(`"${guest.name}"`);
     const read = named.find((name) => isReaderOf(guest, name));
     if (!isNamed && read !== undefined) yield `it does not say that ${guest.name} reads ${read}`;
-    if (isNamed && !closed.some(([name]) => isReaderOf(guest, name))) {
+    // A private mirror also names the guests of its empty folders: they will read the files that come later.
+    const place = guest.grant?.place ?? "";
+    const awaitsFiles = text.includes("is the private folder") &&
+      !after.files.keys().some((name) => name.startsWith(place));
+    if (isNamed && !awaitsFiles && !closed.some(([name]) => isReaderOf(guest, name))) {
       yield `it names ${guest.name}, which reads no closed file`;
     }
   }
