@@ -21,7 +21,7 @@ import { LocalError } from "../local_error.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { makeOwnFolder } from "./folder_writer.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
-import { type MirroredPlace, notePlace } from "./mirrored_place.ts";
+import { type MirroredPlace, notePlace, placeIn } from "./mirrored_place.ts";
 import { type Entry, isExecutable } from "./plan.ts";
 import { findNewest, findPurge, findVersion } from "./ring_versions.ts";
 import { dropForeignLog, Seal } from "./seal.ts";
@@ -74,7 +74,11 @@ export function identifyFolder(path: string): string | undefined {
   }
 }
 
-/** Waits until the folder has a state that can be opened, or `signal` aborts. */
+/**
+ * Waits until the folder has a state that can be opened, or `signal` aborts.
+ *
+ * @throws {LocalError} if a folder comes back with a damaged state that does not name the same place.
+ */
 export async function regainState(
   parts: Pick<MirrorParts, "report" | "path" | "clock" | "watchFs">,
   { signal, ...belonging }: Belonging & { readonly signal: AbortSignal },
@@ -95,27 +99,42 @@ export async function regainState(
   }
   // It may be a copy that is still being made.
   await waitForRest(parts, signal);
-  if (signal.aborted || !isStateDamaged(path)) return;
+  const damaged = signal.aborted ? undefined : findDamage(path);
+  if (damaged === undefined) return;
+  // Another disk may be there now, with the private files of another mirror.
+  const { prefix, isPrivate } = belonging.place;
+  if (damaged.place?.prefix !== prefix || damaged.place.isPrivate !== isPrivate) {
+    throw new LocalError(
+      `The state of ${path} is damaged, and it may be another folder than before: ` +
+        `delete ${MirroredFolder.statePath(path)}, and start the mirror with --to NAME/ or --private`,
+    );
+  }
   report.note(`The state of ${path} is damaged: comparing all files again`);
   beginState(path, belonging);
 }
 
-/** Whether the state of a folder is damaged, as in a copy that has mixed it with the log of another one. */
-function isStateDamaged(folder: string): boolean {
+/**
+ * Checks the state of a folder, which a copy may have mixed with the log of another state. Returns `undefined` unless it is
+ * damaged. The result has its place, if that can still be read.
+ */
+function findDamage(folder: string): { readonly place?: MirroredPlace | undefined } | undefined {
   const path = MirroredFolder.statePath(folder);
-  if (!exists(path)) return false;
+  if (!exists(path)) return undefined;
   // Checks a copy: closing the state would remove its log, which tells the mirror that it was interrupted.
   const [copy, endings] = [`${path}.check`, ["", "-wal"]];
+  let place: MirroredPlace | undefined;
   try {
     dropForeignLog(folder, path);
     for (const ending of endings) ifFound(() => Deno.copyFileSync(path + ending, copy + ending));
     using database = new DatabaseSync(copy);
-    // As the state itself: without this, SQLite would need a file for shared memory.
+    // Without this, SQLite would need a file for shared memory.
     database.exec("PRAGMA locking_mode = EXCLUSIVE");
-    return database.prepare("PRAGMA quick_check(1)").get()?.quick_check !== "ok";
+    const fact = database.prepare("SELECT value FROM facts WHERE name = ?");
+    place = placeIn({ fact: (name) => String(fact.get(name)?.value ?? "") });
+    return database.prepare("PRAGMA quick_check(1)").get()?.quick_check === "ok" ? undefined : { place };
   } catch (error) {
     // The next opening reports all other errors.
-    return /malformed|not a database/.test(String(error));
+    return /malformed|not a database|no such table/.test(String(error)) ? { place } : undefined;
   } finally {
     for (const ending of endings) ifFound(() => Deno.removeSync(copy + ending));
   }

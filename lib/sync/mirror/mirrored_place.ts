@@ -43,7 +43,7 @@ export interface WantedPlace {
 }
 
 /** The place that the state has; `undefined` before the first start. */
-export function placeIn(state: MirrorState): MirroredPlace | undefined {
+export function placeIn(state: Pick<MirrorState, "fact">): MirroredPlace | undefined {
   const from = state.fact("from");
   if (from === "") return undefined;
   return { prefix: from === "/" ? "" : from, isPrivate: state.fact("private") !== "" };

@@ -64,6 +64,18 @@ testAsOwner("a folder that is empty or gone deletes nothing in the ring", async 
   assertEquals((await owner.names()).length, 21);
 });
 
+testAsOwner("a folder that takes the place of a mirror with a damaged state is not uploaded", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "a/one.txt": "one" });
+  await mirrors.pass(1000);
+  Deno.renameSync(owner.path("b"), owner.path("away"));
+  await mirrors.pass(30_000);
+  owner.save({ "b/diary.txt": "private", "b/.ring/mirror.db": "no database".repeat(1000) });
+  await mirrors.pass(30_000);
+  assertMatch(mirrors.b.output, /it may be another folder than before/);
+  assertEquals(await owner.names(), ["one.txt"]);
+});
+
 testAsOwner("a write into a file that the mirror has replaced is kept", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { b } = mirrors;
