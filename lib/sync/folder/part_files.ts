@@ -10,6 +10,7 @@ import { dirname, join } from "node:path";
 import { RingError } from "../../client/ring_error.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { ifFound } from "../../storage/data_directory.ts";
 import { assertSyncUnsupported } from "../../system/files.ts";
 import { interruptedExitCode, LocalError, localFailure } from "../local_error.ts";
 import { writeAll } from "./read_file.ts";
@@ -99,7 +100,7 @@ export function removePart(path: string, kept: string | undefined): void {
 
 /** Renames a complete part to `path`. It gets the permissions of the file that it replaces. */
 export function placePart(part: string, path: string): void {
-  const mode = exists(path) ? Deno.statSync(path).mode : null;
+  const mode = ifFound(() => Deno.statSync(path).mode) ?? null;
   if (mode !== null && mode !== Deno.statSync(part).mode) Deno.chmodSync(part, mode & 0o777);
   Deno.renameSync(part, path);
 }

@@ -296,6 +296,12 @@ testInDirectory("saveFile() replaces the file to which a link leads, not the lin
   assertEquals(await namesIn(folder), ["a", "b", "link"]);
 });
 
+testInDirectory("saveFile() replaces a link that leads nowhere", async (folder) => {
+  await Deno.symlink(`${folder}/gone`, `${folder}/link`);
+  await saveFile(`${folder}/link`, chunks("new"));
+  assertEquals(await Deno.readTextFile(`${folder}/link`), "new");
+});
+
 testInDirectory("saveFile() keeps the old file if the download is interrupted", async (folder) => {
   await Deno.writeTextFile(`${folder}/a`, "old");
   async function* broken() {
