@@ -129,8 +129,8 @@ export interface PlannedStep {
   /** Present, and true, if the earlier version is not kept any more: the client must not change the file. */
   readonly lost?: true;
   /**
-   * Present, and true, if the file came from a bucket, and this may be its only copy. Then `changed` is true as well,
-   * so that older clients do not change the file either.
+   * Present, and true, if the file was moved, and this may be its only copy. Then `changed` (it came from a bucket) or
+   * `lost` (its old name cannot come back) is true as well, so that older clients do not change the file either.
    */
   readonly moved?: true;
 }

@@ -142,7 +142,7 @@ export class SiteHeaders {
     const rule = innermost?.users === undefined ? byLength.at(-1) : innermost;
     if (rule?.users === undefined) return undefined;
     const setsCaching = this.#table.match(path).some(({ rule: other }) =>
-      isWithin(other.path, rule.path) && other.fields.get("Cache-Control") !== undefined
+      isCoveredBy(other.path, rule.path) && other.fields.get("Cache-Control") !== undefined
     );
     return { path: rule.path, users: rule.users, setsCaching };
   }
@@ -221,7 +221,7 @@ function canonicalName(name: string): string {
 }
 
 /** Whether the paths of one rule are certainly among those of another. */
-function isWithin(inner: string, outer: string): boolean {
+function isCoveredBy(inner: string, outer: string): boolean {
   const [start = "", end, ...more] = outer.split("*");
   return inner === outer || (end !== undefined && more.length === 0 && inner.startsWith(start) && inner.endsWith(end));
 }

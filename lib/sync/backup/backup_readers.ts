@@ -39,22 +39,40 @@ export async function readBackupReaders(folder: string, files: readonly BackedFi
   };
 }
 
-/**
- * The places whose passwords an upload of `part` would leave behind, as their `_headers` is above it. Finds none if `folder`
- * is no backup.
- */
-export async function findLeftPasswords(folder: string, part: string): Promise<readonly string[]> {
-  const above = part === "" ? [] : foldersAbove(part.replace(/\/$/, "")).concat("").map((name) => name + headersName);
-  if (!above.some((name) => isInBackup(folder, name))) return [];
-  const files = await readBackupList(folder) ?? [];
-  const readersOf = await readBackupReaders(folder, files.filter(({ name }) => above.includes(name)));
-  const places = files.flatMap((file) => isWithin(file.path, part) ? readersOf(file)?.place ?? [] : []);
-  return [...new Set(places)];
+/** Finds the passwords that an upload of a part of a backup would lose, as their `_headers` is outside the part. */
+export class LeftPasswords {
+  readonly #folder: string;
+  readonly #files: ReadonlyMap<string, BackedFile>;
+  /** The rules above each folder that was asked for. */
+  readonly #readers = new Map<string, Promise<ReadersOf>>();
+
+  private constructor(folder: string, files: readonly BackedFile[]) {
+    this.#folder = folder;
+    this.#files = new Map(files.map((file) => [file.path, file]));
+  }
+
+  /** Reads the list of the backup in `folder`. Returns `undefined` if the folder is no backup. */
+  static async read(folder: string): Promise<LeftPasswords | undefined> {
+    return isBackup(folder) ? new LeftPasswords(folder, await readBackupList(folder) ?? []) : undefined;
+  }
+
+  /** The places with such a password in a part: a file, or a folder with a slash at its end. */
+  async placesIn(part: string): Promise<readonly string[]> {
+    const above = [...foldersAbove(part.replace(/\/$/, "")), ""].flatMap((folder) =>
+      this.#files.get(folder + headersName) ?? []
+    );
+    if (above.length === 0) return [];
+    const key = above.map(({ path }) => path).join("\n");
+    const readersOf = await this.#readers.getOrInsertComputed(key, () => readBackupReaders(this.#folder, above));
+    const file = this.#files.get(part);
+    const files = file === undefined ? this.#files.values().filter(({ path }) => isWithin(path, part)) : [file];
+    return [...new Set([...files].flatMap((file) => readersOf(file)?.place ?? []))];
+  }
 }
 
-function isInBackup(folder: string, name: string): boolean {
+function isBackup(folder: string): boolean {
   try {
-    return exists(join(folder, backupListName)) && exists(join(folder, name));
+    return exists(join(folder, backupListName));
   } catch (error) {
     // A folder above the uploaded one may be closed to the user.
     if (error instanceof Deno.errors.PermissionDenied) return false;

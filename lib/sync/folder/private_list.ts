@@ -18,7 +18,7 @@
  */
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { foldersAbove, foldersOf, isWithin, nameError, quoteText } from "../../protocol/records/name.ts";
-import { findLeftPasswords } from "../backup/backup_readers.ts";
+import { LeftPasswords } from "../backup/backup_readers.ts";
 import { LocalError } from "../local_error.ts";
 import { readTextFile } from "./read_file.ts";
 
@@ -80,13 +80,17 @@ export interface PrivatePart {
 
 /**
  * Finds the private parts of a folder or a file that is uploaded as `to`: a folder has a slash at its end, or is empty.
- * The list may be in a folder above it. `lists` caches the lists by their folders.
+ * The list may be in a folder above it. `lists` and `backups` cache what was read in each folder.
  *
  * @throws {LocalError} If a list cannot be read.
  */
 export async function findPrivate(
   path: string,
-  { to, lists = new Map() }: { readonly to: string; readonly lists?: Map<string, PrivateList> },
+  { to, lists = new Map(), backups = new Map() }: {
+    readonly to: string;
+    readonly lists?: Map<string, PrivateList>;
+    readonly backups?: Map<string, Promise<LeftPasswords | undefined>>;
+  },
 ): Promise<readonly PrivatePart[]> {
   const isFolder = to === "" || to.endsWith("/");
   const found: PrivatePart[] = [];
@@ -97,7 +101,8 @@ export async function findPrivate(
     const inside = relative(folder, whole).split(sep).join("/");
     const name = (inside === "" || !isFolder ? inside : `${inside}/`).normalize();
     const isMoved = list.origin !== undefined && list.origin + name !== `/${to.normalize()}`;
-    for (const place of [...list.places, ...await findLeftPasswords(folder, name)]) {
+    const backup = name === "" ? undefined : await backups.getOrInsertComputed(folder, LeftPasswords.read);
+    for (const place of [...list.places, ...await backup?.placesIn(name) ?? []]) {
       if (isWithin(name, place)) return [{ place: "", isMoved }];
       if (isFolder && place.startsWith(name)) {
         found.push({ place: place.slice(name.length), isMoved });
@@ -113,6 +118,7 @@ export class ListedPlaces {
   /** The places whose files were downloaded from another folder of the ring. No password may open them. */
   readonly moved = new Set<string>();
   readonly #lists = new Map<string, PrivateList>();
+  readonly #backups = new Map<string, Promise<LeftPasswords | undefined>>();
 
   /**
    * Adds the private parts of a folder or a file that is uploaded as `to`. Call it again for each folder inside that has
@@ -121,7 +127,7 @@ export class ListedPlaces {
    * @throws {LocalError} If a list cannot be read.
    */
   async add(path: string, to: string): Promise<void> {
-    const parts = await findPrivate(path, { to, lists: this.#lists });
+    const parts = await findPrivate(path, { to, lists: this.#lists, backups: this.#backups });
     for (const { place, isMoved } of parts) {
       const name = (to + place).normalize();
       if (isMoved) this.moved.add(name);
