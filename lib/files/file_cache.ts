@@ -10,6 +10,7 @@ import { isFromGuest } from "../protocol/records/guest_files.ts";
 import { nameError } from "../protocol/records/name.ts";
 import { type FileRecord, inlineBytesMax } from "../ring/file_record.ts";
 import type { FileRequest } from "../ring/step.ts";
+import { SeenKeys } from "../seen_keys.ts";
 import { BodyDamagedError, type BodyReader } from "../storage/store.ts";
 import { askRing, type ClientFile, lookHere, type LookOptions, type NameOptions } from "./backend.ts";
 import { ByteCache } from "./byte_cache.ts";
@@ -72,7 +73,7 @@ export class FileCache<Form> {
    * Names that were requested once. A file is cached from its second request on, so that a client that reads all files
    * once evicts nothing.
    */
-  readonly #askedOnce = new BoundedMap<string, true>(namesMax);
+  readonly #askedOnce = new SeenKeys(namesMax);
   /** Names that are not on this disk, each with the `filesVersion` at which this was checked. */
   readonly #absent = new BoundedMap<string, number>(namesMax);
   /** The last result of {@linkcode recordOf}: the search for the same file follows. */
@@ -200,16 +201,10 @@ export class FileCache<Form> {
     const stored = this.#represent(record, bytes);
     const entry = { record, stored, version, ...(bytes === undefined ? {} : { bytes }) };
     const isLost = bytes === undefined && record.size <= inlineBytesMax;
-    if (!isLost && (known !== undefined || this.#isAskedAgain(name))) {
+    if (!isLost && (known !== undefined || this.#askedOnce.see(name))) {
       this.#entries.set(name, entry, name.length + (bytes?.length ?? 0));
     }
     return entry;
-  }
-
-  #isAskedAgain(name: string): boolean {
-    if (this.#askedOnce.delete(name)) return true;
-    this.#askedOnce.set(name, true);
-    return false;
   }
 
   #readSmall({ sha256 }: ClientFile): Uint8Array | undefined {

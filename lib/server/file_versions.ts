@@ -4,9 +4,28 @@ import type { FileRecord } from "../ring/file_record.ts";
 /** How many names of changed files are remembered. */
 const changedNamesMax = 4096;
 
-/** About how many bytes the records have that are remembered, and one of them without its texts. */
-const recalledBytesMax = 8 * 1024 * 1024;
+/** About how many bytes a remembered record has without its texts. */
 const recordBytes = 400;
+
+/** The most bytes of records for single requests. More would live so long that the garbage collector has to copy them. */
+const recentBytesMax = 32 * 1024;
+
+/** The most bytes of records for changes of many files. */
+const listedBytesMax = 8 * 1024 * 1024;
+
+/** The record that a name had at a version. */
+interface Recalled {
+  readonly record: FileRecord | undefined;
+  readonly version: number;
+  readonly bytes: number;
+}
+
+/** Records by their names. It is emptied when it is full. */
+interface RecallTable {
+  records: Map<string, Recalled>;
+  bytes: number;
+  readonly bytesMax: number;
+}
 
 /** A name that was written. */
 interface FileChange {
@@ -25,9 +44,8 @@ export class FileVersions {
   readonly #changed = new Map<string, FileChange & { readonly version: number }>();
   /** Any file may have changed before this version. */
   #first = 0;
-  /** The records that were read last: a change of many files needs each of them several times. */
-  readonly #records = new Map<string, { record: FileRecord | undefined; version: number; bytes: number }>();
-  #recordBytes = 0;
+  readonly #recent: RecallTable = { records: new Map(), bytes: 0, bytesMax: recentBytesMax };
+  readonly #listed: RecallTable = { records: new Map(), bytes: 0, bytesMax: listedBytesMax };
 
   /** Changes whenever a file may have. */
   get current(): number {
@@ -55,13 +73,14 @@ export class FileVersions {
     return this.#changed.get(name)?.isFile === true;
   }
 
-  /** Returns the record of a name. Calls `look` only if it was not read before, or may have changed since. */
+  /** Returns the record of a name. Calls `look` only if it was not read just before, or may have changed since. */
   recall(name: string, look: () => FileRecord | undefined): FileRecord | undefined {
-    const known = this.#records.get(name);
-    if (known !== undefined && !this.hasChanged(name, known.version)) return known.record;
-    const record = look();
-    this.#remember(name, record);
-    return record;
+    return this.#recallIn(this.#recent, name, look);
+  }
+
+  /** As {@linkcode recall}, for a name in a change of many files, which needs each record several times. */
+  recallListed(name: string, look: () => FileRecord | undefined): FileRecord | undefined {
+    return this.#recallIn(this.#listed, name, look);
   }
 
   /**
@@ -69,16 +88,26 @@ export class FileVersions {
    * replaces: so a file that is written again and again is read only once.
    */
   refresh(record: FileRecord): void {
-    if (this.#records.has(record.name)) this.#remember(record.name, record);
+    if (this.#recent.records.has(record.name)) this.#remember(this.#recent, record.name, record);
   }
 
-  #remember(name: string, record: FileRecord | undefined): void {
-    if (this.#recordBytes > recalledBytesMax) {
-      this.#records.clear();
-      this.#recordBytes = 0;
-    }
+  #recallIn(table: RecallTable, name: string, look: () => FileRecord | undefined): FileRecord | undefined {
+    const known = this.#findIn(this.#recent, name) ?? this.#findIn(this.#listed, name);
+    if (known !== undefined) return known.record;
+    const record = look();
+    this.#remember(table, name, record);
+    return record;
+  }
+
+  #findIn({ records }: RecallTable, name: string): Recalled | undefined {
+    const known = records.get(name);
+    return known === undefined || this.hasChanged(name, known.version) ? undefined : known;
+  }
+
+  #remember(table: RecallTable, name: string, record: FileRecord | undefined): void {
+    if (table.bytes > table.bytesMax) [table.records, table.bytes] = [new Map(), 0];
     const bytes = recordBytes + name.length + (record?.more?.length ?? 0);
-    this.#recordBytes += bytes - (this.#records.get(name)?.bytes ?? 0);
-    this.#records.set(name, { record, version: this.#current, bytes });
+    table.bytes += bytes - (table.records.get(name)?.bytes ?? 0);
+    table.records.set(name, { record, version: this.#current, bytes });
   }
 }

@@ -159,7 +159,7 @@ export class ChangeLists {
 
   #look(name: string): FileRecord | undefined {
     const look = () => this.#store.look(name);
-    return this.#versions === undefined ? look() : this.#versions.recall(name, look);
+    return this.#versions === undefined ? look() : this.#versions.recallListed(name, look);
   }
 
   #hasBody({ sha256, size = 0 }: ListedFile): boolean {

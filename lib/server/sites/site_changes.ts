@@ -116,7 +116,10 @@ export class SiteChanges {
     const { driver } = options;
     this.#options = options;
     this.staged = new StagedFiles(driver);
-    this.#names = { look: (name) => driver.look(name), scan: (query) => driver.read((store) => store.scan(query)) };
+    this.#names = {
+      look: (name) => driver.lookListed(name),
+      scan: (query) => driver.read((store) => store.scan(query)),
+    };
     this.deploys = new LastDeploys(options);
     this.previews = new StoredPreviews({ ...options, names: this.#names, deploys: this.deploys });
   }

@@ -12,6 +12,7 @@
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { ReplyFields } from "../../files/problem.ts";
+import { SeenKeys } from "../../seen_keys.ts";
 import type { Connection, EarlyReply } from "./connection.ts";
 import {
   callHandler,
@@ -33,11 +34,8 @@ const bodyBytesMax = 32 * 1024;
 /** How many bytes of replies are kept to be sent again. */
 const keptBytesMax = 8 * 1024 * 1024;
 
-/**
- * How many replies are kept in each second at first. Each one that is sent again makes room for two more. So clients
- * that ask for each file once do not fill the memory with replies that only the collector reads.
- */
-const keptAtFirst = 1024;
+/** How many requests are remembered, to find those that are repeated. */
+const seenMax = 4096;
 
 const headEnd = "\r\n\r\n";
 
@@ -79,7 +77,10 @@ export class QuickReader {
   /** The replies of the current second, by the heads of their requests. */
   readonly #kept = new Map<string, EncodedReply>();
   #keptBytes = 0;
-  #keptMax = keptAtFirst;
+  /** Only the reply to a repeated request is kept: the others would only be work for the garbage collector. */
+  readonly #seen = new SeenKeys(seenMax);
+  /** The sockets whose replies are sent at the end of this turn of the event loop. */
+  readonly #held: Socket[] = [];
   #second = 0;
   #version: number | undefined;
   #date = "";
@@ -136,6 +137,7 @@ export class QuickReader {
     const send = (answer: EncodedReply, begunAt: number, next: Buffer): boolean => {
       const { method, url, status, isLast, start, rest, release, replyBytes, idleMs } = answer;
       lastBytes = start.length;
+      if (rest === undefined && next.length === 0) this.#holdBack(socket);
       socket.write(start);
       const finish = (isComplete: boolean) => {
         release?.();
@@ -218,6 +220,18 @@ export class QuickReader {
     socket.once("end", end);
   }
 
+  /**
+   * Holds the writes to a socket back until all sockets that are ready have been read. To answer many requests, and then send
+   * many replies, keeps the code for each in the processor's caches.
+   */
+  #holdBack(socket: Socket): void {
+    socket.cork();
+    if (this.#held.push(socket) > 1) return;
+    setImmediate(() => {
+      for (const socket of this.#held.splice(0)) socket.uncork();
+    });
+  }
+
   /** The reply to the request with this head; `undefined` if `node:http` has to read the request. */
   #answer(head: string, { socket, service, after }: {
     socket: Socket;
@@ -229,10 +243,7 @@ export class QuickReader {
     if (service === undefined || version === undefined) return undefined;
     this.#forgetOutdated(version);
     const kept = this.#kept.get(head);
-    if (kept !== undefined) {
-      this.#keptMax += 2;
-      return kept;
-    }
+    if (kept !== undefined) return kept;
     const request = readSimpleRequest(head, { socket, after });
     if (request === undefined) return undefined;
     const reply = callHandler(service.handle, request);
@@ -253,12 +264,11 @@ export class QuickReader {
     this.#version = version;
     this.#kept.clear();
     this.#keptBytes = 0;
-    this.#keptMax = Math.max(keptAtFirst, this.#keptMax / 8);
   }
 
   #keep(head: string, encoded: EncodedReply): void {
     const bytes = head.length + encoded.start.length;
-    if (this.#keptBytes + bytes > keptBytesMax || this.#kept.size >= this.#keptMax) return;
+    if (this.#keptBytes + bytes > keptBytesMax || !this.#seen.see(head)) return;
     this.#keptBytes += bytes;
     this.#kept.set(head, encoded);
   }
@@ -267,7 +277,7 @@ export class QuickReader {
   #encode(request: WebRequest, reply: Reply): EncodedReply & { readonly isRepeatable: boolean } | undefined {
     const { status, fields, body } = prepareReply(request, reply, this.#fields);
     const isSimple = (body === undefined || body instanceof Uint8Array) &&
-      !fields.includes("Connection") && !fields.some((text) => unprintable.test(text));
+      !fields.includes("Connection") && !unprintable.test(fields.join(""));
     if (!isSimple) return undefined;
     const { method = "", url = "", headers } = request;
     const isLast = headers.connection?.toLowerCase() === "close";
