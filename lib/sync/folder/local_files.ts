@@ -10,17 +10,11 @@ import { ArgumentError, LocalError, localFailure, notUtf8Reason } from "../local
 import { type ExcludedFile, readConfidential } from "./excluded_files.ts";
 import type { KnownHashes } from "./known_hashes.ts";
 import { ListedPlaces, privateListName } from "./private_list.ts";
-import { type SmallContent, smallContentOf, textBytesMax } from "./read_file.ts";
+import { keptBytesMax, keptOverheadBytes, type SmallContent, smallContentOf, textBytesMax } from "./read_file.ts";
 import { SecretFiles, Selection } from "./selection.ts";
 
 /** How to upload a file that is refused. */
 export const allHint = "add --all if everybody may read it";
-
-/** How many bytes of small files a search keeps in memory, so that the upload need not read them again. */
-const keptBytesMax = 16 * 1024 * 1024;
-
-/** The memory that a kept content takes besides its bytes. */
-const keptOverheadBytes = 512;
 
 /** A file to upload. */
 export interface LocalFile {

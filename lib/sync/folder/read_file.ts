@@ -19,6 +19,12 @@ const hashedBytes = 1024 * 1024;
 /** The largest text file, in bytes: enough for a few hundred certificates. */
 export const textBytesMax = 1024 * 1024;
 
+/** How many bytes of small files a command keeps in memory, so that their upload need not read them again. */
+export const keptBytesMax = 16 * 1024 * 1024;
+
+/** The memory that a kept content takes besides its bytes. */
+export const keptOverheadBytes = 512;
+
 /** The bytes of an upload. Dispose of it after the upload. */
 export interface UploadSource extends Disposable {
   /** In bytes. */

@@ -112,8 +112,11 @@ export class Selection {
     },
   ): ExclusionReason | undefined {
     if (this.#scope === "private") {
-      const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-      if (this.#secret?.all.some((one) => content.includes(one.reveal()))) return "ring";
+      // Searching a text takes a tenth of the time. Latin-1 has one character for each byte.
+      const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
+      if (this.#secret?.all.some((one) => content.includes(Buffer.from(one.reveal()).toString("latin1")))) {
+        return "ring";
+      }
       // A person's files may include a web site: the passwords in its `_headers` would open that folder.
       const isRule = isHeadersFile(name) && !this.isWanted(name);
       return isRule && new SiteHeaders(decodeRules(bytes)).hasPasswords ? "password" : undefined;

@@ -10,6 +10,7 @@ import type { Report } from "../report.ts";
 import { FileChangedError } from "../send/put_file.ts";
 import type { Alarm } from "./alarm.ts";
 import type { FolderWriter } from "./folder_writer.ts";
+import { KeptContents } from "./kept_contents.ts";
 import type { LocalBodies } from "./local_bodies.ts";
 import { type LocalTree, type Obstacle, obstacles } from "./local_tree.ts";
 import type { MirroredFolder } from "./mirrored_folder.ts";
@@ -63,6 +64,7 @@ export type Contents = ReadonlyMap<string, Content>;
 export class Bookkeeping {
   /** The hashes of files that are not equal with the ring yet: while a file waits, it is not read again. */
   readonly hashes = new Map<string, Pick<Content, "sha256" | "facts">>();
+  readonly contents = new KeptContents();
   /** The files of the ring that a rule leaves out although the user has not chosen that, and the reasons. */
   readonly leftInRing = new Map<string, string>();
   /** The files from a backup that wait for the user, as they were deleted since (`lost_state.ts`). */
@@ -77,6 +79,8 @@ export class Bookkeeping {
   readonly #postponed = new Map<string, { readonly at: number; readonly ms: number; readonly reason: string }>();
   /** The folders of the files that the state has not saved yet. */
   readonly #unsavedFolders = new Set<string>();
+  /** The stamp of the last file that was noted as equal. */
+  #sealedStamp: Stamp | undefined;
 
   constructor(parts: MirrorParts) {
     this.#parts = parts;
@@ -115,6 +119,7 @@ export class Bookkeeping {
     // Somebody may have saved the file during its transfer.
     if (!this.isTouched(name, "folder")) folder.changed.delete(name);
     this.hashes.delete(name);
+    this.contents.drop(name);
     this.#postponed.delete(name);
     this.leftInRing.delete(name);
     this.undeleted.delete(name);
@@ -132,7 +137,9 @@ export class Bookkeeping {
     if (file === undefined) state.noteDeleted(name, stamp);
     else state.noteFile(name, { ...file, stamp });
     // The state may be saved much later, as without a network. A backup from before must be recognized meanwhile.
-    this.#parts.folder.renewSeal();
+    // The uploads of one change have one stamp, and are noted together.
+    if (!file?.isOwn || stamp !== this.#sealedStamp) this.#parts.folder.renewSeal();
+    this.#sealedStamp = stamp;
     this.#unsavedFolders.add(parentOf(name));
     if (file !== undefined) this.#parts.folder.noteFilled(parentOf(name));
     this.settle(name, stamp);
@@ -168,6 +175,7 @@ export class Bookkeeping {
   /** Plans a name again, as its file has changed. */
   planAgain(name: string): void {
     this.hashes.delete(name);
+    this.contents.drop(name);
     this.#parts.folder.changed.set(name, this.#parts.clock.now());
   }
 

@@ -377,6 +377,7 @@ export class DueNames {
     this.#lastRead = undefined;
     const isRead = last?.name === name && last.sha256 === sha256;
     const reason = selection.reasonForContent(name, isRead ? last.bytes : undefined);
+    if (reason === undefined && isRead) this.#books.contents.keep(name, { sha256, body: last.bytes });
     if (reason === undefined) return false;
     const file = { name, reason };
     const lines = reason === "key" ? exclusionLines([file]) : [exclusionSentence(file)];

@@ -197,7 +197,7 @@ export class RingChanges {
     const listed = await this.#parts.selection.findListed(puts);
     const privateParts = await planPrivate(remote, listed);
     await closeFolders(remote, privateParts);
-    const sent = await stepsToSend(steps, { ...this.#parts, remote, contents });
+    const sent = await stepsToSend(steps, { ...this.#parts, remote, contents, kept: this.#books.contents });
     const options: SendOptions = areRenamed ? { mode, report } : { mode, report, privateParts };
     const failed = new Map<string, unknown>();
     const count = { put: 0, remove: 0 };

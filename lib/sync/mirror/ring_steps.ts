@@ -10,6 +10,7 @@ import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Deletion, FileFields, Step, Upload } from "../send/step.ts";
 import type { Content, Contents, MirrorParts } from "./bookkeeping.ts";
+import type { KeptContents } from "./kept_contents.ts";
 import type { Put, RingStep } from "./plan.ts";
 
 /** The steps for `send`, each with the steps of the plan that it carries out. */
@@ -18,7 +19,10 @@ export type SentSteps = ReadonlyMap<Step, readonly RingStep[]>;
 /** Makes the steps for `send`. Moved files come first, and deletions last. */
 export async function stepsToSend(
   steps: readonly RingStep[],
-  { contents, ...parts }: Pick<MirrorParts, "remote" | "tree" | "ring" | "state"> & { readonly contents: Contents },
+  { contents, kept, ...parts }: Pick<MirrorParts, "remote" | "tree" | "ring" | "state"> & {
+    readonly contents: Contents;
+    readonly kept: KeptContents;
+  },
 ): Promise<SentSteps> {
   const { remote, tree, ring, state } = parts;
   const puts = steps.filter((step) => step.type === "put");
@@ -55,6 +59,7 @@ export async function stepsToSend(
     if (content === undefined) continue;
     const source = sources.get(put);
     const upload = uploadOf(put.name, { ...parts, content });
+    const body = kept.find(put.name, sha256);
     const fields = fieldsOf(put, { source, name: upload.name });
     const base = {
       name: upload.name,
@@ -69,6 +74,7 @@ export async function stepsToSend(
       : {
         ...upload,
         ...base,
+        ...optional("content", body && { body, modified: Math.max(0, content.facts.modified) }),
         ...optional("fields", fields),
         ...optional("renamedFrom", oldName && ring.nameInRing(oldName)),
       };

@@ -108,7 +108,8 @@ class SmallFiles {
   #readNext(): ReadFile | undefined {
     for (let next = this.#tasks.next(); !next.done; next = this.#tasks.next()) {
       const { value: task } = next;
-      const file = task.content ?? readSmallFile(task.path);
+      const isKept = task.content !== undefined && task.expected?.isUnchanged() !== false;
+      const file = isKept ? task.content : readSmallFile(task.path);
       if (file !== undefined) return { ...file, name: task.name, task };
     }
     return undefined;
