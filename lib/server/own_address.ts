@@ -12,7 +12,7 @@ import {
   parseAddress,
 } from "../ring/address.ts";
 import type { Store } from "../storage/store.ts";
-import { isPublicAddress } from "../web/auth/client_network.ts";
+import { isPublicAddress } from "../protocol/public_hosts.ts";
 import { ServerError, type ServerOptions } from "./options.ts";
 
 /** The interfaces that lead to containers, virtual machines and tunnels, and not to the router. */

@@ -1,6 +1,6 @@
 /** Warns of passwords and links that would cross the internet unencrypted. */
 import type { Report } from "../../sync/report.ts";
-import { hasPublicHost } from "../../web/auth/client_network.ts";
+import { hasPublicHost } from "../../protocol/public_hosts.ts";
 
 /** Prints a warning with the remedy if one of these URLs has plain HTTP and a public host. `what` travels there. */
 export function warnIfPlain(

@@ -11,7 +11,7 @@ import { membersMax } from "../../ring/membership/member.ts";
 import type { ServerOptions } from "../../server/options.ts";
 import { filesMaxDefault } from "../../storage/store_rules.ts";
 import { numberText } from "../../sync/words.ts";
-import { isPublicAddress } from "../../web/auth/client_network.ts";
+import { isPublicAddress } from "../../protocol/public_hosts.ts";
 import type { Domain, WebOptions } from "../../web/web_options.ts";
 import { readEnvironment, secretFile, secretFileFlag, type TlsFiles, tlsFiles } from "../credential_files.ts";
 import { UsageError } from "../errors.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { moveFiles } from "../../../lib/cli/client/move_command.ts";
 import { chooseStatus } from "../../../lib/files/access/chosen_fields.ts";
-import { hasPublicHost } from "../../../lib/web/auth/client_network.ts";
+import { hasPublicHost } from "../../../lib/protocol/public_hosts.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 
 function urlOf(owner: Owner, path: string): string {
