@@ -158,9 +158,6 @@ function stateOf({ deleted }: FileRecord, place: number): 0 | 1 | 2 {
 /** The columns of a record after its name and place, in the order of the statements. */
 export function valuesOf(record: FileRecord, place: number): SQLInputValue[] {
   const { stamp, sha256, size, contentType, modified, more } = record;
-  return [...[stamp, Uint8Array.fromHex(sha256), size, contentType, stateOf(record, place)], ...[
-    modified ?? null,
-    checksumOf(record, place),
-    more ?? null,
-  ]];
+  const [hash, state, checksum] = [Uint8Array.fromHex(sha256), stateOf(record, place), checksumOf(record, place)];
+  return [stamp, hash, size, contentType, state, modified ?? null, checksum, more ?? null];
 }

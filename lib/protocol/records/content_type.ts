@@ -7,6 +7,7 @@
  */
 import { contentType } from "@std/media-types";
 import { isAscii } from "node:buffer";
+import { BoundedMap } from "../../bounded_map.ts";
 import { contentTypeLengthMax } from "../field.ts";
 
 /** The type of a file whose name has no known ending. */
@@ -70,6 +71,16 @@ export interface TypeHints {
  */
 export function storedContentType(name: string, { given = "", isUtf8 }: TypeHints): string {
   const byName = contentTypeOf(name);
+  const key = `${byName}\n${isUtf8}\n${isUsable(given) ? given : ""}`;
+  const type = storedTypes.get(key) ?? chooseType(byName, { given, isUtf8 });
+  if (!storedTypes.has(key)) storedTypes.set(key, type);
+  return type;
+}
+
+/** A cache of the results of {@linkcode chooseType}: the thousands of files of a deploy have only a few types. */
+const storedTypes = new BoundedMap<string, string>(256);
+
+function chooseType(byName: string, { given = "", isUtf8 }: TypeHints): string {
   const asked = isUsable(given) ? given.trim() : contentTypeDefault;
   const isAsked = byName === contentTypeDefault;
   const type = isAsked ? asked : byName;
