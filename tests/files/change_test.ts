@@ -115,6 +115,8 @@ const conflicts: [why: string, stored: string[], put: string[], deleted: string[
   ["a file that is deleted can become a folder", ["a"], ["a/b"], ["a"], []],
   ["names may differ in how accents are encoded", ["e\u0301/b"], ["\u00e9"], [], ["\u00e9"]],
   ["a folder that a program has created counts", [`${ownNames.markers}a`], ["a"], [], ["a"]],
+  ["also inside a folder that has nothing else", [`${ownNames.markers}a/b`], ["a/b", "a/c", "d/b"], [], ["a/b"]],
+  ["an inner folder counts", ["a/b/c"], ["a/b", "a/c"], [], ["a/b"]],
 ];
 
 for (const [why, stored, put, deleted, found] of conflicts) {

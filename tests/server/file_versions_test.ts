@@ -63,6 +63,21 @@ Deno.test("a record that was read is replaced by the one that is stored, and oth
   assertEquals(versions.recall("a", () => undefined), undefined);
 });
 
+Deno.test("the records of a change of many files outlast those of single requests", () => {
+  const versions = new FileVersions();
+  const names = Array.from({ length: 3000 }, (_, index) => `${index}`);
+  let reads = 0;
+  const look = () => void reads++;
+  for (const name of names) versions.recallListed(name, look);
+  for (const name of names) versions.recall(`other ${name}`, look);
+  for (const name of names) versions.recall(name, look);
+  assertEquals(reads, 6000);
+  versions.noteChange([fileOf("0")]);
+  versions.recallListed("0", look);
+  versions.recall("other 0", look);
+  assertEquals(reads, 6002);
+});
+
 Deno.test("no change is missed when there are too many to remember", () => {
   const versions = new FileVersions();
   const before = versions.current;

@@ -7,7 +7,7 @@
  * from the start of that request, and keeps the connection. So each byte has one parser, and two parsers never disagree
  * about where a request ends (request smuggling).
  *
- * A reply with an `ETag` is kept for up to a second, and sent again for the same request unless a file has changed.
+ * The reply to a repeated request is kept for up to a second if it has an `ETag`, and sent again unless a file has changed.
  */
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
@@ -221,8 +221,8 @@ export class QuickReader {
   }
 
   /**
-   * Holds the writes to a socket back until all sockets that are ready have been read. To answer many requests, and then send
-   * many replies, keeps the code for each in the processor's caches.
+   * Delays the writes to a socket until all sockets that are ready have been read. A write runs much code of the kernel,
+   * which pushes the code for the next request out of the processor's caches: this saves a quarter of a GET from the database.
    */
   #holdBack(socket: Socket): void {
     socket.cork();

@@ -293,6 +293,7 @@ function namesIn(directory: string): readonly string[] {
 
 Deno.test("the program for clients imports only the commands of the server at run time", needed, async () => {
   const program = await Deno.readTextFile(ringBundle("client"));
+  assert(!program.includes('"node:http"'), "a client loads the modules of a web server, which slows its start");
   const imported = [...program.matchAll(/\bimport\("([^"]+)"\)/g)].map(([, path]) => path);
   assertEquals(imported.sort(), [
     "./grade/grade_command.ts",

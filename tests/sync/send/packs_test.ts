@@ -72,3 +72,19 @@ Deno.test("packs grow while the ring answers quickly, and not on a link with 1 M
   for (let answers = 0; answers < 10; answers++) bytes = bytesAfter(bytes, 5);
   assertEquals(bytes, packedBytesMax);
 });
+
+Deno.test("the kept bytes of a file that has gone since are not sent", permissions, async () => {
+  const content = { body: new Uint8Array(1) };
+  const tasks = ["same", "gone"].map((name): Upload => {
+    const expected = { sha256: sha256Of(content.body), isUnchanged: () => name === "same" };
+    return { type: "upload", name, path: `/no such folder/${name}`, size: 1, content, expected };
+  });
+  const sent: string[] = [];
+  const putPack = (files: readonly SmallFile[]) => {
+    sent.push(...files.map(({ name }) => name));
+    return Promise.resolve([]);
+  };
+  const client = { closed: false, putPack } as unknown as RingClient;
+  await putPacks(client, tasks, { limit: new UploadLimit(), done: () => {} });
+  assertEquals(sent, ["same"]);
+});

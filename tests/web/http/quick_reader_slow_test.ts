@@ -211,6 +211,29 @@ Deno.test("QuickReader answers nothing after the end of a connection", async () 
   assertEquals(answered, 1);
 });
 
+Deno.test("QuickReader sends the replies of one turn after it has read all requests", async () => {
+  const events: string[] = [];
+  const handle = ({ url }: { url?: string | undefined }) => {
+    events.push(`read ${url}`);
+    return { body: "text" };
+  };
+  const reader = new QuickReader({ idleMs: 1000 });
+  const sockets = ["/a", "/b"].map((url) => {
+    const write = (_chunk: unknown, _encoding: unknown, done: () => void) => {
+      events.push(`sent ${url}`);
+      done();
+    };
+    const socket = new Duplex({ read: () => {}, write });
+    const connection = { beginReply: () => {}, endReply: () => {}, handOver: () => {} };
+    reader.read(socket as Socket, { ...connection, service: { version: () => 1, handle } });
+    socket.emit("data", Buffer.from(`GET ${url} HTTP/1.1\r\nHost: a\r\n\r\n`));
+    return socket;
+  });
+  await new Promise((resolve) => setImmediate(resolve));
+  assertEquals(events, ["read /a", "read /b", "sent /a", "sent /b"]);
+  for (const socket of sockets) socket.destroy();
+});
+
 Deno.test("writePieces() writes one piece after the other, and reports whether all were written", () => {
   for (const takenMax of [Infinity, 2]) {
     const pieces: Uint8Array[] = [];
