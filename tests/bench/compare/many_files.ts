@@ -14,7 +14,8 @@ const many = 100_000;
 const few = 1000;
 const bodyBytes = 1024;
 const commitRecords = 1000;
-const warmUpSeconds = 2;
+/** A server that has just started searches its database for lost bodies, and compiles its code. */
+const warmUpSeconds = 5;
 const seconds = 3;
 
 const peer = "1,000 files";
