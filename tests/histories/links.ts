@@ -128,11 +128,11 @@ async function findUnnamed({ server, after }: Played, { place }: Grant): Promise
 
 /** A new link that leads to a hidden server, although another one runs. Guests in other networks could not open it. */
 function* findUnreachable({ step, ring }: Played, { name, link = "" }: Person): Generator<string> {
-  const reachable = ring.live.find(({ isHidden }) => !isHidden);
-  if (reachable === undefined || !ring.at(step.at ?? 0).isHidden) return;
+  const reachable = ring.live.filter(({ isHidden }) => !isHidden);
+  if (reachable.length === 0 || !ring.at(step.at ?? 0).isHidden) return;
   // A new server may have had no page of its own when the hidden one asked. Its site redirects browsers to the page.
-  if (![reachable.pageUrl.port, reachable.url.port].includes(URL.parse(link)?.port ?? "")) {
-    yield `${name} does not lead to ${reachable.name}, which guests can reach`;
+  if (!reachable.flatMap(({ pageUrl, url }) => [pageUrl.port, url.port]).includes(URL.parse(link)?.port ?? "")) {
+    yield `${name} does not lead to a server that guests can reach`;
   }
 }
 
