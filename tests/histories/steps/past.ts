@@ -61,7 +61,13 @@ export const undo: StepKind<Undo> = {
       const had = viewBefore.files.get(name);
       return had?.content === content && !had.readers.isSubsetOf(readers);
     });
-    const hasClosed = hasClosedFile ||
+    // The exception of a file in a private folder ends when a backup replaces the file (docs/private.md).
+    const hasEndedException = past.do === "recover" && changed.some((name) => {
+      const [had, has] = [viewBefore.files.get(name), view.files.get(name)];
+      const isInPrivate = viewBefore.privateFolders.values().some((folder) => isWithin(name, folder));
+      return isInPrivate && had !== undefined && has !== undefined && !had.readers.isSubsetOf(has.readers);
+    });
+    const hasClosed = hasClosedFile || hasEndedException ||
       (past.do === "privateMirror" && !view.privateFolders.isSubsetOf(viewBefore.privateFolders));
     const isExact = isLastChange && !hasClosed &&
       changed.every((name) => isInRing(name) && !isFromBucket(model, name)) &&
