@@ -76,6 +76,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
 /** The small tools at the top of `lib/`. They import only each other, and all but the deterministic layers may use them. */
 const tools: ReadonlySet<string> = new Set([
   "bounded_map.ts",
+  "seen_keys.ts",
   "clock.ts",
   "group_by.ts",
   "older_runtimes.ts",
