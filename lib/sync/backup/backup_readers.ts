@@ -42,37 +42,42 @@ export async function readBackupReaders(folder: string, files: readonly BackedFi
 /** Finds the passwords that an upload of a part of a backup would lose, as their `_headers` is outside the part. */
 export class LeftPasswords {
   readonly #folder: string;
-  readonly #files: ReadonlyMap<string, BackedFile>;
+  /** The list of the backup, by paths. It is read only if a `_headers` needs it: a damaged list must not stop other uploads. */
+  #files: Promise<ReadonlyMap<string, BackedFile>> | undefined;
   /** The rules above each folder that was asked for. */
   readonly #readers = new Map<string, Promise<ReadersOf>>();
 
-  private constructor(folder: string, files: readonly BackedFile[]) {
+  private constructor(folder: string) {
     this.#folder = folder;
-    this.#files = new Map(files.map((file) => [file.path, file]));
   }
 
-  /** Reads the list of the backup in `folder`. Returns `undefined` if the folder is no backup. */
-  static async read(folder: string): Promise<LeftPasswords | undefined> {
-    return isBackup(folder) ? new LeftPasswords(folder, await readBackupList(folder) ?? []) : undefined;
+  /** Returns `undefined` if `folder` is no backup. */
+  static in(folder: string): LeftPasswords | undefined {
+    return isThere(join(folder, backupListName)) ? new LeftPasswords(folder) : undefined;
   }
 
   /** The places with such a password in a part: a file, or a folder with a slash at its end. */
   async placesIn(part: string): Promise<readonly string[]> {
-    const above = [...foldersAbove(part.replace(/\/$/, "")), ""].flatMap((folder) =>
-      this.#files.get(folder + headersName) ?? []
-    );
+    const above = [...foldersAbove(part.replace(/\/$/, "")), ""].map((folder) => folder + headersName)
+      .filter((path) => isThere(join(this.#folder, path)));
     if (above.length === 0) return [];
-    const key = above.map(({ path }) => path).join("\n");
-    const readersOf = await this.#readers.getOrInsertComputed(key, () => readBackupReaders(this.#folder, above));
-    const file = this.#files.get(part);
-    const files = file === undefined ? this.#files.values().filter(({ path }) => isWithin(path, part)) : [file];
+    const byPath = await (this.#files ??= this.#readList());
+    const readRules = () => readBackupReaders(this.#folder, above.flatMap((path) => byPath.get(path) ?? []));
+    const readersOf = await this.#readers.getOrInsertComputed(above.join("\n"), readRules);
+    const file = byPath.get(part);
+    const files = file === undefined ? byPath.values().filter(({ path }) => isWithin(path, part)) : [file];
     return [...new Set([...files].flatMap((file) => readersOf(file)?.place ?? []))];
+  }
+
+  async #readList(): Promise<ReadonlyMap<string, BackedFile>> {
+    const files = await readBackupList(this.#folder) ?? [];
+    return new Map(files.map((file) => [file.path, file]));
   }
 }
 
-function isBackup(folder: string): boolean {
+function isThere(path: string): boolean {
   try {
-    return exists(join(folder, backupListName));
+    return exists(path);
   } catch (error) {
     // A folder above the uploaded one may be closed to the user.
     if (error instanceof Deno.errors.PermissionDenied) return false;

@@ -89,7 +89,7 @@ export async function findPrivate(
   { to, lists = new Map(), backups = new Map() }: {
     readonly to: string;
     readonly lists?: Map<string, PrivateList>;
-    readonly backups?: Map<string, Promise<LeftPasswords | undefined>>;
+    readonly backups?: Map<string, LeftPasswords | undefined>;
   },
 ): Promise<readonly PrivatePart[]> {
   const isFolder = to === "" || to.endsWith("/");
@@ -101,7 +101,7 @@ export async function findPrivate(
     const inside = relative(folder, whole).split(sep).join("/");
     const name = (inside === "" || !isFolder ? inside : `${inside}/`).normalize();
     const isMoved = list.origin !== undefined && list.origin + name !== `/${to.normalize()}`;
-    const backup = name === "" ? undefined : await backups.getOrInsertComputed(folder, LeftPasswords.read);
+    const backup = name === "" ? undefined : backups.getOrInsertComputed(folder, LeftPasswords.in);
     for (const place of [...list.places, ...await backup?.placesIn(name) ?? []]) {
       if (isWithin(name, place)) return [{ place: "", isMoved }];
       if (isFolder && place.startsWith(name)) {
@@ -118,7 +118,7 @@ export class ListedPlaces {
   /** The places whose files were downloaded from another folder of the ring. No password may open them. */
   readonly moved = new Set<string>();
   readonly #lists = new Map<string, PrivateList>();
-  readonly #backups = new Map<string, Promise<LeftPasswords | undefined>>();
+  readonly #backups = new Map<string, LeftPasswords | undefined>();
 
   /**
    * Adds the private parts of a folder or a file that is uploaded as `to`. Call it again for each folder inside that has

@@ -80,3 +80,10 @@ testInDirectory("a slip in a line of a private list opens nothing", async (folde
   await assertRejects(() => placesOf("*.txt"), Error, "name each file or folder");
   await assertRejects(() => placesOf(Uint8Array.of(0x4c, 0xf6, 0x68)), Error, "save it as UTF-8");
 });
+
+testInDirectory("a damaged list of a backup stops an upload only if a _headers needs it", async (folder) => {
+  await Deno.writeTextFile(`${folder}/.ringbackup`, "damaged");
+  assertEquals(await findPrivate(`${folder}/a.txt`, { to: "a.txt" }), []);
+  await Deno.writeTextFile(`${folder}/_headers`, "");
+  await assertRejects(() => findPrivate(`${folder}/a.txt`, { to: "a.txt" }), Error, "list of the backup");
+});
