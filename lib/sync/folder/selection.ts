@@ -112,7 +112,7 @@ export class Selection {
     },
   ): ExclusionReason | undefined {
     if (this.#scope === "private") {
-      // Searching a text takes a tenth of the time. Latin-1 has one character for each byte.
+      // A string is quicker to search than a `Buffer`. Latin-1 has one character for each byte.
       const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
       if (this.#secret?.all.some((one) => content.includes(Buffer.from(one.reveal()).toString("latin1")))) {
         return "ring";

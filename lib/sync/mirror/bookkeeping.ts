@@ -137,7 +137,7 @@ export class Bookkeeping {
     if (file === undefined) state.noteDeleted(name, stamp);
     else state.noteFile(name, { ...file, stamp });
     // The state may be saved much later, as without a network. A backup from before must be recognized meanwhile.
-    // The uploads of one change have one stamp, and are noted together.
+    // One renewal covers all uploads of a change: they have one stamp, and are noted without a pause.
     if (!file?.isOwn || stamp !== this.#sealedStamp) this.#parts.folder.renewSeal();
     this.#sealedStamp = stamp;
     this.#unsavedFolders.add(parentOf(name));
