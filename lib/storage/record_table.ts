@@ -181,6 +181,8 @@ const indexedFileQuery = indexedQuery(
   "records_by_hash WHERE substr(sha256, 1, 6) = ?4 AND (body IS NULL) IN (0, 1) AND deleted = 0",
 );
 const indexedTombstoneQuery = indexedQuery("deleted_by_stamp WHERE stamp = ?4 AND deleted = 1");
+/** A version of a tombstone is in neither of those two indexes (`schema.ts`). */
+const indexedTombstoneVersionQuery = indexedQuery("records_by_name WHERE name = ?2");
 
 export const insertStatement = `
   INSERT INTO records
@@ -213,6 +215,7 @@ export class RecordTable {
   readonly #reindex: readonly StatementSync[];
   readonly #indexedFile: StatementSync;
   readonly #indexedTombstone: StatementSync;
+  readonly #indexedTombstoneVersion: StatementSync;
   readonly #findByBody: StatementSync;
   readonly #withBody: RecordQuery;
   readonly #countWithBody: StatementSync;
@@ -263,6 +266,7 @@ export class RecordTable {
     this.#reindex = indexes.map((index) => database.prepare(`REINDEX ${index}`));
     this.#indexedFile = database.prepare(indexedFileQuery);
     this.#indexedTombstone = database.prepare(indexedTombstoneQuery);
+    this.#indexedTombstoneVersion = database.prepare(indexedTombstoneVersionQuery);
     this.#findByBody = database.prepare(bodyQuery);
     this.#withBody = new RecordQuery(
       database,
@@ -438,6 +442,7 @@ export class RecordTable {
 
   /** Whether all indexes have a record. */
   isIndexed({ id, place, record: { name, stamp, sha256, deleted } }: StoredRecord): boolean {
+    if (deleted && place < 0) return this.#indexedTombstoneVersion.get(id, name, place) !== undefined;
     const found = deleted
       ? this.#indexedTombstone.get(id, name, place, stamp)
       : this.#indexedFile.get(id, name, place, Uint8Array.fromHex(sha256.slice(0, 12)));

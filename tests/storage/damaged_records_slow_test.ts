@@ -3,9 +3,11 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { DatabaseSync } from "node:sqlite";
 import type { FileRecord } from "../../lib/ring/file_record.ts";
+import { RecordTable } from "../../lib/storage/record_table.ts";
 import { placeOf } from "../../lib/storage/store_rules.ts";
 import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
 import { BodyDamagedError, type BodyRange, type ScrubResult } from "../../lib/storage/store.ts";
+import { replaceMethod } from "../server/double.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
 import { bytesOf, contentsOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 
@@ -218,6 +220,18 @@ testInDirectory("DiskStore.scrub() rebuilds an index that has lost a record", as
   }
   // Both records are in the indexes of names and places, the file in that of hashes, the tombstone in that of stamps.
   assert(found >= 6, `${found} places`);
+});
+
+testInDirectory("DiskStore.scrub() rebuilds no index after a deletion was undone", async (directory) => {
+  let rebuilds = 0;
+  using _ = replaceMethod(RecordTable.prototype, "reindex", () => () => void rebuilds++);
+  await visit(directory, async (store) => {
+    const [now, body] = [Date.now(), bytesOf(100)];
+    store.write([inline("a", { stamp: now, body }), tombstone("a", now + 1), inline("a", { stamp: now + 2, body })]);
+    assertEquals(store.versions({ name: "a", limit: 9 }).map(({ deleted }) => deleted), [true, undefined]);
+    assertEquals(await scrubAll(store, 1), { damaged: [], totalsRepaired: false, next: "" });
+  });
+  assertEquals(rebuilds, 0);
 });
 
 testInDirectory("DiskStore.scrub() finds a body that is truncated while it is read", async (directory) => {
