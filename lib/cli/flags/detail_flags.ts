@@ -50,8 +50,8 @@ export const detailFlags: readonly DetailFlag[] = [
   {
     name: "yes",
     synonyms: ["force"],
-    help: "do not ask, even if older versions of files are lost",
-    needs: ["delete", "sync", "mirror", "publish", "undo", "backup", "purge", "leave"],
+    help: "do not ask",
+    needs: ["delete", "sync", "mirror", "publish", "undo", "restore", "backup", "purge", "leave"],
   },
   {
     name: "at",
