@@ -54,7 +54,7 @@ export function fileAt(store: KeptVersions, records: readonly FileRecord[], at: 
   if (at >= store.versionsFrom || index === 0) return then ?? "missing";
   if (next === undefined) return "forgotten";
   const isKnown = then === undefined
-    ? !next.deleted && !store.mayLack(at) && !store.mayLack(stampMillis(next.stamp))
+    ? !next.deleted && !store.mayLack(Math.min(at, stampMillis(next.stamp)), next.name)
     : hasReplaced(store, next, then);
   return isKnown ? then ?? "missing" : "forgotten";
 }
@@ -180,14 +180,15 @@ function isNameTaken(store: UndoStore, { name, stamp }: FileRecord, isOwn: (reco
 function hasReplaced(store: KeptVersions, record: FileRecord, version: FileRecord): boolean {
   const moment = stampMillis(record.stamp);
   const end = store.endOf(version);
+  // The end is later if this server has received the record late.
+  if (end !== undefined && end >= moment) return true;
   // `ring gc` ends a tombstone without a record that replaces it.
-  const hasEndedBefore = end !== undefined && end < moment && !version.deleted;
-  return end === moment || !(hasEndedBefore || store.mayLack(moment));
+  return (end === undefined || version.deleted === true) && !store.mayLack(moment, record.name);
 }
 
 /**
- * Keeps the files that an undo would delete, if other files cannot come back under names that the command has freed. The
- * command may have moved these, and the new names then have the only copies.
+ * Keeps the files that an undo or a restore would delete, if other files cannot come back under names that were freed
+ * since. These may have been moved, and the new names then have the only copies.
  */
 export function keepMovedFiles(steps: readonly PlannedStep[]): readonly PlannedStep[] {
   const isAnyLost = steps.some(({ lost, replaces }) => lost && replaces === "");

@@ -2,11 +2,12 @@
  * Finds out whether the disk is full, and keeps space in reserve for writes that must not fail.
  *
  * Some writes must succeed even on a full disk: the list of members, without which a server could not report that it is
- * alive, and tombstones, without which nobody could delete files to make room. So the file `reserve` takes
+ * alive, and all that brings no new content, such as a deletion, a purge or a permission. So the file `reserve` takes
  * `reserveBytes` of the disk:
  *
  * 1. When a write fails because the disk is full, the store removes this file. The freed space is for the writes that
- *    must succeed. From then on the store is full, and refuses files.
+ *    must succeed. From then on the store is full, and refuses files. The last `purgeBytes` are only for the list of
+ *    members, and for writes that give room back.
  * 2. Once a second the store tries to write the file again. If it fits, the disk has room again. This is more reliable
  *    than what a file system, a quota or a container reports.
  *
@@ -27,6 +28,12 @@ import type { WriteAheadLog } from "./write_ahead_log.ts";
 /** The size of the reserve, in bytes: `growthBytesMax` and dozens of commits. */
 export const reserveBytes = 8 * 1024 * 1024;
 
+/** The part of the reserve that stays for purges, in bytes. */
+const purgeBytes = 2 * 1024 * 1024;
+
+/** On a full disk, the log is emptied when it has this many bytes: it shares the reserve with the growth of the database. */
+const fullLogBytes = 256 * 1024;
+
 /**
  * The most bytes of bodies, names and other texts in one transaction. A single record may be larger. Larger
  * transactions would write the pages of the indexes less often, but make the file grow more. With the longest names and
@@ -39,7 +46,8 @@ export const transactionBytesMax = 2.5 * 1024 * 1024;
 export const checkIntervalMs = 1000;
 
 /**
- * The disk counts as full if the database has fewer pages than this left before `max_page_count`, which only tests set.
+ * Tests limit the pages of the database instead of the disk. The disk then counts as full if fewer than these are left, and
+ * the reserve has as many.
  */
 const databasePagesMin = 16;
 
@@ -77,10 +85,15 @@ export class DiskSpace {
   readonly #vacuum: StatementSync;
   readonly #vacuumMany: StatementSync;
   readonly #log: WriteAheadLog;
+  readonly #pagesMax: number;
   /** Whether the file `reserve` has its full size. */
   #hasReserve: boolean;
   #missingBytes = 0;
+  /** The pages of the database when `#missingBytes` was right. */
+  #checkedPages = 0;
   #checkedAt: number;
+  /** Whether the reserve was released, and nobody has tried to write it since. */
+  #isUnchecked = false;
 
   /** Writes the reserve if it is missing and there is room for it. */
   constructor(directory: string, { database, log, now }: DiskSpaceOptions) {
@@ -90,6 +103,7 @@ export class DiskSpace {
     this.#vacuum = database.prepare(`PRAGMA incremental_vacuum(${vacuumPages})`);
     this.#vacuumMany = database.prepare(`PRAGMA incremental_vacuum(${vacuumPagesMax})`);
     this.#log = log;
+    this.#pagesMax = this.#read("max_page_count");
     this.#checkedAt = now();
     this.#hasReserve = isReserveWhole(directory) || this.#writeReserve();
   }
@@ -99,18 +113,33 @@ export class DiskSpace {
     if (this.#hasReserve) return false;
     if (this.#now() - this.#checkedAt < checkIntervalMs) return true;
     this.#checkedAt = this.#now();
+    this.#isUnchecked = false;
     this.#hasReserve = this.#writeReserve() || this.#shrinkALittle();
     return !this.#hasReserve;
   }
 
-  /** How many more bytes the reserve has needed at the last check; 0 while the disk is not full. */
+  /** About how many more bytes the reserve needs; 0 while the disk is not full. */
   get missingBytes(): number {
-    return this.#missingBytes;
+    if (this.#hasReserve) return 0;
+    return this.#missingBytes + Math.max(0, this.#read("page_count") - this.#checkedPages) * pageBytes;
   }
 
   /** The free bytes that the file system reports; `undefined` without the permission to ask. */
   get bytesLeft(): number | undefined {
     return freeBytes(this.directory);
+  }
+
+  /** The size of the disk; `undefined` without the permission to ask. */
+  get bytesInAll(): number | undefined {
+    return sizesOf(this.directory)?.inAll;
+  }
+
+  /** Empties the log, and checks the disk again, unless that cannot find more room. Returns whether it has. */
+  shrinkLog(): boolean {
+    if (!this.#isUnchecked && this.#log.bytes === 0) return false;
+    if (!this.#hasReserve || !this.#log.truncate()) this.releaseReserve();
+    this.noteRemoval();
+    return true;
   }
 
   /** Gives all unused pages of the database back to the disk, and checks it again. */
@@ -147,18 +176,34 @@ export class DiskSpace {
    */
   noteTransaction(bytesMax = Infinity): void {
     this.#log.noteWritten(bytesMax);
-    if (!this.#hasReserve || this.#log.isWithin({ bytes: logBytesMax, growth: growthBytes })) {
-      return;
-    }
-    if (!this.#log.copyNow()) this.releaseReserve();
+    const bytes = this.#hasReserve ? logBytesMax : fullLogBytes;
+    if (this.#log.isWithin({ bytes, growth: growthBytes })) return;
+    if (!this.#hasReserve || !this.#log.copyNow()) this.releaseReserve();
   }
 
   /** Removes the reserve, which frees its space for writes that must succeed. From now on the store is full. */
   releaseReserve(): void {
+    if (this.#hasReserve) this.#checkedPages = this.#read("page_count");
     this.#checkedAt = this.#now();
     this.#hasReserve = false;
+    this.#isUnchecked = true;
     this.#removeReserve();
     this.#truncateLog();
+  }
+
+  /** Releases the reserve for a write of so many bytes. Returns whether that leaves the part for purges. */
+  borrow(bytes: number): boolean {
+    const wasWhole = this.#hasReserve;
+    this.releaseReserve();
+    // A file system may report room that a quota of the user does not allow.
+    const left = Math.min(this.bytesLeft ?? Infinity, wasWhole ? Infinity : reserveBytes - this.missingBytes);
+    return left - bytes >= purgeBytes;
+  }
+
+  /** Takes a little of a released reserve back at once. If another program took all of it, the store could not even start. */
+  keepRest(): void {
+    if (this.#hasReserve || ifFound(() => Deno.statSync(reserveIn(this.directory))) !== undefined) return;
+    ifRoom("keep space in reserve", () => writeReserve(this.directory, randomBytesMax));
   }
 
   /** Runs a write that must not fail. If the disk is full, it uses the space of the reserve. */
@@ -180,13 +225,22 @@ export class DiskSpace {
 
   /** Writes the reserve. Returns `false` if there is not enough room: the file then takes the space that is left. */
   #writeReserve(): boolean {
-    const pagesLeft = this.#read("max_page_count") - this.#read("page_count") + this.#read("freelist_count");
+    this.#limitPages(this.#pagesMax);
+    this.#checkedPages = this.#read("page_count");
+    const pagesLeft = this.#pagesMax - this.#checkedPages + this.#read("freelist_count");
     this.#missingBytes = Math.max(0, databasePagesMin - pagesLeft) * pageBytes;
-    if (this.#missingBytes > 0) return false;
+    if (this.#missingBytes > 0 || !this.#isLogCopied()) return false;
     if (ifRoom("keep space in reserve", () => writeReserve(this.directory))) return true;
     const { size = 0 } = ifFound(() => Deno.statSync(reserveIn(this.directory))) ?? {};
     this.#missingBytes = reserveBytes - size;
     return false;
+  }
+
+  /** Copies a log that has outgrown the reserve. Returns `false` if the database file cannot grow by that much. */
+  #isLogCopied(): boolean {
+    if (this.#log.growth <= growthBytes) return true;
+    ifRoom("release the reserve", () => removeReserve(this.directory));
+    return this.#log.truncate();
   }
 
   /** Gives unused pages of the database back to the disk, and tries to write the reserve again. */
@@ -205,7 +259,12 @@ export class DiskSpace {
     if (this.#log.growth <= growthBytesMax) this.#log.truncate();
   }
 
+  #limitPages(pages: number): void {
+    this.#database.prepare(`PRAGMA max_page_count = ${pages}`).get();
+  }
+
   #removeReserve(): void {
+    this.#limitPages(this.#pagesMax + databasePagesMin);
     ifRoom("release the reserve", () => removeReserve(this.directory));
   }
 
@@ -216,12 +275,16 @@ export class DiskSpace {
 
 /** The free bytes of the disk that has this directory; `undefined` without the permission to ask. */
 export function freeBytes(directory: string): number | undefined {
+  return sizesOf(directory)?.free;
+}
+
+function sizesOf(directory: string): { readonly free: number; readonly inAll: number } | undefined {
   // Without the permission Deno would ask at the terminal, and block the server.
   const { state } = Deno.permissions.querySync({ name: "sys", kind: "statfs" });
   if (state !== "granted") return undefined;
   const { blocks, bavail, bsize } = statfsSync(directory);
   // Some file systems in user space report no size at all.
-  return blocks === 0 ? undefined : bavail * bsize;
+  return blocks === 0 ? undefined : { free: bavail * bsize, inAll: blocks * bsize };
 }
 
 /**
@@ -244,11 +307,11 @@ function isReserveWhole(directory: string): boolean {
  * Writes random bytes, as a file system could compress zeros. They repeat, as making all of them takes 50 ms, and a full
  * disk is checked again and again.
  */
-function writeReserve(directory: string): true {
+function writeReserve(directory: string, size = reserveBytes): true {
   const options = { create: true, write: true, truncate: true };
   using file = Deno.openSync(reserveIn(directory), options);
   const bytes = randomBytes(randomBytesMax);
-  for (let left = reserveBytes; left > 0;) left -= file.writeSync(bytes.subarray(0, left));
+  for (let left = size; left > 0;) left -= file.writeSync(bytes.subarray(0, left));
   file.syncDataSync();
   return true;
 }

@@ -12,10 +12,13 @@ import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { FileRecord } from "../ring/file_record.ts";
 import { stampMillis } from "../ring/stamp.ts";
 import { type Row, textOf } from "./record_table.ts";
-import { bytesOfName, formatLogCursor, type LogSize, readLogCursor, trimmedTo } from "./version_rules.ts";
+import { bytesOfName, formatLogCursor, type LogSize, readLogCursor } from "./version_rules.ts";
 
 /** The bytes of an entry besides its name. */
 const entryBytes = 64;
+
+/** A log that has exceeded its room is cut to this part of it. So this happens rarely. */
+const trimmedTo = 0.95;
 
 /** An entry of the log: a write. */
 export type LogEntry = Pick<FileRecord, "stamp" | "name">;

@@ -20,7 +20,15 @@ import {
   RecordTotals,
   type WriteContext,
 } from "./store_rules.ts";
-import { endedIn, formatLogCursor, hasVersions, isBeside, purgedBy, readLogCursor } from "./version_rules.ts";
+import {
+  endedIn,
+  formatLogCursor,
+  hasVersions,
+  isBeside,
+  purgedBy,
+  readLogCursor,
+  versionsMaxAfter,
+} from "./version_rules.ts";
 
 /** All records of a store, with their totals and the tombstones that were dropped. */
 export class MemoryRecords {
@@ -53,6 +61,18 @@ export class MemoryRecords {
   /** Whether a record or a version refers to a body. */
   needsBody(sha256: string): boolean {
     return this.#references.has(sha256) || this.#versions?.needsBody(sha256) === true;
+  }
+
+  /** Whether a file has a body. */
+  hasFileWith(sha256: string): boolean {
+    return this.#references.has(sha256);
+  }
+
+  /** Whether a record brings the content of a file that no file or version has. */
+  isNewContent(record: FileRecord): boolean {
+    const sha256 = keptBody(record);
+    return hasVersions(record.name) && sha256 !== undefined && !this.hasFileWith(sha256) &&
+      this.#versions?.isUsed(sha256) !== true;
   }
 
   /** See {@linkcode Store.droppedStamp}. */
@@ -95,6 +115,7 @@ export class MemoryRecords {
   /** Stores the record of a write if it is accepted. The caller stores its body. */
   write(write: RecordWrite, body: Pick<WriteContext, "hasBody" | "hasRoomFor">): WriteOutcome {
     const { name } = write.record;
+    const isNewContent = this.isNewContent(write.record);
     const { outcome, record } = decideWrite(write, {
       previous: this.#records.get(name),
       findDropped: ({ name }) => this.#dormant.get(name),
@@ -118,25 +139,22 @@ export class MemoryRecords {
     const ended = endedIn(write, outcome);
     if (ended !== undefined) {
       const isGiven = (record: FileRecord) => record === write.record && write.body !== undefined;
-      this.keep(ended, {
+      this.keep(this.#versions?.received(ended) ?? ended, {
         hasBody: (record) => isGiven(record) || body.hasBody(record),
-        ...(ended.record === write.record ? {} : { next: write.record }),
+        max: versionsMaxAfter(write.record, { isNewContent }),
       });
     }
     return outcome;
   }
 
-  /**
-   * Keeps a version, unless its name was purged since or its body is missing. `next` is the record that replaces it, if
-   * it was a record until now.
-   */
-  keep(ended: EndedVersion, { hasBody, next }: Pick<WriteContext, "hasBody"> & { readonly next?: FileRecord }): void {
+  /** Keeps a version, and up to `max` of its name, unless its name was purged since or its body is missing. */
+  keep(ended: EndedVersion, { hasBody, max }: Pick<WriteContext, "hasBody"> & { readonly max?: number }): void {
     const { record } = ended;
     const mark = this.#records.get(purgedFolder + record.name);
     const isPurged = mark !== undefined && !mark.deleted && mark.stamp > record.stamp;
     const isWhole = keptBody(record) === undefined || hasBody(record);
     if (isPurged) this.#versions?.dropContent(record);
-    else if (isWhole) this.#versions?.add(ended, next);
+    else if (isWhole) this.#versions?.add(ended, max);
   }
 
   /** See {@linkcode Store.history}. */
@@ -194,7 +212,7 @@ export class MemoryRecords {
     for (const record of dropped) {
       const { name, stamp } = record;
       this.set(name, undefined);
-      this.keep({ record, ended: stampMillis(stamp) }, { hasBody: () => true });
+      this.keep({ record, ended: stampMillis(stamp) }, { hasBody: () => true, max: Infinity });
       this.#dormant.delete(name);
       this.#dormant.set(name, stamp);
       const [oldest] = this.#dormant.size > this.#dormantMax ? this.#dormant.keys() : [];

@@ -28,10 +28,21 @@ import {
   type VersionsOptions,
   type WrittenBody,
 } from "./store.ts";
-import { type Amount, growthOf, higherStamp, keptBody, Quota, type QuotaOptions } from "./store_rules.ts";
-import { isBeside, type StoreRoom, undoRoom, type VersionOptions, versionRoom } from "./version_rules.ts";
+import {
+  type Amount,
+  growthOf,
+  higherStamp,
+  isContent,
+  isOutsideQuota,
+  keptBody,
+  Quota,
+  type QuotaOptions,
+} from "./store_rules.ts";
+import { bytesOf, chooseForFullDisk, type Droppable, type KeptVersions, takeCensusNow } from "./version_choice.ts";
+import { bytesOfVersion, type StoreRoom, type VersionOptions, versionRoom } from "./version_rules.ts";
+import { VersionTrimmer } from "./version_trimmer.ts";
 
-/** The most bytes of versions if the memory for bodies is unlimited. */
+/** Without any limit, versions have the room that a quota of so many bytes more than the files would give them. */
 const versionBytesDefault = 64 * 1024 * 1024;
 
 /** Settings of a {@linkcode MemoryStore}. */
@@ -57,6 +68,8 @@ export class MemoryStore implements Store {
   readonly #cleaner: BodyCleaner;
   readonly #bytesMax: number;
   readonly #quota: Quota;
+  readonly #kept: KeptVersions;
+  readonly #trimmer: VersionTrimmer;
   /** Whether the memory for bodies was used up when this was checked last. */
   #isFull = false;
   #saved: SavedRing = { incarnation: 0, members: [], stampCeiling: stampZero };
@@ -73,6 +86,26 @@ export class MemoryStore implements Store {
       remove: (sha256) => this.#bodies.delete(sha256),
       now,
     });
+    this.#kept = {
+      page: (options) => this.#versions.page(options),
+      has: (version) => this.endOf(version) !== undefined,
+      hasFile: (name) => {
+        const record = this.look(name);
+        return record !== undefined && !record.deleted;
+      },
+      useOf: (version) =>
+        this.#records.hasFileWith(version.sha256)
+          ? { user: "file", versions: 0, bytes: version.size }
+          : this.#versions.useOf(version),
+      isHeld: () => false,
+      dependentsOf: () => [],
+    };
+    this.#trimmer = new VersionTrimmer({
+      kept: this.#kept,
+      measure: () => this.#room,
+      versionBytes: () => this.#versions.bytes,
+      drop: (chosen) => this.#drop(chosen),
+    });
   }
 
   get isFull(): boolean {
@@ -84,7 +117,8 @@ export class MemoryStore implements Store {
   }
 
   lacksRoomFor(name: string, size: number): "disk" | "quota" | undefined {
-    if (this.#isMemoryFull()) return "disk";
+    if (isOutsideQuota({ name })) return undefined;
+    if (isContent({ name }) && this.#isMemoryFull()) return "disk";
     const growth = growthOf({ size }, this.look(name));
     return this.#quota.accepts(this.#records.totals, growth) ? undefined : "quota";
   }
@@ -142,12 +176,13 @@ export class MemoryStore implements Store {
   }
 
   write(batch: readonly RecordWrite[]): WriteOutcome[] {
-    const bytes = batch.reduce((bytes, { body }) => bytes + (body?.length ?? 0), 0);
-    if (!this.#isMemoryFull() && !this.#makeRoom(bytes)) this.#isFull = true;
+    const contents = batch.filter(({ record }) => this.#bringsContent(record));
+    const bytes = contents.reduce((bytes, { body }) => bytes + (body?.length ?? 0), 0);
+    if (contents.length > 0) this.#isFull = this.#isMemoryFull() || !this.#makeRoom(bytes);
     const replaced = new Set<string>();
     const outcomes = batch.map((write) => this.#writeOne(write, replaced));
     this.#cleaner.noteWritten(batch, { outcomes, replaced });
-    this.#trimVersions(this.versionBytesMax);
+    this.#trimVersions();
     return outcomes;
   }
 
@@ -190,7 +225,7 @@ export class MemoryStore implements Store {
     return () => {};
   }
 
-  mayLack(ended: number, name?: string): boolean {
+  mayLack(ended: number, name: string): boolean {
     return this.#versions.mayLack(ended, name);
   }
 
@@ -206,12 +241,14 @@ export class MemoryStore implements Store {
     for (const { body, ...ended } of versions) {
       const { sha256, size } = ended.record;
       const hasBody = () => body !== undefined || this.#bodies.get(sha256)?.length === size;
+      const isNew = this.#records.isNewContent(ended.record);
       this.#records.keep(ended, { hasBody });
       if (body !== undefined) this.#keepBodyOfVersion(sha256, body);
+      if (isNew && this.#versions.isUsed(sha256)) this.#trimmer.noteStored(bytesOfVersion(ended.record));
     }
     if (from !== undefined) this.#versions.noteComplete(from);
     this.#cleaner.noteVersions(versions.map(({ record }) => record));
-    this.#trimVersions(this.versionBytesMax);
+    this.#trimVersions();
   }
 
   get versionsFrom(): number {
@@ -248,20 +285,20 @@ export class MemoryStore implements Store {
     return Promise.resolve();
   }
 
-  canHold({ size = 0 }: NewBody): boolean {
-    return size <= this.#memoryLeft() + this.#versions.bytes;
+  canHold({ size = 0, isList }: NewBody): boolean {
+    return isList === true || this.#chooseFor(size) !== undefined;
   }
 
   createBody(body: NewBody = {}): BodyWriter {
     this.#cleaner.expire();
-    if (this.#isMemoryFull() || !this.canHold(body)) throw fullError();
+    if ((!body.isList && this.#isMemoryFull()) || !this.canHold(body)) throw fullError();
     return new MemoryBodyWriter({
       keep: (sha256, body) => {
         if (sha256 === emptySha256) return;
         this.#bodies.set(sha256, body);
         this.#cleaner.noteArrival(sha256);
       },
-      hasRoomFor: (bytes) => this.#makeRoom(bytes),
+      hasRoomFor: (bytes) => body.isList === true || this.#makeRoom(bytes),
     });
   }
 
@@ -284,7 +321,7 @@ export class MemoryStore implements Store {
 
   async scrub(after: string, limit: number): Promise<ScrubResult> {
     this.#cleaner.expire();
-    this.#trimVersions(this.versionBytesMax);
+    this.#trimVersions();
     const records = this.scan({ after, limit, tombstones: true });
     const damaged: string[] = [];
     for (const record of records) {
@@ -301,40 +338,55 @@ export class MemoryStore implements Store {
   #writeOne(write: RecordWrite, replaced: Set<string>, isDecided = false): WriteOutcome {
     const { record, body, listed } = write;
     if (listed !== undefined) {
-      if (this.#isFull) return { outcome: "full" };
       for (const record of listed) this.#writeOne({ record }, replaced, true);
       return { outcome: "stored" };
     }
+    const isRefused = this.#isFull && this.#bringsContent(record);
+    const isNew = this.#records.isNewContent(record);
     const outcome = this.#records.write(write, {
       hasBody: ({ sha256, size }) => isDecided || this.#bodies.get(sha256)?.length === size,
       hasRoomFor: (growth) =>
-        isDecided || (!this.#isFull && (isBeside(record.name) || this.#quota.accepts(this.#records.totals, growth))),
+        isDecided || (!isRefused && (isOutsideQuota(record) || this.#quota.accepts(this.#records.totals, growth))),
     });
-    if (outcome.outcome !== "stored") {
-      if (body !== undefined) this.#keepBodyOfVersion(record.sha256, body);
-      return outcome;
-    }
-    // Stores a copy, because `body` may be a view that keeps the whole receive buffer in memory.
-    if (body !== undefined && body.length > 0) this.#bodies.set(record.sha256, body.slice());
-    const previous = keptBody(outcome.previous);
-    if (previous !== undefined) replaced.add(previous);
+    if (outcome.outcome === "stored") {
+      // Stores a copy, because `body` may be a view that keeps the whole receive buffer in memory.
+      if (body !== undefined && body.length > 0) this.#bodies.set(record.sha256, body.slice());
+      const previous = keptBody(outcome.previous);
+      if (previous !== undefined) replaced.add(previous);
+    } else if (body !== undefined) this.#keepBodyOfVersion(record.sha256, body);
+    if (isNew && !this.#records.isNewContent(record)) this.#trimmer.noteStored(bytesOfVersion(record));
     return outcome;
   }
 
-  /** Once full, the memory stays full until there is room for a small file. */
+  /** Whether a write needs memory for a user's content. */
+  #bringsContent(record: FileRecord): boolean {
+    const isKnown = record.size === 0 ? this.look(record.name) !== undefined : this.#records.needsBody(record.sha256);
+    return !record.deleted && isContent(record) && !isKnown;
+  }
+
+  /** Once full, the memory stays full until a small file could fit. */
   #isMemoryFull(): boolean {
-    if (this.#isFull) this.#isFull = !this.#makeRoom(inlineBytesMax);
+    if (this.#isFull) this.#isFull = this.#chooseFor(inlineBytesMax) === undefined;
     return this.#isFull;
   }
 
   /** Drops versions until there is memory for `bytes` more bytes of bodies. Returns whether there is enough. */
   #makeRoom(bytes: number): boolean {
-    for (;;) {
-      const missing = bytes - this.#memoryLeft();
-      if (missing <= 0) return true;
-      if (missing > this.#versions.bytes) return false;
-      this.#trimVersions(this.#versions.bytes - missing);
+    for (let chosen = this.#chooseFor(bytes); chosen !== undefined; chosen = this.#chooseFor(bytes)) {
+      if (chosen.length === 0) return true;
+      this.#trimmer.noteDropped(bytesOf(chosen));
+      this.#drop(chosen);
     }
+    return false;
+  }
+
+  /** The versions that have to go for `bytes` more bytes of bodies; `undefined` if these cannot fit. */
+  #chooseFor(bytes: number): readonly Droppable[] | undefined {
+    const missing = bytes - this.#memoryLeft();
+    if (missing <= 0) return [];
+    const census = takeCensusNow(this.#kept, { wantedBytes: missing });
+    const chosen = chooseForFullDisk(missing, { census, kept: this.#kept, room: this.#room });
+    return chosen.length > 0 ? chosen : undefined;
   }
 
   get versionsExpired(): number {
@@ -350,25 +402,30 @@ export class MemoryStore implements Store {
   }
 
   get versionBytesMax(): number {
-    if (!this.#versions.areKept) return 0;
-    const bytes = versionRoom(this.#room, this.#records.totals.bytes);
-    return bytes === Infinity ? versionBytesDefault : bytes;
+    return this.#versions.areKept ? versionRoom(this.#room, this.#versions.bytes) : 0;
   }
 
   get undoBytesMax(): number {
-    if (!this.#versions.areKept) return 0;
-    const { bytes: versionBytes } = this.#versions;
-    const bytes = undoRoom(this.#room, { bytes: this.#records.totals.bytes, versionBytes });
-    return bytes === Infinity && this.#quota.bytesMax === Infinity ? versionBytesDefault - versionBytes : bytes;
+    return this.#versions.areKept ? Infinity : 0;
   }
 
   /** The room for files and versions together. */
   get #room(): StoreRoom {
-    return { quota: this.#quota.bytesMax, disk: this.#bytesMax };
+    const { bytes: fileBytes } = this.#records.totals;
+    const isLimited = Math.min(this.#quota.bytesMax, this.#bytesMax) < Infinity;
+    const quota = isLimited ? this.#quota.bytesMax : fileBytes + versionBytesDefault;
+    return { quota, diskBytes: this.#bytesMax, freeBytes: this.#memoryLeft(), fileBytes };
   }
 
-  #trimVersions(bytesMax: number): void {
-    this.#versions.trim(bytesMax);
+  /** Drops the versions that are too old, and those for which the last writes have left no room. */
+  #trimVersions(): void {
+    this.#versions.expire();
+    while (this.#trimmer.step());
+    this.#cleaner.release(this.#versions.takeDropped());
+  }
+
+  #drop(chosen: readonly Droppable[]): void {
+    for (const one of chosen) this.#versions.dropChosen(one);
     this.#cleaner.release(this.#versions.takeDropped());
   }
 

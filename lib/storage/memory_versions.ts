@@ -2,16 +2,16 @@
 import { besideFolder, type FileRecord } from "../ring/file_record.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import { BodyReferences } from "./body.ts";
+import { ExpiryClock } from "./expiry_clock.ts";
 import { type RemovalReason, Removals } from "./removals.ts";
 import { SortedList, SortedNames } from "./sorted_list.ts";
 import type { EndedVersion, VersionsOptions } from "./store.ts";
 import { compareName, keptBody } from "./store_rules.ts";
+import type { BodyUse, Droppable } from "./version_choice.ts";
 import {
   besideMs,
   bytesOfVersion,
-  CommandShares,
   type EndCursor,
-  ExpiryClock,
   formatEndCursor,
   formatLogCursor,
   hasVersions,
@@ -19,9 +19,10 @@ import {
   keepMsDefault,
   MissingVersions,
   readEndCursor,
+  receivedAt,
   surplusOf,
-  trimmedTo,
   type VersionOptions,
+  versionsMax,
 } from "./version_rules.ts";
 
 /** A version, and its number among all that this store has kept. */
@@ -47,8 +48,9 @@ export class MemoryVersions {
    * beginning.
    */
   readonly #beside = new Map<string, { readonly record: FileRecord; readonly until: number }>();
-  readonly #references = new BodyReferences();
-  readonly #shares = new CommandShares();
+  /** The versions that have each body. */
+  readonly #byBody = new Map<string, Set<NumberedVersion>>();
+  readonly #stagedBodies = new BodyReferences();
   readonly #dropped = new Set<string>();
   #bytes = 0;
   #count = 0;
@@ -72,7 +74,7 @@ export class MemoryVersions {
   }
 
   /** See {@linkcode Store.mayLack}. */
-  mayLack(ended: number, name?: string): boolean {
+  mayLack(ended: number, name: string): boolean {
     return ended <= this.oldest || this.#missing.mayLack(ended, name);
   }
 
@@ -91,9 +93,9 @@ export class MemoryVersions {
     return this.#expiry.oldest;
   }
 
-  /** Whether a version refers to a body. */
+  /** Whether a version or a staged file refers to a body. */
   needsBody(sha256: string): boolean {
-    return this.#references.has(sha256);
+    return this.#byBody.has(sha256) || this.#stagedBodies.has(sha256);
   }
 
   /** The versions of a name, the newest first. */
@@ -101,11 +103,13 @@ export class MemoryVersions {
     return this.#byName.get(name) ?? [];
   }
 
-  /**
-   * Keeps a version, unless it is too old or here already. `next` is the record that replaces it, if it was a record
-   * until now. Returns whether it was kept.
-   */
-  add({ record, ended }: EndedVersion, next?: FileRecord): boolean {
+  /** A version that a write has just made. See {@linkcode receivedAt}. */
+  received(version: EndedVersion): EndedVersion {
+    return receivedAt(version, this.#date());
+  }
+
+  /** Keeps a version, unless it is too old or here already, and up to `max` of its name. Returns whether it was kept. */
+  add({ record, ended }: EndedVersion, max = versionsMax): boolean {
     const { name, stamp } = record;
     const others = this.#byName.get(name) ?? [];
     if (this.#keepMs === 0 || !hasVersions(name) || ended <= this.oldest) return false;
@@ -119,9 +123,8 @@ export class MemoryVersions {
       this.#names.add(name);
     }
     others.splice(older === -1 ? others.length : older, 0, version);
-    this.#refer(record, +1);
-    if (next !== undefined) this.#shares.note(version, next);
-    for (const surplus of surplusOf(others)) this.#drop(surplus, "number");
+    this.#refer(version, +1);
+    for (const surplus of others.length > max ? surplusOf(others) : []) this.#drop(surplus, "number");
     return true;
   }
 
@@ -129,63 +132,67 @@ export class MemoryVersions {
   putBeside(record: FileRecord): void {
     this.#dropBeside(record.name);
     this.#beside.set(record.name, { record, until: this.#date() + besideMs });
-    this.#references.count(record, +1);
+    this.#stagedBodies.count(record, +1);
   }
 
   #dropBeside(name: string): void {
     const record = this.#beside.get(name)?.record;
     const body = keptBody(record);
-    this.#references.count(record, -1);
+    this.#stagedBodies.count(record, -1);
     this.#beside.delete(name);
     if (body !== undefined) this.#dropped.add(body);
   }
 
-  /**
-   * Drops the versions that are too old. If all together take more than `bytesMax`, also drops those that are larger
-   * than this alone, and then the ones that ended first.
-   */
-  trim(bytesMax: number): void {
+  /** Drops the versions and staged files that are too old. */
+  expire(): void {
     for (const [name, { until }] of this.#beside) {
       if (until > this.#expiry.time) break;
       this.#dropBeside(name);
     }
-    const tooLarge = this.#bytes <= bytesMax
-      ? []
-      : [...this.#versions.from(first).filter(({ record }) => bytesOfVersion(record) > bytesMax)];
-    for (const version of tooLarge) this.#lose(version, { reason: "room", isOldest: false });
     for (;;) {
       const [version] = this.#versions.from(first);
       if (version === undefined || version.ended > this.oldest) break;
-      this.#lose(version, { reason: "time", isOldest: true });
+      this.#lose(version, "time");
     }
-    const keptBytes = this.#bytes > bytesMax ? trimmedTo * bytesMax : bytesMax;
-    while (this.#bytes > keptBytes) {
-      const largest = this.#shares.largestIn(bytesMax);
-      const { from = 0, until = Infinity } = largest ?? {};
-      const [version] = this.#versions.from({ ended: from, id: 0 });
-      if (version !== undefined && version.ended <= until) {
-        this.#lose(version, { reason: "room", isOldest: largest === undefined });
-        if (largest !== undefined) largest.bytes -= bytesOfVersion(version.record);
-      } else if (largest !== undefined) this.#shares.forget(largest);
-      else break;
+  }
+
+  /** See `KeptVersions.useOf`, for a body that no file has. */
+  useOf({ sha256, size }: FileRecord): BodyUse {
+    const versions = this.withBody(sha256);
+    const stagedAt = (this.#beside.get(besideFolder + sha256)?.until ?? -Infinity) - besideMs;
+    const isStagedAgain = versions.every(({ ended }) => ended < stagedAt);
+    return { user: isStagedAgain ? "upload" : "versions", versions: versions.length, bytes: size };
+  }
+
+  /** Drops versions that `chooseVersions` has chosen. A body leaves the staging area, too. */
+  dropChosen({ record, hasBody }: Droppable): void {
+    const isChosen = (version: EndedVersion) => version.record.stamp === record.stamp;
+    for (const version of hasBody ? this.withBody(record.sha256) : this.of(record.name).filter(isChosen)) {
+      this.#lose(version, "room");
     }
+    if (hasBody) this.dropContent(record);
   }
 
   /** Drops a version, and notes that it is missing. */
-  #lose(version: NumberedVersion, how: { reason: RemovalReason; isOldest: boolean }): void {
-    this.#missing.noteLoss(version, how);
-    this.#drop(version, how.reason);
+  #lose(version: NumberedVersion, reason: RemovalReason): void {
+    this.#missing.noteLoss(version, { isOldest: reason === "time" });
+    this.#drop(version, reason);
   }
 
-  /** The versions that have a body. Reads all versions. */
+  /** Whether a version has a body. A staged file does not count. */
+  isUsed(sha256: string): boolean {
+    return this.#byBody.has(sha256);
+  }
+
+  /** The versions that have a body. */
   withBody(sha256: string): readonly NumberedVersion[] {
-    return [...this.#versions.from(first).filter(({ record }) => record.sha256 === sha256)];
+    return [...this.#byBody.get(sha256) ?? []];
   }
 
   /** See {@linkcode Store.dropLost}. */
   dropLost(sha256: string): readonly EndedVersion[] {
     const lost = this.withBody(sha256);
-    for (const version of lost) this.#lose(version, { reason: "lost", isOldest: false });
+    for (const version of lost) this.#lose(version, "lost");
     return lost;
   }
 
@@ -222,10 +229,15 @@ export class MemoryVersions {
         this.#beside.get(name)?.record ?? []
       );
     }
-    const found: FileRecord[] = [];
+    return this.page({ prefix, after, limit }).map(({ record }) => record);
+  }
+
+  /** See `KeptVersions.page`. */
+  page({ prefix = "", after = "", limit }: Omit<VersionsOptions, "name">): readonly EndedVersion[] {
+    const found: EndedVersion[] = [];
     for (const name of this.#names.from(compareName(after, prefix) > 0 ? after : prefix)) {
       if (!name.startsWith(prefix) || found.length >= limit) break;
-      if (name !== after) found.push(...this.of(name).map(({ record }) => record));
+      if (name !== after) found.push(...this.of(name));
     }
     return found;
   }
@@ -253,15 +265,19 @@ export class MemoryVersions {
       this.#byName.delete(record.name);
       this.#names.remove(record.name);
     }
-    this.#refer(record, -1);
+    this.#refer(version, -1);
   }
 
   /** Counts a version that is kept or dropped. */
-  #refer(record: FileRecord, change: 1 | -1): void {
-    this.#bytes += change * bytesOfVersion(record);
-    this.#references.count(record, change);
-    const sha256 = keptBody(record);
-    if (change < 0 && sha256 !== undefined) this.#dropped.add(sha256);
+  #refer(version: NumberedVersion, change: 1 | -1): void {
+    this.#bytes += change * bytesOfVersion(version.record);
+    const sha256 = keptBody(version.record);
+    if (sha256 === undefined) return;
+    const users = this.#byBody.getOrInsertComputed(sha256, () => new Set());
+    if (change > 0) return void users.add(version);
+    users.delete(version);
+    if (users.size === 0) this.#byBody.delete(sha256);
+    this.#dropped.add(sha256);
   }
 }
 

@@ -137,7 +137,7 @@ export const tombstonesQuery = `
   ORDER BY stamp, name LIMIT ? + 0 OFFSET ?`;
 
 /** Selects the records with the body ?1. */
-const withBody = "substr(sha256, 1, 6) = substr(?1, 1, 6) AND sha256 = ?1 AND deleted = 0";
+export const withBody = "substr(sha256, 1, 6) = substr(?1, 1, 6) AND sha256 = ?1 AND deleted = 0";
 
 /** The records with the body ?1, the one that holds it first. */
 export const bodyQuery = `

@@ -5,7 +5,7 @@ import { isBeside } from "./version_rules.ts";
 /**
  * - `time`: it ended longer ago than versions are kept.
  * - `number`: its file has more than `versionsMax`.
- * - `room`: a write needs its place, on the disk (`room.ts`) or in the room for all versions (`versionRoom`).
+ * - `room`: new content needs its room, on a full disk (`room.ts`) or at a limit (`version_trimmer.ts`).
  * - `purge`: a user has purged its file.
  * - `lost`: its body is damaged here, and every other server has answered that it has none.
  */

@@ -3,10 +3,12 @@
  *
  * 1. A write that cannot fit is refused, and nothing is dropped for it.
  * 2. Leftovers go first: the parts of interrupted uploads, bodies whose records have not come, and small pictures.
- * 3. Older versions go last, and only if dropping them is known to make the write succeed. So an upload of unknown size
- *    drops none. They go in steps, while the upload needs them: it may still be cancelled.
+ * 3. Versions go last: older ones beyond their share, then deleted files, then the rest. They go only for new content,
+ *    and only if that is known to fit then. So an upload of unknown size drops none. They go in steps, while the upload
+ *    needs them: it may still be cancelled.
+ * 4. A write without new content uses the reserve instead (`disk_space.ts`).
  *
- * Only a write drops anything. A question whether there is room does not, and neither does a disk that others have filled.
+ * A question whether there is room drops nothing, and neither does a disk that others have filled.
  */
 import { ownNames } from "../protocol/own_files/own_files.ts";
 import type { BodyCleaner } from "./body.ts";
@@ -17,9 +19,9 @@ import type { PictureFiles } from "./picture_files.ts";
 import type { RecordTable } from "./record_table.ts";
 import type { NewBody } from "./store.ts";
 import type { RecordTotals } from "./store_rules.ts";
-import { chooseVersions } from "./version_choice.ts";
+import { bytesOf, type Census, chooseForFullDisk, type Droppable, takeCensusNow } from "./version_choice.ts";
 import type { StoreRoom } from "./version_rules.ts";
-import type { StoredVersion, VersionTable } from "./version_table.ts";
+import type { VersionTable } from "./version_table.ts";
 
 /** The least room that a write needs, in bytes: the pages of one transaction, in the log and in the database. */
 const writeBytesMin = 32 * 1024;
@@ -30,6 +32,16 @@ const stepBytesMin = 1024 * 1024;
 
 /** A body is a leftover if it has waited this long for its record, in milliseconds. A write takes less time. */
 const leftoverMs = 60_000;
+
+/** A census is used again until the bytes of the versions have changed by this share, as it reads all of them. */
+const staleShare = 1 / 64;
+
+/** If it finds too little, the next one waits so many times as long as it took. */
+const censusPause = 20;
+
+/** How long a measure of the disk is used again, in milliseconds, unless the files change by so many bytes. */
+const measuredMs = 1000;
+const measuredBytes = 64 * 1024;
 
 /** The parts of a store that {@linkcode Room} uses. */
 export interface RoomOptions {
@@ -43,14 +55,28 @@ export interface RoomOptions {
   /** The most bytes of files that are allowed. */
   readonly quotaBytes: number;
   /** Drops versions, and entries of the log that have no room, durably. Returns whether there was anything to drop. */
-  readonly drop: (versions: readonly StoredVersion[]) => boolean;
+  readonly drop: (chosen: readonly Droppable[]) => boolean;
+  /** A monotonic clock, in milliseconds. */
+  readonly now: () => number;
+}
+
+/** A census, and the store that it describes. */
+interface KnownCensus extends Census {
+  /** It has enough candidates for so many bytes, unless there are no more. */
+  wantedBytes: number;
+  readonly fileBytes: number;
+  versionBytes: number;
+  /** Until this time of the monotonic clock, it stands for a store that has changed a little. */
+  readonly until: number;
 }
 
 /** The room on the disk of one store. */
 export class Room {
   readonly #options: RoomOptions;
-  /** The last answer of `#canDrop`, as a cache: a full store is asked every second. */
-  #lastChoice = { key: "", isEnough: false };
+  /** The last census, as a cache: a full store is asked every second. */
+  #census: KnownCensus | undefined;
+  /** The last measure of the disk, as a cache: each write needs one. */
+  #disk = { at: -Infinity, usedBytes: 0, free: 0, inAll: 0 };
   /** The bytes of the rows of unfinished uploads, as a cache; `undefined` if they may have changed. */
   #unfinished: { readonly staged: number; readonly parts: number } | undefined;
 
@@ -64,13 +90,14 @@ export class Room {
   }
 
   /** Whether a body can fit, if need be in the place of leftovers and versions. One of unknown size may, until the disk is full. */
-  canHold({ size, following = 0 }: NewBody): boolean {
+  canHold({ size, following = 0, isList }: NewBody): boolean {
     const { space } = this.#options;
+    if (isList) return true;
     const free = space.isFull ? -space.missingBytes : space.bytesLeft ?? Infinity;
     const lacking = Math.max(size ?? 0, writeBytesMin) - free;
     if (!space.isFull && lacking <= 0) return true;
     const beyondLeftovers = lacking - this.#leftoverBytes;
-    return beyondLeftovers <= 0 || (size !== undefined && this.#canDrop(beyondLeftovers + following));
+    return beyondLeftovers <= 0 || (size !== undefined && this.#choose(beyondLeftovers + following).length > 0);
   }
 
   /**
@@ -79,15 +106,29 @@ export class Room {
    */
   *attempts(lacking: () => number): Generator<void> {
     const { space } = this.#options;
-    if (!space.isFull) yield;
-    if (this.#dropLeftovers() && !space.isFull) yield;
+    yield* this.#attemptsWithLeftovers();
+    // The log may have taken the room, or an earlier write the reserve.
+    if (space.shrinkLog() && !space.isFull) yield;
     while (this.#dropVersions(Math.max(lacking(), writeBytesMin) + space.missingBytes)) {
       if (!space.isFull) yield;
     }
   }
 
+  /** The attempts of a write that brings no content, and needs so many bytes. It drops no versions. */
+  *attemptsInReserve(bytes: () => number): Generator<void> {
+    yield* this.#attemptsWithLeftovers();
+    if (this.#options.space.borrow(bytes())) yield;
+  }
+
+  *#attemptsWithLeftovers(): Generator<void> {
+    const { space } = this.#options;
+    if (!space.isFull) yield;
+    if (this.#dropLeftovers() && !space.isFull) yield;
+  }
+
   /** The attempts of a large body. Versions make room for it only if the other uploads fit, too: those might take the room. */
   attemptsOf(writer: FileWriter): Generator<void> {
+    if (writer.isList) return this.attemptsInReserve(() => writer.missingBytes);
     return this.attempts(() => {
       const others = [...this.#options.bodies.writers].filter((other) =>
         other !== writer && !other.isInterrupted && other.missingBytes < Infinity
@@ -102,16 +143,20 @@ export class Room {
    * of it. To count all of those takes longer, so that is only done `exactly`, before versions are dropped.
    */
   measure({ exactly = false } = {}): StoreRoom {
-    const { space, bodies, cleaner, pictures, records, versions, quotaBytes } = this.#options;
-    const totals = this.#options.totals();
-    if (exactly) {
-      this.#unfinished ??= { staged: versions.countStaged(), parts: records.count(ownNames.parts).bytes };
+    const { space, bodies, cleaner, pictures, records, versions, quotaBytes, now } = this.#options;
+    const { bytes, versionBytes } = this.#options.totals();
+    const usedBytes = bytes + versionBytes;
+    const isKnown = now() - this.#disk.at < measuredMs && Math.abs(usedBytes - this.#disk.usedBytes) < measuredBytes;
+    if (exactly || !isKnown) {
+      this.#disk = { at: now(), usedBytes, free: space.bytesLeft ?? Infinity, inAll: space.bytesInAll ?? Infinity };
     }
-    const { staged = 0, parts = 0 } = this.#unfinished ?? {};
+    const room = { quota: quotaBytes, diskBytes: this.#disk.inAll, freeBytes: this.#disk.free, fileBytes: bytes };
+    if (!exactly) return room;
+    this.#unfinished ??= { staged: versions.countStaged(), parts: records.count(ownNames.parts).bytes };
+    const { staged, parts } = this.#unfinished;
     const arriving = sumOf([...bodies.writers].map(({ writtenBytes }) => writtenBytes));
-    const others = exactly ? pictures.bytes + this.#bytesOf(cleaner.awaitedFor(0)) : 0;
-    const used = totals.bytes + versions.bytesOf(totals) + staged + arriving + others;
-    return { quota: quotaBytes, disk: (space.bytesLeft ?? Infinity) + used, parts };
+    const leftovers = pictures.bytes + this.#bytesOf(cleaner.awaitedFor(0)) + space.unusedBytes;
+    return { ...room, freeBytes: room.freeBytes + staged + parts + arriving + leftovers, fileBytes: bytes - parts };
   }
 
   /** Notes that staged files or parts of uploads may have been added, used or removed. */
@@ -138,31 +183,50 @@ export class Room {
     return true;
   }
 
-  #canDrop(bytes: number): boolean {
-    const { versionBytes, bytes: fileBytes } = this.#options.totals();
-    const key = `${bytes} ${versionBytes} ${fileBytes} ${this.#options.versions.areHeld}`;
-    if (this.#lastChoice.key !== key) {
-      this.#lastChoice = { key, isEnough: this.#choose(bytes).length > 0 };
-    }
-    return this.#lastChoice.isEnough;
-  }
-
   /** Drops the first of the versions that together free so many bytes. Returns whether it has dropped anything. */
   #dropVersions(bytes: number): boolean {
-    const step: StoredVersion[] = [];
+    const { drop, totals } = this.#options;
+    const step = new Set<Droppable>();
     let left = Math.max(stepBytesMin, stepShare * bytes);
-    for (const { versions, freedBytes } of this.#choose(bytes)) {
-      for (const version of versions) step.push(version);
-      if ((left -= freedBytes) <= 0) break;
+    for (const one of this.#choose(bytes)) {
+      step.add(one);
+      if ((left -= one.bytes) <= 0) break;
     }
-    return this.#options.drop(step);
+    const before = totals().versionBytes;
+    const hasDropped = drop([...step]);
+    const census = this.#census;
+    if (census === undefined) return hasDropped;
+    for (const ranking of [census.older, census.deleted]) ranking.remove(step);
+    census.wantedBytes -= bytesOf([...step]);
+    census.versionBytes -= before - totals().versionBytes;
+    return hasDropped;
   }
 
-  #choose(bytes: number): ReturnType<typeof chooseVersions> {
-    const { versions, records, bodies, totals } = this.#options;
-    return bytes > versions.bytesOf(totals())
-      ? []
-      : chooseVersions(bytes, { oldestFirst: versions.droppable(), records, bodies });
+  /** Returns versions that free so many bytes; none if all together free less. */
+  #choose(bytes: number): readonly Droppable[] {
+    const { versions, totals, now } = this.#options;
+    if (bytes > versions.bytesOf(totals())) return [];
+    const { bytes: fileBytes, versionBytes } = totals();
+    const known = this.#census;
+    if (known !== undefined && Math.abs(versionBytes - known.versionBytes) <= staleShare * versionBytes) {
+      const chosen = this.#chooseFrom(known, bytes);
+      const isSame = (known.versionBytes === versionBytes && known.fileBytes === fileBytes) || now() < known.until;
+      if (
+        chosen.length > 0 || (isSame && (bytes <= known.wantedBytes || bytes > known.older.bytes + known.deleted.bytes))
+      ) return chosen;
+    }
+    const beganAt = now();
+    const census = takeCensusNow(versions, { wantedBytes: bytes });
+    const until = now() + censusPause * (now() - beganAt);
+    this.#census = { ...census, wantedBytes: bytes, fileBytes, versionBytes, until };
+    return this.#chooseFrom(this.#census, bytes);
+  }
+
+  #chooseFrom(census: Census, bytes: number): readonly Droppable[] {
+    const { versions: kept, bodies } = this.#options;
+    const room = this.measure();
+    const arriving = sumOf([...bodies.writers].map(({ writtenBytes }) => writtenBytes));
+    return chooseForFullDisk(bytes, { census, kept, room: { ...room, fileBytes: room.fileBytes + arriving } });
   }
 
   #bytesOf(hashes: readonly string[]): number {

@@ -11,12 +11,21 @@
  * with the same place are in the order of their bytes (`compareName`).
  */
 import { hash } from "node:crypto";
+import { ownNames } from "../protocol/own_files/own_files.ts";
+import { factOf } from "../protocol/records/facts.ts";
 import { assert } from "../ring/assert.ts";
-import { bucketCount, bucketDigits, type FileRecord, inlineBytesMax, tombstoneOf } from "../ring/file_record.ts";
+import {
+  bucketCount,
+  bucketDigits,
+  type FileRecord,
+  inlineBytesMax,
+  purgedFolder,
+  tombstoneOf,
+} from "../ring/file_record.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
 import type { CompareOptions, StoreSummary } from "./store.ts";
-import { bytesOfVersion, fileNameOf, isBeside } from "./version_rules.ts";
+import { bytesOfVersion, fileNameOf, hasVersions, isBeside } from "./version_rules.ts";
 
 /** The state of a store that {@linkcode decideWrite} needs. */
 export interface WriteContext {
@@ -88,6 +97,18 @@ export function needsStoredBody({ record, body }: RecordWrite): boolean {
 /** The hash of the body that a store keeps for a record: none for a tombstone or an empty file. */
 export function keptBody(record: FileRecord | undefined): string | undefined {
   return record === undefined || record.deleted || record.size === 0 ? undefined : record.sha256;
+}
+
+/** Whether a record has the content of a user's file: the file itself, a part of its upload, or its staged body. */
+export function isContent(record: Pick<FileRecord, "name" | "more">): boolean {
+  const { name } = record;
+  if (isBeside(name)) return factOf(record, "isContent") === true;
+  return hasVersions(name) || name.startsWith(ownNames.parts);
+}
+
+/** Whether a store accepts a record although its quota is reached: a staged file, or the mark of a purge. */
+export function isOutsideQuota({ name }: Pick<FileRecord, "name">): boolean {
+  return isBeside(name) || name.startsWith(purgedFolder);
 }
 
 /** Checks the size of a body that comes with its record. Its hash was checked when it was received. */

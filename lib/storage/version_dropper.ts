@@ -1,6 +1,6 @@
 /**
  * Drops the older versions of a store on disk, and entries of its log: runs the transactions, and frees the space.
- * `version_table.ts` and `room.ts` decide which ones go.
+ * `version_table.ts` and `version_choice.ts` decide which ones go.
  */
 import { Turns } from "../turn.ts";
 import { pageRecordsMax } from "../ring/file_record.ts";
@@ -9,8 +9,9 @@ import { attempt, ifRoom } from "./disk_error.ts";
 import type { DiskSpace } from "./disk_space.ts";
 import { sizeWith } from "./log_table.ts";
 import type { RecordWriter } from "./record_writer.ts";
+import type { Droppable } from "./version_choice.ts";
 import { dropStep, type LogSize } from "./version_rules.ts";
-import type { Changes, StoredVersion, VersionTable } from "./version_table.ts";
+import type { Changes, VersionTable } from "./version_table.ts";
 import type { Transactions, WriteAheadLog } from "./write_ahead_log.ts";
 
 /** How many entries of the log are checked in one step, which takes some milliseconds. */
@@ -50,49 +51,35 @@ export class VersionDropper {
     this.#sync = parts.sync;
   }
 
-  /** Whether the versions or the log take too much room. */
-  get isOver(): boolean {
-    return this.#versions.isOver(this.#writer.totals) || this.#versions.isLogOver;
+  /** Drops versions that were chosen to make room. Their large bodies go with the next sync. */
+  drop(chosen: readonly Droppable[]): void {
+    // Small transactions fit into the reserve.
+    for (let first = 0; first < chosen.length; first += dropStep) {
+      this.changeVersions("drop versions", (changes) => {
+        for (const one of chosen.slice(first, first + dropStep)) this.#versions.dropChosen(one, changes);
+      });
+      this.#space.noteTransaction();
+    }
   }
 
-  /** Drops versions that `room.ts` has chosen, and entries of the log that have no room. Returns whether there were any. */
-  dropForRoom(versions: readonly StoredVersion[]): boolean {
-    if (versions.length === 0) return this.#cutLog();
-    // Small transactions fit into the reserve.
-    for (let first = 0; first < versions.length; first += dropStep) {
-      this.changeVersions("drop versions", (changes) => {
-        for (const version of versions.slice(first, first + dropStep)) {
-          this.#versions.lose(version, { reason: "room", changes });
-        }
-      });
-      this.#freeDropped();
-    }
+  /** Drops versions on a full disk, or else entries of the log that have no room. Returns whether there were any. */
+  dropForRoom(chosen: readonly Droppable[]): boolean {
+    if (chosen.length === 0) return this.#cutLog();
+    this.drop(chosen);
+    this.#freeDropped();
     return true;
   }
 
-  /** Drops versions that are too old, even if nothing is written. */
-  expire(): void {
-    this.#tryDropping((changes) => this.#versions.expire(pageRecordsMax, changes), {
-      isDue: () => this.#versions.hasExpired || this.#versions.isLogOver,
-    });
-  }
-
-  /** Drops some of the versions for which the last writes have left no room. Returns whether there are more. */
-  trim(): boolean {
-    const isDone = this.#tryDropping((changes) => {
-      this.#versions.expire(pageRecordsMax, changes);
-      this.#versions.trim(pageRecordsMax, changes);
-    }, { isDue: () => this.isOver });
-    return isDone && this.isOver;
-  }
-
-  /** Goes on with the write that has made these versions: now it is known how much room they take. */
-  trimAfterCompaction(hashes: readonly string[]): void {
-    const isDone = this.#tryDropping((changes) => {
-      for (const sha256 of hashes) this.#versions.trimIfTooLarge(sha256, changes);
-      this.#versions.trim(pageRecordsMax, changes);
-    }, { isDue: () => this.#versions.isOver(this.#writer.totals) });
-    if (isDone) this.#sync();
+  /** Drops some versions that are too old, and entries of the log. Returns whether the log still takes too much room. */
+  expire(): boolean {
+    const versions = this.#versions;
+    const drop = (changes: Changes) => (versions.expire(pageRecordsMax, changes), changes.released);
+    const released = ifRoom(
+      "drop versions",
+      () => versions.hasExpired || versions.isLogOver ? this.#writer.update(drop) : undefined,
+    );
+    this.#cleaner.release(released ?? []);
+    return released !== undefined && versions.isLogOver;
   }
 
   /** Drops versions in one transaction, and then releases their bodies. If the disk is full, it uses the reserve. */
@@ -146,15 +133,5 @@ export class VersionDropper {
   #freeDropped(): void {
     this.#sync();
     this.#space.shrinkDatabase();
-  }
-
-  /** Drops versions that can wait if the disk is full. Returns whether the transaction was due, and is committed. */
-  #tryDropping(drop: (changes: Changes) => void, { isDue }: { isDue: () => boolean }): boolean {
-    const released = ifRoom(
-      "drop versions",
-      () => isDue() ? this.#writer.update((changes) => (drop(changes), changes.released)) : undefined,
-    );
-    this.#cleaner.release(released ?? []);
-    return released !== undefined;
   }
 }

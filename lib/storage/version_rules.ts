@@ -5,23 +5,15 @@
  * local to each store: digests, quotas and the ring ignore them. The content of a file at some time is the record or
  * version with the greatest stamp up to that time.
  *
- * `removals.ts` lists the reasons for which a version is dropped. A write that leaves all versions together with more than
- * `versionRoom` drops those that ended first. But a command that takes more than a tenth of this room loses its own
- * versions first (`CommandShares`): it cannot end the history of all other files. A single version that takes more than
- * the whole room is not kept.
+ * **A write that stores no new content drops no version.** `removals.ts` lists the reasons for which a version goes, and
+ * `version_choice.ts` which ones make room: at the limits of `excessOf` (`version_trimmer.ts`), or on a full disk
+ * (`room.ts`).
  *
  * Staged files (`besideFolder`) are stored in the same way, for `besideMs`.
  *
- * A clock that was set ahead does not make versions older: see `ExpiryClock`.
+ * A wrong clock does not make versions older: see `expiry_clock.ts`.
  */
-import {
-  besideFolder,
-  type FileRecord,
-  moreBytesMax,
-  nameBytesMax,
-  ownFolder,
-  purgedFolder,
-} from "../ring/file_record.ts";
+import { besideFolder, type FileRecord, ownFolder, purgedFolder } from "../ring/file_record.ts";
 import { stampMillis } from "../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
 import type { EndedVersion } from "./store.ts";
@@ -34,13 +26,10 @@ export const keepMsDefault = 30 * dayMs;
 /** How long a staged file is kept, in milliseconds ({@linkcode besideFolder}). */
 export const besideMs = 7 * dayMs;
 
-/** How long a clock must run evenly by default until versions expire by it, in milliseconds. */
-export const evenMsDefault = 60 * 60 * 1000;
+/** A version that a store gets later than this after its end counts as ended then, in milliseconds. Clocks differ as much. */
+const lateMsMin = 60 * 1000;
 
-/** A clock was set if it differs by more than this from a monotonic one, in milliseconds. */
-const setMsMin = 60 * 1000;
-
-/** The most versions of one name. */
+/** The most versions of one name after a write of new content. Renames and undos may add as many again. */
 export const versionsMax = 100;
 
 /**
@@ -49,20 +38,12 @@ export const versionsMax = 100;
  */
 export const thinnedTo = 90;
 
-/**
- * The part of the room that versions may take even if files need all of it, and the part of the versions' room that a
- * command may take before it loses its own versions first.
- */
+/** The part of the room that older versions may take even if files need all of it. The log may take as much. */
 const roomShare = 1 / 10;
 
-/** How many commands are remembered with the room that their versions take. */
-const commandsMax = 64;
-
-/**
- * After versions have exceeded their room, they are dropped until they take only this part of it. So this happens
- * rarely.
- */
-export const trimmedTo = 0.95;
+/** Deleted files leave this part of the disk free, and at most so many bytes. */
+const freeShare = 1 / 20;
+const freeBytesMax = 5_000_000_000;
 
 /** The bytes that a version takes in addition to its body: about the size of its row. */
 const rowBytes = 256;
@@ -107,7 +88,7 @@ export interface VersionOptions {
   readonly date?: () => number;
   /** A monotonic clock, in milliseconds: that of the store if absent. */
   readonly now?: () => number;
-  /** See {@linkcode ExpiryClock}: {@linkcode evenMsDefault} if absent. Tests set 0 to let versions expire at once. */
+  /** See `expiry_clock.ts`: an hour if absent. Tests set 0 to let versions expire at once. */
   readonly evenMs?: number;
   /** Replaces {@linkcode logRoom}. Only tests set it. */
   readonly logRoom?: LogSize;
@@ -119,148 +100,57 @@ export interface LogSize {
   readonly bytes: number;
 }
 
-/**
- * The time by which versions and staged files expire.
- *
- * A machine may start with a wrong clock, or get a wrong time, until somebody or something corrects it. So this time
- * stands still after a start, and after the clock was set, until the clock has run evenly for `evenMs`. If the server was
- * really off for 40 days, old versions expire that much later.
- */
-export class ExpiryClock {
-  readonly #date: () => number;
-  readonly #now: () => number;
-  readonly #evenMs: number;
-  readonly #keepMs: number;
-  /** The difference between the two clocks. */
-  #offset: number;
-  /** When the clock began to run evenly, by the monotonic clock. */
-  #evenSince: number;
-  #time = 0;
-
-  constructor(options: VersionOptions) {
-    const { date = Date.now, now = () => performance.now() } = options;
-    [this.#date, this.#now] = [date, now];
-    this.#evenMs = options.evenMs ?? evenMsDefault;
-    this.#keepMs = options.keepMs ?? keepMsDefault;
-    this.#evenSince = now();
-    this.#offset = date() - this.#evenSince;
-  }
-
-  /** Milliseconds since 1970; 0 until the clock has run evenly for the first time. */
-  get time(): number {
-    const [date, now] = [this.#date(), this.#now()];
-    if (Math.abs(date - now - this.#offset) > setMsMin) {
-      [this.#offset, this.#evenSince] = [date - now, now];
-    }
-    if (now - this.#evenSince >= this.#evenMs) this.#time = date;
-    return Math.min(this.#time, date);
-  }
-
-  /** Versions that ended up to this time are too old, in milliseconds since 1970. */
-  get oldest(): number {
-    // If none are kept, this does not depend on the clock.
-    return this.#keepMs === 0 ? this.#date() : this.time - this.#keepMs;
-  }
-}
-
 /** The room of a store, in bytes. */
 export interface StoreRoom {
   /** The most bytes of files that are allowed; infinite if there is no limit. */
   readonly quota: number;
-  /** The size of the disk without what other programs have stored there; infinite if that is unknown. */
+  /** The size of the disk; infinite if that is unknown. */
+  readonly diskBytes: number;
+  /** The free part of it, with the room of uploads that may never be finished: they displace no versions. */
+  readonly freeBytes: number;
+  /** The bytes of all files, without the parts of uploads. */
+  readonly fileBytes: number;
+}
+
+/** The bytes of the two kinds of versions (`version_choice.ts`). */
+export interface VersionBytes {
+  readonly olderBytes: number;
+  readonly deletedBytes: number;
+}
+
+/** By how many bytes the versions of a store exceed each limit; negative if there is room. */
+export interface Excess {
+  /** Older versions may take a tenth of the room, and also what is left of the quota, or half of what is left of the disk. */
+  readonly older: number;
+  /** Deleted files may take what files leave of the quota. */
+  readonly quota: number;
+  /** They may fill the disk, except for a twentieth. */
   readonly disk: number;
-  /** The bytes of those files that are only parts of uploads. They may never be finished, so they displace no versions. */
-  readonly parts?: number;
 }
 
-/**
- * The most bytes that all versions may take while the files take `fileBytes`: a tenth of the room, and also what files
- * leave free of the quota, or half of what they leave free of the disk. So a deleted file usually needs no room that it
- * did not have before.
- */
-export function versionRoom({ quota, disk, parts = 0 }: StoreRoom, fileBytes: number): number {
-  const used = Math.max(0, fileBytes - parts);
-  const free = Math.min(quota - used, (disk - used) / 2);
-  return roomShare * Math.min(quota, disk) + Math.max(0, free);
+/** Compares versions with their limits. A deleted file keeps the room that it had, so a deletion exceeds none. */
+export function excessOf(room: StoreRoom, { olderBytes, deletedBytes }: VersionBytes): Excess {
+  const { quota, diskBytes, freeBytes, fileBytes } = room;
+  const used = fileBytes + deletedBytes;
+  // Leaves out what other programs have stored.
+  const disk = freeBytes + used + olderBytes;
+  const left = Math.max(0, Math.min(quota - used, (disk - used) / 2));
+  return {
+    older: olderBytes - roomShare * Math.min(quota, disk) - left,
+    quota: used - quota,
+    disk: Math.min(freeShare * diskBytes, freeBytesMax) - freeBytes,
+  };
 }
 
-/** The limit of the log, while it takes `logBytes`: a tenth of the disk. The quota is only for files. */
-export function logRoom({ disk }: StoreRoom, logBytes: number): LogSize {
-  return { entries: logEntriesMax, bytes: Math.max(logBytesMin, roomShare * (disk + logBytes)) };
+/** The most bytes that versions of both kinds may take together, while they take `versionBytes`. */
+export function versionRoom({ quota, freeBytes, fileBytes }: StoreRoom, versionBytes: number): number {
+  return Math.min(roomShare * quota + Math.max(0, quota - fileBytes), freeBytes + versionBytes);
 }
 
-/**
- * How many bytes of files can be deleted at once so that all of them can come back. A command that takes only a small
- * part of the versions' room gets it from those that ended first.
- */
-export function undoRoom(
-  room: StoreRoom,
-  { bytes, versionBytes }: { readonly bytes: number; readonly versionBytes: number },
-): number {
-  const now = versionRoom(room, bytes);
-  // Each deleted byte takes room as a version, and leaves room as a file: all of the quota, or half of the disk.
-  const onDisk = versionRoom({ ...room, quota: Infinity }, bytes);
-  return Math.max(roomShare * now, 2 * (onDisk - Math.min(versionBytes, now)));
+/** The limit of the log, while it and the versions take `pastBytes`: a tenth of the disk. The quota is only for files. */
+export function logRoom({ freeBytes, fileBytes }: StoreRoom, pastBytes: number): LogSize {
+  return { entries: logEntriesMax, bytes: Math.max(logBytesMin, roomShare * (freeBytes + fileBytes + pastBytes)) };
 }
-
-/** The versions of one command: of the files that it has replaced or deleted. */
-export interface CommandShare {
-  /** When the first one ended that may still be here, in milliseconds since 1970. */
-  from: number;
-  /** When the last one ended. */
-  until: number;
-  bytes: number;
-}
-
-/**
- * How much room the versions of the latest commands take.
- *
- * All deletions of one command have the same field `more`, and so have its other writes, unless they store facts about
- * single files.
- */
-export class CommandShares {
-  readonly #shares = new Map<string, CommandShare>();
-
-  /** Counts a version that was kept because `next` has replaced it. */
-  note({ record, ended }: EndedVersion, next: FileRecord): void {
-    if (next.more === undefined) return;
-    const { from = ended, until = ended, bytes = 0 } = this.#shares.get(next.more) ?? {};
-    this.#shares.set(next.more, {
-      from: Math.min(from, ended),
-      until: Math.max(until, ended),
-      bytes: bytes + bytesOfVersion(record),
-    });
-    if (this.#shares.size <= commandsMax) return;
-    let [smallest, leastBytes] = [next.more, Infinity];
-    for (const [more, share] of this.#shares) {
-      if (share.bytes < leastBytes) [smallest, leastBytes] = [more, share.bytes];
-    }
-    this.#shares.delete(smallest);
-  }
-
-  /** Notes that a version which ended at this time takes fewer bytes now. */
-  noteSaved(ended: number, bytes: number): void {
-    const share = this.#shares.values().find((one) => ended >= one.from && ended <= one.until && one.bytes >= bytes);
-    if (share !== undefined) share.bytes -= bytes;
-  }
-
-  /** The command that loses its versions first; `undefined` if none takes more than a tenth of the room. */
-  largestIn(room: number): CommandShare | undefined {
-    const [largest] = [...this.#shares.values()].sort((a, b) => b.bytes - a.bytes);
-    return largest !== undefined && largest.bytes > roomShare * room ? largest : undefined;
-  }
-
-  /** Forgets a command that has no versions any more. */
-  forget(share: CommandShare): void {
-    for (const [more, other] of this.#shares) if (other === share) this.#shares.delete(more);
-  }
-}
-
-/** Two losses belong together if their versions ended within this time, in milliseconds. */
-const lossPauseMs = 1000;
-
-/** How many separate losses are remembered exactly. */
-const lossesMax = 64;
 
 /** How many names of files with dropped versions are remembered. */
 const lostNamesMax = 10_000;
@@ -268,20 +158,17 @@ const lostNamesMax = 10_000;
 /**
  * The versions that a store has dropped, or never had. All times are in milliseconds since 1970.
  *
- * If the versions of one command were dropped, those that ended earlier are still complete. This is known until the
- * store is opened again: from then on, all earlier versions count as incomplete.
+ * The history of a file that has lost no version is still complete. This is known until the store is opened again: from
+ * then on, all versions before the last loss count as incomplete.
  */
 export class MissingVersions {
-  /** Any version that ended up to this time may be missing. */
+  /** Any version that ended up to this time may be missing, as this store has not received it. */
   #until: number;
-  /** The latest end of the versions that were dropped because they were the oldest. */
-  #oldest = 0;
-  /** When the versions of single commands or files ended that were dropped. */
-  #losses: { readonly from: number; readonly until: number }[] = [];
-  /** The latest end of the versions that were dropped, by the names of their files. */
+  /** The same for versions that were dropped, and whose names are not in `#names`. */
+  #unnamed = 0;
+  /** The latest end of all versions that were dropped, and of those of each file. */
+  #latest = 0;
   readonly #names = new Map<string, number>();
-  /** The names of files whose versions ended up to this time may be missing in `#names`. */
-  #namesFrom = 0;
 
   /** Any version that ended up to the time `until` may be missing. */
   constructor(until: number) {
@@ -290,7 +177,7 @@ export class MissingVersions {
 
   /** The time from which no version is missing. */
   get completeFrom(): number {
-    return Math.max(this.#until, this.#oldest, ...this.#losses.map(({ until }) => until));
+    return Math.max(this.#until, this.#latest);
   }
 
   /** Notes that the store has every version since this time, except for those that it had no room for. */
@@ -300,32 +187,17 @@ export class MissingVersions {
 
   /** Notes that a version was dropped. `isOldest` if all older ones were dropped before. */
   noteLoss({ record: { name }, ended }: EndedVersion, { isOldest }: { isOldest: boolean }): void {
-    this.#names.set(name, Math.max(ended, this.#names.get(name) ?? 0));
-    if (this.#names.size > lostNamesMax) {
-      this.#namesFrom = [...this.#names.values()].reduce((a, b) => Math.max(a, b), this.#namesFrom);
-      this.#names.clear();
-    }
-    if (isOldest) {
-      this.#oldest = Math.max(this.#oldest, ended);
-      return;
-    }
-    const near = this.#losses.find(({ from, until }) => ended >= from - lossPauseMs && ended <= until + lossPauseMs);
-    const { from, until } = near ?? { from: ended, until: ended };
-    const loss = { from: Math.min(from, ended), until: Math.max(until, ended) };
-    this.#losses = [...this.#losses.filter((other) => other !== near), loss];
-    const [first] = this.#losses.length > lossesMax ? this.#losses : [];
-    if (first === undefined) return;
-    this.#losses.shift();
-    this.#oldest = Math.max(this.#oldest, first.until);
+    this.#latest = Math.max(this.#latest, ended);
+    if (isOldest) this.#unnamed = Math.max(this.#unnamed, ended);
+    else this.#names.set(name, Math.max(ended, this.#names.get(name) ?? 0));
+    if (this.#names.size <= lostNamesMax) return;
+    this.#unnamed = this.#latest;
+    this.#names.clear();
   }
 
-  /** Whether a version that ended at this time may be missing: of any file, or of the one with this name. */
-  mayLack(ended: number, name?: string): boolean {
-    if (name !== undefined && ended > Math.max(this.#until, this.#namesFrom)) {
-      return ended <= (this.#names.get(name) ?? 0);
-    }
-    return ended <= Math.max(this.#until, this.#oldest) ||
-      this.#losses.some(({ from, until }) => ended >= from && ended <= until);
+  /** Whether a version of a file that ended at this time may be missing. */
+  mayLack(ended: number, name: string): boolean {
+    return ended <= Math.max(this.#until, this.#unnamed, this.#names.get(name) ?? 0);
   }
 }
 
@@ -339,13 +211,6 @@ export function bytesOfVersion(
   const textBytes = 2 * bytesOfName(fileNameOf(name) ?? name) + more.length;
   return rowBytes + size + Math.max(0, textBytes - usualTextBytes);
 }
-
-/** The most room that a version takes without its body, in bytes. */
-export const versionRowBytesMax: number = bytesOfVersion({
-  size: 0,
-  name: "n".repeat(nameBytesMax),
-  more: "m".repeat(moreBytesMax),
-});
 
 /** About how many bytes a name takes in an index. */
 export function bytesOfName(name: string): number {
@@ -368,13 +233,21 @@ export function hasVersions(name: string): boolean {
 
 /**
  * Returns the record that becomes a version through a write, if any: the replaced record, or the written one if the
- * store has a newer one. The version ends at the time of the newer record.
+ * store has a newer one. The version ends at the time of the newer record; see also {@linkcode receivedAt}.
  */
 export function endedIn({ record }: RecordWrite, outcome: WriteOutcome): EndedVersion | undefined {
   const previous = "previous" in outcome ? outcome.previous : undefined;
   if (previous === undefined || previous.stamp === record.stamp) return undefined;
   const [older, newer] = outcome.outcome === "stored" ? [previous, record] : [record, previous];
   return { record: older, ended: stampMillis(newer.stamp) };
+}
+
+/**
+ * Moves the end of a version to the time at which a store has made it, if that is much later: the store was away, or the
+ * clock of the newer record was behind. So every version is kept for the whole time.
+ */
+export function receivedAt(version: EndedVersion, date: number): EndedVersion {
+  return date - version.ended > lateMsMin ? { ...version, ended: Math.floor(date) } : version;
 }
 
 /** The name whose versions a record purges, if it is a mark in `purgedFolder`. */
@@ -386,6 +259,14 @@ export function purgedBy({ name, deleted }: FileRecord): string | undefined {
 /** Compares records by their stamps, the newest first. */
 export function compareStamps(a: FileRecord, b: FileRecord): number {
   return a.stamp < b.stamp ? 1 : a.stamp > b.stamp ? -1 : 0;
+}
+
+/**
+ * How many versions a name may have after a write. Only new content thins them out at `versionsMax`, and a deletion never
+ * does.
+ */
+export function versionsMaxAfter({ deleted }: FileRecord, { isNewContent }: { isNewContent: boolean }): number {
+  return deleted ? Infinity : isNewContent ? versionsMax : 2 * versionsMax;
 }
 
 /**

@@ -389,8 +389,8 @@ for (const earlier of [[], ["small"], ["small", undefined]]) {
     const past = new Past({ bytesMax: 10_000 });
     for (const text of earlier) past.run(alice, { a: text });
     const deletion = past.run(alice, { b: "1" }) && past.run(alice, { b: undefined });
-    past.run(alice, { a: "1".repeat(4000) });
-    const undo = past.run(alice, { a: "2".repeat(4000) });
+    past.run(alice, { a: "1".repeat(4800) });
+    const undo = past.run(alice, { a: "2".repeat(4800) });
     const { steps } = await past.history.planUndo({ undo, after: "" }, alice);
     const replaces = past.store.look("a")?.stamp;
     assertEquals<unknown>(steps, [{ item: "a", replaces, lost: true }]);
@@ -504,10 +504,10 @@ Deno.test("a server that still gets older versions from others plans nothing, an
   assertEquals(await history.planRestore({ prefix: "", at: begin, after: "" }), refused);
 });
 
-Deno.test("a large command that loses its own versions does not end the history of other files", async () => {
+Deno.test("a command that loses versions for room does not end the history of other files", async () => {
   const past = new Past({ quota: { bytesMax: 100_000 } });
   const files = (text: string) =>
-    Object.fromEntries(Array.from({ length: 12 }, (_, n) => [`b/${n}`, text.repeat(5000)]));
+    Object.fromEntries(Array.from({ length: 12 }, (_, n) => [`b/${n}`, `${n}`.padEnd(5000, `${text} `)]));
   past.run(bob, { notes: "1" });
   past.run(alice, files("1"));
   const { second } = past;

@@ -32,7 +32,7 @@ function testFull(testWithStore: StoreTest): void {
     const first = store.look("0");
     assert(first !== undefined);
     const batch = [
-      inline("a", { body: bytesOf(inlineBytesMax) }),
+      inline("a", { body: bytesOf(inlineBytesMax, 99) }),
       tombstone("b", 1),
       { record: first },
       tombstone("0", 2),
@@ -161,7 +161,7 @@ function testScrub(testWithStore: StoreTest): void {
     assert(previous !== undefined);
     assertEquals(store.write([older]), [{ outcome: "superseded", previous }]);
     assertEquals(await scrubAll(store), ["a"]);
-  });
+  }, { versions: { keepMs: 0 } });
 
   testWithStore("does not report a file that was replaced during the scrub", async (store, opened) => {
     const body = bytesOf(4 * largeBytes);

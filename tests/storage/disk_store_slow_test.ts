@@ -159,7 +159,7 @@ testInDirectory("DiskStore leaves no file of an unfinished body", async (directo
     assertEquals(filesIn(`${directory}/bodies`).length, 1, "a crash could still bring the records back");
     await store.sync();
     assertEquals(filesIn(`${directory}/bodies`), []);
-  });
+  }, { keepMs: 0 });
 });
 
 testInDirectory("DiskStore keeps a body while a crash could bring back its record", async (directory) => {
@@ -172,7 +172,7 @@ testInDirectory("DiskStore keeps a body while a crash could bring back its recor
     assertEquals(filesIn(`${directory}/bodies`).length, 1, "the tombstone may be lost");
     await store.sync();
     assertEquals(filesIn(`${directory}/bodies`), []);
-  });
+  }, { keepMs: 0 });
 });
 
 testInDirectory("DiskStore.close() closes the bodies that are open", async (directory) => {
@@ -246,7 +246,7 @@ testInDirectory("DiskStore limits the size of its log", async (directory) => {
     const { size } = Deno.statSync(`${directory}/ring.db-wal`);
     assert(size <= 8 * 1024 * 1024, `the log has ${size} bytes`);
     assert(Deno.statSync(`${directory}/ring.db`).size <= 8 * 1024 * 1024);
-  });
+  }, { keepMs: 0 });
 });
 
 testInDirectory("DiskStore copies its log before the copy needs more space than the reserve has", async (directory) => {
@@ -364,10 +364,11 @@ for (const [bytesMax, isCertain] of [[100_000_000, true], [400_000, false]] as c
     async (directory) => {
       const store = openDiskStore(directory, { quota: { bytesMax } });
       const names = Array.from({ length: 300 }, (_, i) => `${i}`);
-      const [stamp, body] = [Date.now(), bytesOf(1000, 2)];
-      store.write(names.map((name) => inline(name, { stamp, body: bytesOf(1000, 1) })));
-      putBeside(store, body);
-      store.write([changeOf(names.map((name) => recordOf(name, { stamp: stamp + 1, body })))]);
+      const stamp = Date.now();
+      store.write(names.map((name, i) => inline(name, { stamp, body: bytesOf(1000, i) })));
+      const bodyOf = (i: number) => bytesOf(1000, 1000 + i);
+      for (const i of names.keys()) putBeside(store, bodyOf(i));
+      store.write([changeOf(names.map((name, i) => recordOf(name, { stamp: stamp + 1, body: bodyOf(i) })))]);
       assertEquals(store.keepsAllReplaced, isCertain);
       while (store.applyChange());
       const areKept = names.every((name) => store.versions({ name, limit: 1 }).length === 1);

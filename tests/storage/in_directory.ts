@@ -1,6 +1,7 @@
 /** Runs tests of a store in a temporary directory. */
 import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
 import { StoreOpenError } from "../../lib/storage/store.ts";
+import type { VersionOptions } from "../../lib/storage/version_rules.ts";
 import { needs } from "../permission.ts";
 
 /** Defines a test that gets an empty directory. The directory is removed after the test. */
@@ -27,8 +28,9 @@ export function testInDirectory(
 export async function visit<Result>(
   directory: string,
   body: (store: DiskStore) => Result | Promise<Result>,
+  versions: VersionOptions = {},
 ): Promise<Result> {
-  const store = await openSoon(directory);
+  const store = await openSoon(directory, versions);
   try {
     return await body(store);
   } finally {
@@ -40,10 +42,10 @@ export async function visit<Result>(
  * Opens a store that may have been closed just before. Retries while it is locked: a child process that another test is
  * just starting has a copy of the lock for a moment.
  */
-async function openSoon(directory: string): Promise<DiskStore> {
+async function openSoon(directory: string, versions: VersionOptions): Promise<DiskStore> {
   for (let triesLeft = 100;; triesLeft--) {
     try {
-      return openDiskStore(directory, { versions: { evenMs: 0 } });
+      return openDiskStore(directory, { versions: { evenMs: 0, ...versions } });
     } catch (error) {
       const isInUse = error instanceof StoreOpenError && error.message.includes("it is in use");
       if (!isInUse || triesLeft === 0) throw error;

@@ -23,8 +23,8 @@ const now = Date.now() + 1000;
 const by = "10.0.0.7";
 
 /** A write of a command, `ms` milliseconds from now. */
-function put(name: string, { ms, command }: { ms: number; command: string }): RecordWrite {
-  const write = inline(name, { stamp: now + ms, body: bytesOf(0) });
+function put(name: string, { ms, command, size = 0 }: { ms: number; command: string; size?: number }): RecordWrite {
+  const write = inline(name, { stamp: now + ms, body: bytesOf(size, ms) });
   return { ...write, record: { ...write.record, more: encodeMore({ by, command, what: "put" }) } };
 }
 
@@ -60,7 +60,7 @@ testInDirectory("a file that is written every 9 s is one command in the log", as
     const implied = new ImpliedCommands();
     store.write(Array.from({ length: 1000 }, (_, n) => {
       const ms = 9000 * n;
-      return put("kitchen.json", { ms, command: implied.idFor({ by }, now + ms) });
+      return put("kitchen.json", { ms, size: 8, command: implied.idFor({ by }, now + ms) });
     }));
     assertEquals((await history.log({})).commands.length, 1);
   });
@@ -101,8 +101,11 @@ for (
 }
 
 Deno.test("the log may take a tenth of the disk, and 1 MiB of a full one", () => {
-  assertEquals(logRoom({ quota: 1, disk: 9e8 }, 1e8), { entries: logEntriesMax, bytes: 1e8 });
-  assertEquals(logRoom({ quota: Infinity, disk: 0 }, 0).bytes, 1024 * 1024);
+  assertEquals(logRoom({ quota: 1, diskBytes: 2e9, freeBytes: 8e8, fileBytes: 1e8 }, 1e8), {
+    entries: logEntriesMax,
+    bytes: 1e8,
+  });
+  assertEquals(logRoom({ quota: Infinity, diskBytes: 2e9, freeBytes: 0, fileBytes: 0 }, 0).bytes, 1024 * 1024);
 });
 
 testInDirectory("a command that the log has only in part is not undone", async (directory) => {

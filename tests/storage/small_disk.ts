@@ -8,6 +8,8 @@ export interface SmallDiskOptions {
   readonly freeBytes: number;
   /** Whether the file system reports that. A quota of the user shows only when a write fails. */
   readonly isReported: boolean;
+  /** The size of the disk, if other programs have filled a part of it. */
+  readonly bytesInAll?: number;
 }
 
 /** Limits the store in a directory, until it is disposed of. */
@@ -16,7 +18,7 @@ export class SmallDisk implements Disposable {
   readonly #replaced = new DisposableStack();
   #bytesMax = 0;
 
-  constructor(directory: string, { freeBytes, isReported }: SmallDiskOptions) {
+  constructor(directory: string, { freeBytes, isReported, bytesInAll }: SmallDiskOptions) {
     this.#directory = directory;
     this.freeBytes = freeBytes;
     const free = () => this.freeBytes;
@@ -29,13 +31,15 @@ export class SmallDisk implements Disposable {
       return file;
     }));
     if (!isReported) return;
-    const original = Object.getOwnPropertyDescriptor(DiskSpace.prototype, "bytesLeft") ?? {};
-    Object.defineProperty(DiskSpace.prototype, "bytesLeft", {
-      get(this: DiskSpace) {
-        return this.directory === directory ? free() : original.get?.call(this);
-      },
-    });
-    this.#replaced.defer(() => Object.defineProperty(DiskSpace.prototype, "bytesLeft", original));
+    for (const [name, read] of [["bytesLeft", free], ["bytesInAll", () => bytesInAll ?? this.#bytesMax]] as const) {
+      const original = Object.getOwnPropertyDescriptor(DiskSpace.prototype, name) ?? {};
+      Object.defineProperty(DiskSpace.prototype, name, {
+        get(this: DiskSpace) {
+          return this.directory === directory ? read() : original.get?.call(this);
+        },
+      });
+      this.#replaced.defer(() => Object.defineProperty(DiskSpace.prototype, name, original));
+    }
   }
 
   get freeBytes(): number {

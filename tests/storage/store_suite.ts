@@ -54,6 +54,9 @@ export type StoreTest = (
 
 const largeBytes = inlineBytesMax + 1;
 
+/** The options of a store in which a body goes with its last file. */
+const withoutVersions: OpenOptions = { versions: { keepMs: 0 } };
+
 /** Defines the tests of the suite for the store called `name`. */
 export function testStore(name: string, { open, ignore = false }: SuiteOptions): void {
   function testWithStore(
@@ -131,7 +134,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     ]);
     assertEquals(store.summary().bytes, 20);
     assertEquals(store.hasBody(first.record.sha256), false);
-  });
+  }, withoutVersions);
 
   testWithStore("keeps a body that one write of a batch releases and the next one needs", async (store) => {
     const body = bytesOf(10);
@@ -154,7 +157,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.hasBody(written.record.sha256), false);
     assertEquals(store.scan({ limit: 9, tombstones: false }), []);
     assertEquals(store.scan({ limit: 9, tombstones: true }), [deletion.record]);
-  });
+  }, withoutVersions);
 
   testWithStore("returns a copy of a small body", async (store) => {
     const write = inline("a", { body: bytesOf(inlineBytesMax) });
@@ -307,7 +310,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
       assertEquals(await readAll(reader), body);
       reader?.close();
     }
-  });
+  }, withoutVersions);
 
   testWithStore("removes a body with the last record that refers to it", async (store) => {
     for (const size of [100, largeBytes]) {
@@ -324,7 +327,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
       await store.sync();
       assertEquals(store.hasBody(sha256), false);
     }
-  });
+  }, withoutVersions);
 
   testWithStore("keeps a body until its record arrives", async (store) => {
     const body = bytesOf(largeBytes);
@@ -336,7 +339,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     store.write([tombstone("b", 2)]);
     await store.sync();
     assertEquals(store.hasBody(sha256), false);
-  });
+  }, withoutVersions);
 
   testWithStore("removes a body whose record was superseded", async (store) => {
     const body = bytesOf(largeBytes);
@@ -345,7 +348,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.write([{ record: recordOf("a", { body }) }])[0]?.outcome, "superseded");
     await store.sync();
     assertEquals(store.hasBody(sha256), false);
-  });
+  }, withoutVersions);
 
   testModel(testWithStore);
   testQuota(testWithStore);

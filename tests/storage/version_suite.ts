@@ -1,10 +1,12 @@
 /** Tests of versions for every store. */
 import { assert, assertEquals } from "@std/assert";
+import { History } from "../../lib/files/history.ts";
 import { besideFolder, type FileRecord, inlineBytesMax, purgedFolder } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { EndedVersion, Store } from "../../lib/storage/store.ts";
 import { RecordTotals } from "../../lib/storage/store_rules.ts";
-import { evenMsDefault, versionsMax } from "../../lib/storage/version_rules.ts";
+import { evenMsDefault } from "../../lib/storage/expiry_clock.ts";
+import { versionsMax } from "../../lib/storage/version_rules.ts";
 import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 import type { StoreTest } from "./store_suite.ts";
 
@@ -197,8 +199,7 @@ export function testVersions(testWithStore: StoreTest): void {
 
   testWithStore("lets versions take a tenth of its quota, and what files leave free", async (store) => {
     store.keepVersions([], now);
-    const folder = [1, 2].map((n) => inline(`b/${n}`, { stamp: now + n, body: bytesOf(45_000, n) }));
-    store.write(folder);
+    store.write([1, 2].map((n) => inline(`b/${n}`, { stamp: now + n, body: bytesOf(45_000, n) })));
     for (let n = 3; n < 50; n++) {
       store.write([inline("a", { stamp: now + n, body: bytesOf(1000, n) })]);
     }
@@ -209,44 +210,126 @@ export function testVersions(testWithStore: StoreTest): void {
     assertEquals(store.versionsFrom, now + 49 - versions.length);
     assertEquals(store.hasBody(sha256Of(bytesOf(1000, 3))), false);
     assertEquals(store.isFull, false);
-
-    // A deletion needs no room that the files did not have before.
-    assert(store.undoBytesMax > 90_000);
-    store.write([1, 2].map((n) => tombstone(`b/${n}`, now + 50)));
-    await store.sync();
-    assertEquals(store.versions({ limit: 100 }), [...versions, ...recordsOf(folder)]);
   }, { ...still, quota: { bytesMax: 100_000 } });
 
-  testWithStore("drops the versions of a large command before those of others", async (store) => {
-    store.keepVersions([], now);
-    const write = (name: string, { at, more }: { at: number; more: string }) => {
-      const { record, ...body } = inline(name, { stamp: now + at, body: bytesOf(5000, at) });
-      return { record: { ...record, more }, ...body };
-    };
-    const files = Array.from({ length: 12 }, (_, n) => `b/${n}`);
-    const notes = [1, 2].map((at) => write("notes", { at, more: "first" }));
-    for (const each of notes) store.write([each]);
-    for (const name of files) store.write([write(name, { at: 3, more: "second" })]);
-    for (let at = 4; at < 8; at++) {
-      for (const name of files) store.write([write(name, { at, more: `large ${at}` })]);
-      await store.sync();
-      assertEquals(store.versions({ name: "notes", limit: 9 }), recordsOf(notes.slice(0, 1)));
-      assert(store.versionBytes <= store.versionBytesMax);
-      assert(store.versionBytes > 0.7 * store.versionBytesMax, `${store.versionBytes} bytes`);
+  /** Writes to a store with a quota of 100,000 bytes, one after the other. */
+  function testWithQuota(what: string, body: (store: Store, writer: Writer) => void): void {
+    testWithStore(what, (store) => body(store, new Writer(store, now)), { ...still, quota: { bytesMax: 100_000 } });
+  }
+
+  testWithQuota(
+    "drops nothing for a deletion, a move or an undo, although versions are over their limit",
+    (store, files) => {
+      const [old, photo] = [files.put("old", 60_000), files.put("photo", 30_000)];
+      files.restore({ ...photo, name: "old" });
+      files.delete("photo");
+      files.restore({ ...photo, name: "moved" });
+      files.restore(old);
+      files.delete("old", "moved");
+      files.restore(photo);
+      files.restore(old);
+      assertEquals(store.removals.countOf("room").versions, 0);
+      assert(store.versionBytes > 200_000, `${store.versionBytes} bytes`);
+    },
+  );
+
+  testWithQuota("drops deleted files only beyond its quota, the oldest first, and the fewest", (_, files) => {
+    const names = ["a", "b", "c", "d"];
+    for (const name of names) files.put(name, 20_000);
+    files.delete("b", "a", "c", "d");
+    files.put("fits", 18_000);
+    assertEquals(files.keptNames, names);
+    files.put("needs two", 25_000);
+    assertEquals(files.keptNames, ["c", "d"]);
+    files.put("fits again", 10_000);
+    assertEquals(files.keptNames, ["c", "d"]);
+  });
+
+  testWithQuota("keeps a deleted file as such when its name is used again", (_, files) => {
+    files.put("scan", 50_000);
+    files.delete("scan");
+    files.put("scan", 1000);
+    for (let n = 0; n < 30; n++) files.put("scan", 5000);
+    assert(files.store.versions({ name: "scan", limit: 1 }).some(({ size }) => size === 50_000));
+  });
+
+  testWithQuota("takes older versions from the file that has the most", (store, files) => {
+    files.put("large", 65_000);
+    for (let n = 0; n < 3; n++) files.put("letter", 2000);
+    for (let n = 0; n < 60; n++) files.put("log", 2000);
+    assertEquals(store.versions({ name: "letter", limit: 1 }).length, 2);
+    assert(store.versionBytes < 45_000, `${store.versionBytes} bytes`);
+    assertEquals(["letter", "log"].map((name) => store.mayLack(now + 3, name)), [false, true]);
+  });
+
+  testWithQuota("does not count the versions that a rename leaves", (store, files) => {
+    files.put("thesis", 5000);
+    files.delete("thesis");
+    const film = files.put("film 0", 60_000);
+    for (let n = 1; n < 5; n++) {
+      files.delete(`film ${n - 1}`);
+      files.restore({ ...film, name: `film ${n}` });
     }
-  }, { ...still, quota: { bytesMax: 100_000 } });
+    files.put("note", 20_000);
+    assertEquals(store.removals.countOf("room").versions, 0);
+  });
+
+  testWithQuota("drops no more for small writes than they store, in whole versions", (store, files) => {
+    const kept = files.put("kept", 22_000);
+    // Each file gets the content of another one: its version is over the limit, and no write has paid for that.
+    for (const name of ["a", "b", "c"]) files.put(name, 22_000);
+    for (const name of ["a", "b", "c"]) files.restore({ ...kept, name });
+    for (let n = 0; n < 20; n++) files.put(`note ${n}`, 100);
+    assertEquals(files.keptNames, ["b", "c"]);
+    assertEquals(store.removals.countOf("room").bytes, 22_000);
+  });
+
+  testWithQuota("makes room with a deleted file that is still in the staging area", (store, files) => {
+    const body = bytesOf(60_000);
+    store.write([inline(besideFolder + sha256Of(body), { stamp: now, body })]);
+    files.restore(recordOf("film", { body }));
+    files.delete("film");
+    files.put("other", 60_000);
+    assertEquals(store.hasBody(sha256Of(body)), false);
+  });
 
   testWithStore("keeps older versions when a file is replaced that is too large for a version", (store) => {
     store.keepVersions([], now);
     const [small, large, other] = [bytesOf(100), bytesOf(60_000), bytesOf(60_000, 2)];
     store.write([inline("small", { stamp: now + 1, body: small })]);
     store.write([inline("large", { stamp: now + 2, body: large })]);
-    store.write([tombstone("small", now + 3)]);
+    store.write([inline("small", { stamp: now + 3, body: bytesOf(1) })]);
     store.write([inline("large", { stamp: now + 4, body: other })]);
     assertEquals(store.versions({ name: "large", limit: 9 }), []);
     assertEquals(store.versions({ name: "small", limit: 9 }).length, 1);
     assertEquals(store.versionsFrom, now + 4);
   }, { ...still, quota: { bytesMax: 100_000 } });
+
+  testWithQuota("thins out no versions for a deletion or an undo of a file that has 100", (store, files) => {
+    const last = Array.from({ length: versionsMax + 1 }, () => files.put("a", 4)).at(-1);
+    assert(last !== undefined);
+    files.delete("a");
+    files.restore(last);
+    assertEquals(store.versions({ name: "a", limit: 1 }).length, versionsMax + 2);
+    for (let n = 0; n < 3 * versionsMax; n++) files.restore(last);
+    assert(store.versions({ name: "a", limit: 1 }).length <= 2 * versionsMax);
+  });
+
+  const late = { now };
+  testWithStore("keeps a version for 30 days from when it has made it, however old its stamps are", async (store) => {
+    const [loser, deleted] = [bytesOf(10), bytesOf(20)];
+    const long = now - 50 * dayMs;
+    late.now = now;
+    store.write([inline("split", { stamp: long + 1, body: bytesOf(1) }), inline("b", { stamp: long, body: deleted })]);
+    store.write([inline("split", { stamp: long, body: loser }), tombstone("b", long + 1)]);
+    for (const [days, isKept] of [[29, true], [31, false]] as const) {
+      late.now = now + days * dayMs;
+      await store.scrub("", 9);
+      assertEquals([loser, deleted].map((body) => store.hasBody(sha256Of(body))), [isKept, isKept]);
+      if (!isKept) continue;
+      assertEquals(new History((read) => read(store)).fileAt("b", long), recordOf("b", { stamp: long, body: deleted }));
+    }
+  }, { versions: { date: () => late.now } });
 
   testWithStore("keeps at most 100 versions of one name, and fewer of the older ones", (store) => {
     store.keepVersions([], now);
@@ -352,13 +435,16 @@ export function testVersions(testWithStore: StoreTest): void {
         pass(30_000);
         await write(3);
         assertEquals(kept(), [1, 1]);
-        assert(!store.mayLack(now + 2) && store.versionsFrom <= now);
+        assert(!store.mayLack(now + 2, "a") && store.versionsFrom <= now);
       }
-      // The last jump was a server that was off, or a clock that is right now.
-      pass(evenMsDefault);
+      // The clock may have been behind until the last jump.
+      pass(29 * dayMs);
       await write(4);
+      assertEquals(kept()[0], 1);
+      pass(2 * dayMs);
+      await write(5);
       assertEquals(kept(), [0, 0]);
-      assert(store.mayLack(now + 2));
+      assert(store.mayLack(now + 2, "a"));
     },
     { versions: twoClocks },
   );
@@ -387,6 +473,40 @@ export function testVersions(testWithStore: StoreTest): void {
     store.write([tombstone("a", now + 2)]);
     assertEquals(store.versions({ limit: 9 }), [full.record]);
   }, still);
+}
+
+/** Writes files to a store, each with a later stamp. */
+class Writer {
+  #stamp: number;
+
+  constructor(readonly store: Store, now: number) {
+    this.#stamp = now;
+    store.keepVersions([], now);
+  }
+
+  /** The names that have versions with content. */
+  get keptNames(): readonly string[] {
+    return [...new Set(this.store.versions({ limit: 999 }).filter(({ size }) => size > 0).map(({ name }) => name))];
+  }
+
+  /** Puts new content. */
+  put(name: string, size: number): FileRecord {
+    return this.#write(inline(name, { stamp: ++this.#stamp, body: bytesOf(size, this.#stamp % 2 ** 31) }));
+  }
+
+  /** Writes a record whose body the store has. */
+  restore(record: FileRecord): void {
+    this.#write({ record: { ...record, stamp: stampAt(++this.#stamp) } });
+  }
+
+  delete(...names: string[]): void {
+    for (const name of names) this.#write(tombstone(name, ++this.#stamp));
+  }
+
+  #write(write: RecordWrite): FileRecord {
+    assertEquals(this.store.write([write])[0]?.outcome, "stored");
+    return write.record;
+  }
 }
 
 function recordsOf(writes: readonly Pick<RecordWrite, "record">[]): FileRecord[] {

@@ -108,28 +108,23 @@ for (
   });
 }
 
-Deno.test({
-  name: "DiskStore keeps versions that are about to be restored, even on a full disk",
-  ...needs("read", "write"),
-  fn: async () => {
-    using opened = openDiskStoreToHarm({ isLittle: true });
-    const { store } = opened;
-    const old = bytesOf(inlineBytesMax, 1);
-    store.write([inline("a", { stamp: now, body: old })]);
-    store.write([inline("a", { stamp: now + 1, body: bytesOf(inlineBytesMax, 2) })]);
-    const release = store.holdVersions([sha256Of(old)]);
-    for (let n = 2; n < 9; n++) {
-      store.write([inline("b", { stamp: now + n, body: bytesOf(inlineBytesMax, n) })]);
-      await store.sync();
-      assertEquals(await readAll(store.openBody(sha256Of(old))), old);
-    }
+testInDirectory("DiskStore keeps versions that are about to be restored, even on a full disk", (directory) => {
+  const store = openDiskStore(directory, { pagesMax: 100 });
+  try {
+    const old = [1, 2, 3].map((n) => inline(`old ${n}`, { stamp: now, body: bytesOf(inlineBytesMax, n) }));
+    const hashes = old.map(({ record }) => record.sha256);
+    store.write([...old, ...old.map(({ record }) => tombstone(record.name, now + 1))]);
+    const release = store.holdVersions(hashes);
+    let count = 0;
+    const write = () => store.write([inline(`${++count}`, { stamp: now, body: bytesOf(20_000, count) })])[0]?.outcome;
+    while (write() === "stored");
+    assert(hashes.every((sha256) => store.hasBody(sha256)));
     release();
-    for (let n = 9; n < 20; n++) {
-      store.write([inline("b", { stamp: now + n, body: bytesOf(inlineBytesMax, n) })]);
-      await store.sync();
-    }
-    assertEquals(store.hasBody(sha256Of(old)), false);
-  },
+    assertEquals(write(), "stored");
+    assert(!hashes.every((sha256) => store.hasBody(sha256)));
+  } finally {
+    store.close();
+  }
 });
 
 testInDirectory("DiskStore lets no version expire that is about to be restored", async (directory) => {
@@ -213,25 +208,25 @@ testInDirectory("DiskStore forgets the log of dropped versions, and never reads 
   assertEquals(countEntries(), kept);
 });
 
-Deno.test({
-  name: "the versions and the log of files with long names do not fill a small disk",
-  ...needs("read", "write"),
-  fn: () => {
-    using opened = openDiskStoreToHarm({ isLittle: true });
-    const { store, advance } = opened;
-    for (let i = 0; i < 150; i++) {
+testInDirectory("the versions and the log of files with long names do not fill a small disk", (directory) => {
+  let time = 0;
+  const store = openDiskStore(directory, { pagesMax: 150, now: () => time });
+  try {
+    for (let i = 0; i < 250; i++) {
       const name = `${i}`.padEnd(900, "x");
       const stamp = now + 2 * i;
       const outcomes = [
-        // Each has a content of its own: this little store has no room to pass one on to another version.
         ...store.write([inline(name, { stamp, body: new Uint8Array([i]) })]),
         ...store.write([tombstone(name, stamp + 1)]),
       ];
       assertEquals(outcomes.map(({ outcome }) => outcome), ["stored", "stored"], `file ${i}`);
       store.collect({ upTo: stampAt(stamp + 1), limit: 1 });
-      advance(1000);
+      time += 1000;
     }
-  },
+    assert(store.removals.countOf("room").versions > 0);
+  } finally {
+    store.close();
+  }
 });
 
 Deno.test({

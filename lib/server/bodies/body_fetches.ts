@@ -9,6 +9,8 @@ import { decodeReply, encodeRequest } from "../../protocol/wire/messages.ts";
 import type { Address } from "../../ring/address.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { type Store, StoreFailedError, StoreFullError } from "../../storage/store.ts";
+import { isContent } from "../../storage/store_rules.ts";
+import { isBeside } from "../../storage/version_rules.ts";
 import type { BodyConnection, BodyConnections } from "./body_connections.ts";
 import { fetchPieces, mayHaveBase } from "./fetch_pieces.ts";
 import { GrowingBody } from "./growing_body.ts";
@@ -112,8 +114,9 @@ export class BodyFetches {
     return this.#newBody(task);
   }
 
-  #newBody({ record: { size }, isVersion }: FetchTask): GrowingBody {
-    return new GrowingBody(this.#options.store, { size, following: isVersion ? Infinity : 0 });
+  #newBody({ record, isVersion }: FetchTask): GrowingBody {
+    const isList = isBeside(record.name) && !isContent(record);
+    return new GrowingBody(this.#options.store, { size: record.size, following: isVersion ? Infinity : 0, isList });
   }
 
   /** Returns whether to ask the sources once more, after a pause. */

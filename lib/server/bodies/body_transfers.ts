@@ -30,6 +30,7 @@ import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
 import { fullError } from "../../storage/disk_error.ts";
 import type { BodyReader, Store } from "../../storage/store.ts";
+import { isBeside } from "../../storage/version_rules.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { BodyConnections } from "./body_connections.ts";
 import { BodyFetches, type FetchTask, type Outcome } from "./body_fetches.ts";
@@ -137,7 +138,9 @@ export class BodyTransfers {
     const upload = `${self}-${boot}-${++this.#count}`;
     // A part of an upload of S3 or tus does not say how many will follow.
     const following = name.startsWith(ownNames.parts) ? Infinity : file.following;
-    if (size !== undefined) {
+    // The other servers fetch a list when its record arrives: only then do they know that no version may go for it.
+    const isList = isBeside(name);
+    if (size !== undefined && !isList) {
       // Refuses before a byte is read, or sent to the next server.
       const rest = size - (transfer?.offset ?? 0);
       if (!store.canHold({ size: rest, following })) throw fullError("write a body");
@@ -145,7 +148,7 @@ export class BodyTransfers {
       if (transfer) return await this.#receiveTransfer(chunks, { ...fresh, transfer });
       return { ...await this.receive(chunks, { ...fresh, visited: [] }), upload };
     }
-    const body = new GrowingBody(store);
+    const body = new GrowingBody(store, { size, isList });
     try {
       await body.add(chunks);
     } catch (error) {
@@ -153,6 +156,7 @@ export class BodyTransfers {
       throw error;
     }
     const stored = await body.commit();
+    if (isList) return stored;
     await this.#send(GrowingBody.stored(store, stored), { name: upload, size: stored.size, visited: [] });
     return { ...stored, upload };
   }

@@ -31,6 +31,7 @@ import { every } from "../../shared_timer.ts";
 import type { Store } from "../../storage/store.ts";
 import { keptBody } from "../../storage/store_rules.ts";
 import { bytesOfVersion, keepMsDefault } from "../../storage/version_rules.ts";
+import { nextTurn } from "../../turn.ts";
 import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
 import type { Driver } from "../driver.ts";
 import { askOn, type Dialler } from "./dialler.ts";
@@ -287,10 +288,10 @@ export class MissedVersions {
       source.until = 0;
       page = await askFor(connection, this.#firstAfter(source));
     }
-    const progress = source.progress ??= this.#begin(page, source);
+    const progress = source.progress ??= await this.#begin(connection, { page, source });
     for (;;) {
       const { small = [], large = [] } = Object.groupBy(
-        withoutSurplus(page.versions, progress),
+        this.#withoutSurplus(page.versions, progress),
         ({ record }) => record.size >= piecedBytesMin ? "large" : "small",
       );
       await this.#keep(small, { address, progress });
@@ -334,11 +335,44 @@ export class MissedVersions {
     return until > 0 && keptFrom < known - skewMs && known > Date.now() - this.#keepMs + skewMs;
   }
 
-  #begin({ keptFrom, bytes = 0 }: EndedAnswer, { until }: Source): Progress {
+  async #begin(
+    connection: FrameConnection,
+    { page, source: { until } }: { readonly page: EndedAnswer; readonly source: Source },
+  ): Promise<Progress> {
+    const { keptFrom, bytes = 0 } = page;
     const isWhole = until === 0;
     const from = !isWhole && keptFrom <= until + skewMs ? this.#gap?.from ?? keptFrom : keptFrom;
     const room = this.#use((store) => store.versionBytesMax);
-    return { after: this.#firstAfter({ until }), from, surplus: isWhole ? bytes - room : 0, large: [] };
+    const sharedBytes = isWhole && bytes > room ? await this.#countShared(connection, page) : 0;
+    return { after: this.#firstAfter({ until }), from, surplus: isWhole ? bytes - sharedBytes - room : 0, large: [] };
+  }
+
+  /** The bytes that the other server counts for versions whose bodies are here, or come with an earlier version. */
+  async #countShared(connection: FrameConnection, first: EndedAnswer): Promise<number> {
+    const seen = new Set<string>();
+    let bytes = 0;
+    for (let page = first;; page = await askFor(connection, page.next)) {
+      for (const { record } of page.versions) {
+        if (seen.has(record.sha256) || this.#hasBody(record)) bytes += record.size;
+        else if (hasLargeBody(record)) seen.add(record.sha256);
+      }
+      if (page.next === undefined) return bytes;
+    }
+  }
+
+  /** Leaves out the first versions for which this server has no room, and notes that. */
+  #withoutSurplus(versions: readonly EndedVersion[], progress: Progress): readonly EndedVersion[] {
+    return versions.filter(({ record, ended }) => {
+      if (progress.surplus <= 0 || (record.size > 0 && this.#hasBody(record))) return true;
+      progress.surplus -= bytesOfVersion(record);
+      progress.from = Math.max(progress.from, ended);
+      return false;
+    });
+  }
+
+  #hasBody(record: FileRecord): boolean {
+    const sha256 = keptBody(record);
+    return sha256 === undefined || this.#use((store) => store.hasBody(sha256));
   }
 
   /** Stores versions that may become differences, from the newest to the oldest. */
@@ -365,6 +399,7 @@ export class MissedVersions {
         return { ...version, ...(body && { body }) };
       });
       this.#use((store) => store.keepVersions(whole));
+      while (this.#use((store) => store.applyChange())) await nextTurn();
       // Leaves half of the time to the clients of both servers.
       const pauseMs = Math.min(pauseMsMax, performance.now() - began);
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
@@ -373,9 +408,8 @@ export class MissedVersions {
 
   /** Fetches the body of a version, unless it is here. A large one is in the store afterwards. */
   async #fetchBody(record: FileRecord, address: Address): Promise<Fetched> {
-    const sha256 = keptBody(record);
-    const isHere = sha256 === undefined || this.#use((store) => store.hasBody(sha256));
-    return isHere ? { ok: true } : await this.#options.fetcher.fetch({ record, sources: [address], isVersion: true });
+    if (this.#hasBody(record)) return { ok: true };
+    return await this.#options.fetcher.fetch({ record, sources: [address], isVersion: true });
   }
 
   /** Asks a server only since when it has every version. */
@@ -397,16 +431,6 @@ export class MissedVersions {
     if (this.#isClosed) throw new Error("This server is stopping");
     return this.#options.driver.read(use);
   }
-}
-
-/** Leaves out the first versions for which this server has no room, and notes that. */
-function withoutSurplus(versions: readonly EndedVersion[], progress: Progress): readonly EndedVersion[] {
-  return versions.filter(({ record, ended }) => {
-    if (progress.surplus <= 0) return true;
-    progress.surplus -= bytesOfVersion(record);
-    progress.from = Math.max(progress.from, ended);
-    return false;
-  });
 }
 
 /** The versions whose bodies are fetched next. */

@@ -45,7 +45,7 @@ export interface CompactionOptions {
   /** Makes all commits durable. A body that was released is removed only then. */
   readonly sync: () => void;
   /** Called when new versions have their final size. From then on they count for the room of all versions. */
-  readonly onSized: (bodies: readonly string[]) => void;
+  readonly onSized: () => void;
 }
 
 /** The compaction of one store. */
@@ -201,7 +201,7 @@ export class Compaction {
     }
     if (this.#isClosed || sized.length === 0) return;
     for (const sha256 of sized) uncompacted.delete(sha256);
-    onSized(sized);
+    onSized();
   }
 
   /** Makes the rules hold for one body. */
@@ -285,7 +285,7 @@ export class Compaction {
     body: BodyReader,
     { sha256, base, copies }: { sha256: string; base: string; copies: readonly Copy[] },
   ): Promise<void> {
-    const { bodies, versions, space, format, sync } = this.#options;
+    const { bodies, space, format, sync } = this.#options;
     const { size } = body;
     const draft = { path: bodies.draftPath(), size, base };
     try {
@@ -295,12 +295,9 @@ export class Compaction {
       // Both bodies may have been removed or restored meanwhile. From here on, nothing else runs.
       const isWanted = bodies.has(sha256) && !this.#isCurrent(sha256);
       if (!isWanted || !bodies.mayHaveBase(sha256, base)) return this.note(sha256);
-      const savedBefore = bodies.savedBy(sha256);
       format.set({ hasDifferences: true });
       bodies.keepDraft(sha256, draft);
       this.#countVersions(sha256);
-      const saved = bodies.savedBy(sha256) - savedBefore;
-      for (const { ended } of versions.withBody(sha256)) versions.noteSaved(ended, saved);
       space.noteRemoval();
       sync();
     } finally {

@@ -136,7 +136,7 @@ function checkFull(when: string): void {
   const marker = time++;
   assertThrows(() => store.createBody(), StoreFullError, "the disk is full");
   const batch = [
-    inline("refused", { body: bytesOf(1) }),
+    inline("refused", { body: bytesOf(inlineBytesMax, filesMax) }),
     tombstone(`deleted/${marker}`, 1),
     inline("small/0", { body: bytesOf(inlineBytesMax, 0) }),
   ];

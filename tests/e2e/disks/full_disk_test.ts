@@ -12,7 +12,7 @@ interface SmallDisk {
 }
 
 const disks: readonly SmallDisk[] = [
-  { what: "a full disk", unshare: ["-rm"], script: 'mkdir "$1/disk" && mount -t tmpfs -o size=24m tmpfs "$1/disk"' },
+  { what: "a full disk", unshare: ["-rm"], script: 'mkdir "$1/disk" && mount -t tmpfs -o size=32m tmpfs "$1/disk"' },
   {
     // If a quota is used up, files can be neither created nor truncated, only removed.
     what: "a disk whose quota is used up",
@@ -26,6 +26,8 @@ const disks: readonly SmallDisk[] = [
   },
 ];
 
+const serverFlags = ["--allow-net=127.0.0.1", "--allow-sys", "--allow-env"];
+
 const tests = [
   { what: "refuses writes on", child: "./full_disk_child.ts" },
   { what: "drops versions instead of refusing writes on", child: "./full_of_versions_child.ts" },
@@ -33,8 +35,9 @@ const tests = [
   {
     what: "keeps its versions when uploads are too large for",
     child: "./refused_uploads_child.ts",
-    flags: ["--allow-net=127.0.0.1", "--allow-sys", "--allow-env"],
+    flags: serverFlags,
   },
+  { what: "starts, deletes and undoes on", child: "./deletions_child.ts", flags: serverFlags },
 ];
 
 const cases = disks.flatMap((disk) => tests.map((test) => ({ disk, ...test })));

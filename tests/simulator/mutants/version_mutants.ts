@@ -36,7 +36,7 @@ export const versionMutants: readonly Mutant[] = [
   {
     name: "a dropped tombstone is not kept as a version",
     file: "lib/storage/memory_records.ts",
-    find: "      this.keep({ record, ended: stampMillis(stamp) }, { hasBody: () => true });\n",
+    find: "      this.keep({ record, ended: stampMillis(stamp) }, { hasBody: () => true, max: Infinity });\n",
     replace: "",
   },
   {

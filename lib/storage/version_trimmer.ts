@@ -1,0 +1,98 @@
+/**
+ * Keeps the versions of a store within their limits (`excessOf` in `version_rules.ts`).
+ *
+ * Only new content pays for that: a write that stores some bytes may drop as many, in whole versions. If these free more,
+ * the next writes drop nothing. So a deletion, an undo or a move drops nothing, however far the versions are over a limit.
+ */
+import { bytesOf, chooseVersions, type Droppable, type KeptVersions, takeCensus } from "./version_choice.ts";
+import { excessOf, type StoreRoom } from "./version_rules.ts";
+
+/**
+ * A census reads all versions. So the next one waits until writes have stored this many bytes for each version, or this
+ * share of the bytes of all versions if that is less.
+ */
+const waitBytes = 1024;
+const waitShare = 1 / 20;
+
+/** How many versions are dropped in one step. */
+const dropsAtOnce = 256;
+
+/** The store of a {@linkcode VersionTrimmer}. */
+export interface VersionTrimmerOptions {
+  readonly kept: KeptVersions;
+  /** Measures the room. Without `exactly` this is quick, and may find less room than there is. */
+  readonly measure: (how: { readonly exactly: boolean }) => StoreRoom;
+  /** The bytes of all versions, with a shared body once for each. */
+  readonly versionBytes: () => number;
+  readonly drop: (chosen: readonly Droppable[]) => void;
+  /** The bodies of new versions that may become differences in a moment. */
+  readonly unsized?: ReadonlyMap<string, unknown>;
+}
+
+/** Trims the versions of one store. */
+export class VersionTrimmer {
+  readonly #options: VersionTrimmerOptions;
+  /** The bytes that writes have stored beyond a limit, less those that were dropped for them. */
+  #owedBytes = 0;
+  /** The next census begins when more than this is owed. */
+  #dueBytes = 0;
+  #isDue = false;
+  #steps: Generator<void> | undefined;
+
+  constructor(options: VersionTrimmerOptions) {
+    this.#options = options;
+  }
+
+  /** Whether {@linkcode step} has work to do. */
+  get isBusy(): boolean {
+    return this.#isDue || this.#steps !== undefined;
+  }
+
+  /** Notes that a write has stored new content. With 0, goes on with earlier writes whose versions have their size now. */
+  noteStored(bytes: number): void {
+    this.#owedBytes = this.mayBeOver() ? this.#owedBytes + bytes : 0;
+    this.#isDue = this.#owedBytes > this.#dueBytes;
+  }
+
+  /** Notes that a write has already dropped versions, as the disk was full. */
+  noteDropped(bytes: number): void {
+    this.#owedBytes -= bytes;
+  }
+
+  /** Works for some milliseconds, which is enough for some hundred versions. Returns whether there is more to do. */
+  step(): boolean {
+    if (this.#steps === undefined && this.#isDue) this.#steps = this.#trim();
+    if (this.#steps?.next().done) this.#steps = undefined;
+    return this.isBusy;
+  }
+
+  /** Whether the versions may be over a limit, also with so many more bytes. It counts all as both kinds, without a census. */
+  mayBeOver(moreBytes = 0): boolean {
+    const bytes = this.#options.versionBytes() + moreBytes;
+    if (bytes === 0) return false;
+    const now = this.#options.measure({ exactly: false });
+    const room = { ...now, freeBytes: now.freeBytes - moreBytes };
+    const { quota, disk } = excessOf(room, { olderBytes: 0, deletedBytes: bytes });
+    return Math.max(quota, disk, excessOf(room, { olderBytes: bytes, deletedBytes: 0 }).older) > 0;
+  }
+
+  *#trim(): Generator<void> {
+    const { kept, measure, drop, unsized } = this.#options;
+    const owed = this.#owedBytes;
+    this.#isDue = false;
+    const { older, deleted } = yield* takeCensus(kept, { wantedBytes: owed, unsized });
+    this.#dueBytes = Math.min(waitBytes * (older.count + deleted.count), waitShare * (older.bytes + deleted.bytes));
+    const excess = excessOf(measure({ exactly: true }), { olderBytes: older.bytes, deletedBytes: deleted.bytes });
+    const first = chooseVersions(Math.min(owed, excess.older), { candidates: older.first, kept });
+    const lacking = Math.max(excess.quota, excess.disk - bytesOf(first));
+    const second = chooseVersions(Math.min(owed - bytesOf(first), lacking), { candidates: deleted.first, kept });
+    const chosen = [...first, ...second];
+    // Bytes that have fitted are not owed any more. A write whose version has no size yet may still need room.
+    this.#owedBytes -= (unsized?.size ?? 0) > 0 ? bytesOf(chosen) : Math.max(owed, bytesOf(chosen));
+    this.#isDue &&= this.#owedBytes > this.#dueBytes;
+    for (let start = 0; start < chosen.length; start += dropsAtOnce) {
+      if (start > 0) yield;
+      drop(chosen.slice(start, start + dropsAtOnce));
+    }
+  }
+}
