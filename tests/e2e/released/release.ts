@@ -17,10 +17,10 @@ import { type Machine, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 
 /** The commits of the releases. */
-export const releases = ["298c1a5", "10f4301", "1cb40d3", "b001c4b7", "a824f753"] as const;
+export const releases = ["298c1a5", "10f4301", "1cb40d3", "b001c4b7", "a824f753", "31be1fd9"] as const;
 
 /** The releases that have mirrors, and a household in their archive. */
-export const releasesWithHousehold: readonly Release[] = ["b001c4b7", "a824f753"];
+export const releasesWithHousehold: readonly Release[] = ["b001c4b7", "a824f753", "31be1fd9"];
 
 /** The releases that change files one by one, so that a ring with one of them cannot undo a command. */
 export const releasesWithoutUndo: readonly Release[] = ["298c1a5", "10f4301", "1cb40d3"];
