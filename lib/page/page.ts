@@ -409,6 +409,8 @@ async function remove(names: readonly string[]): Promise<void> {
   const { undoBytes, mounts = [] } = ring.status ?? {};
   const inBucket = overlap(names, mounts) ? "The ring keeps no older versions of files in a bucket" : "";
   const done = await deleteFiles(names, {
+    // Guests can neither undo nor purge.
+    bytes: isGuest(ring.status) ? 0 : names.reduce((sum, name) => sum + (files.entryOf(name)?.size ?? 0), 0),
     loss: undoBytes === undefined ? "The servers keep no older versions" : inBucket,
     onProgress: (text) => toast.show(text, { isLasting: true }),
   });

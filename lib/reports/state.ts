@@ -246,7 +246,7 @@ export function describeFull(
     ],
     steps: [
       ["Free room on that disk, or let ring use more of it: ", { code: "--max-bytes 80GB" }],
-      ["Or delete what nobody needs."],
+      ["Or delete what nobody needs: new files then take its room."],
       ["It catches up by itself as soon as there is room."],
     ],
   };

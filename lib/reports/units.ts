@@ -122,3 +122,6 @@ export function capitalize(text: string): string {
 export function stampMillis(stamp: string): number {
   return parseInt(stamp.slice(0, 12), 16);
 }
+
+/** From so many bytes on, a command and the page say that deleted files still take room. */
+export const largeDeletionBytes = 10_000_000;

@@ -4,7 +4,10 @@ import type { FileRecord } from "../ring/file_record.ts";
 import type { SiteAddress, StatusAnswer } from "../ring/request.ts";
 import { bytesOfVersion } from "../storage/version_rules.ts";
 
-/** Whether a server keeps so many deleted files that the command can be undone. */
+/**
+ * Whether deleted files can come back. They cannot in a bucket, or if the server keeps no versions. Only releases up to
+ * 0.9.0 also limit their bytes.
+ */
 export function canUndo(
   { undoBytes = 0, mounts }: Pick<StatusAnswer, "undoBytes" | "mounts">,
   deleted: readonly Pick<FileRecord, "name" | "size">[],

@@ -1,4 +1,5 @@
 /** `ring delete`: deletes files, or all files in a folder of the ring. */
+import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
@@ -33,7 +34,8 @@ export async function deleteFiles(
     const question = await askBeforeRules(context, [{ name: only }]);
     const json = await deleteFile(context, only);
     const outcome = { exitCode: exitCode.done, json: { command: "delete", ...json } };
-    return await showPlace(context, { outcome, names, isGone: true, question });
+    const deleted = await context.ask((client) => findDeleted(client, only));
+    return await showPlace(context, { outcome, names, isGone: true, deleted, question });
   }
   const tally = new Tally(context);
   const { files, marked, status } = await context.ask(async (client) => {
@@ -80,7 +82,12 @@ export async function deleteFiles(
   // A file in a folder is deleted only if it is still the one that the list has shown.
   const records = files.flatMap(({ record }) => record ?? []);
   const removals = records.map((record) => removalOf(record, names));
-  await carryOut(removals, { mode: "together", status, deploy: status && deployOf(status, names) });
+  try {
+    await carryOut(removals, { mode: "together", status, deploy: status && deployOf(status, names) });
+  } catch (error) {
+    if (error instanceof Error && lacksRoom(error)) context.note(fullText);
+    throw error;
+  }
   const others = files.filter(({ record }) => record === undefined);
   await carryOut(others.map(({ name }) => ({ type: "delete", name })), { mode: "alone" });
   if (marked.length > 0 && deleted.size === files.length) {
@@ -95,6 +102,14 @@ export async function deleteFiles(
     deleted: records.filter(({ name }) => deleted.has(name)),
     question,
   });
+}
+
+const fullText =
+  "The servers need some room to keep so many deleted files: delete fewer at a time, or use `ring purge`";
+
+/** Whether a change has failed because the servers have no room for it. Only the message says so. */
+export function lacksRoom({ message }: Pick<Error, "message">): boolean {
+  return /\bno room left\b/.test(message);
 }
 
 /** The deletion of a file. It records if a folder of the file is among the `names` to delete: links to that folder end. */
@@ -116,6 +131,16 @@ async function deleteFile(context: ClientContext, name: string): Promise<Record<
       throw new RingError("notFound", text, { cause: error });
     }
   });
+}
+
+/** The record of a file that was just deleted; none if the server does not show its versions. */
+async function findDeleted(client: RingClient, name: string): Promise<readonly FileRecord[]> {
+  try {
+    for await (const record of client.versions(name)) if (!record.deleted) return [record];
+  } catch (error) {
+    if (!(error instanceof RingError)) throw error;
+  }
+  return [];
 }
 
 function serversText(copies: number | undefined): string {

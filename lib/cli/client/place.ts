@@ -2,11 +2,12 @@
 import type { RingClient } from "../../client/client.ts";
 import { BusyError, RingError } from "../../client/ring_error.ts";
 import { standInsOf } from "../../protocol/wire/stand_ins.ts";
+import { largeDeletionBytes } from "../../reports/units.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { type ReadersQuestion, reportReaders } from "../../sync/access/readers_report.ts";
 import { areInBucket, commonName, urlOf } from "../../sync/places.ts";
-import { countText, namesText } from "../../sync/words.ts";
+import { countText, namesText, shellWord, sizeText } from "../../sync/words.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 
 /** Ends a command about these files: prints how to undo it and their address, and adds both to the result. */
@@ -45,7 +46,7 @@ export async function showPlace(
     }
     return await context.ask(async (client) => {
       const status = await client.status();
-      return conclude(status, await showUndo(context, client, { status, names, deleted }));
+      return conclude(status, await showUndo(context, client, { status, names, deleted, isGone }));
     });
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
@@ -59,6 +60,8 @@ interface ChangedFiles {
   readonly status: StatusAnswer;
   readonly names: readonly string[];
   readonly deleted: readonly FileRecord[];
+  /** Whether all files of these names are gone. */
+  readonly isGone?: boolean;
 }
 
 /** Whether the ring keeps older versions of these files, if there is room for them. */
@@ -78,6 +81,7 @@ async function showUndo(context: ClientContext, client: RingClient, change: Chan
     );
     return false;
   }
+  showKept(context, change);
   const { secret } = await context.connectOptions();
   if (secret?.user !== undefined) {
     context.print(`to take this back, with the ring's secret: ring undo ${commandId}`);
@@ -93,6 +97,21 @@ async function showUndo(context: ClientContext, client: RingClient, change: Chan
   context.note(`There was no room for the older versions of ${files}${namesText(lost)}`);
   context.print(`to take back the rest: ring undo ${commandId}`);
   return false;
+}
+
+/** Says after a large deletion that it has freed no room yet. */
+function showKept(context: ClientContext, { names, deleted, isGone }: ChangedFiles): void {
+  const bytes = deleted.reduce((sum, { size }) => sum + size, 0);
+  if (bytes < largeDeletionBytes) return;
+  // The folder of a sync also has files that stay.
+  const [name = "", other] = names;
+  const purged = isGone && other === undefined ? shellWord(name) : "NAME";
+  context.remark(
+    `The deleted ${
+      sizeText(bytes)
+    } stay on the servers for \`ring undo\`, until they expire or new files need the room; ` +
+      `\`ring purge ${purged}\` frees it now`,
+  );
 }
 
 async function findLost(client: RingClient, command: string): Promise<readonly string[]> {

@@ -3,10 +3,14 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { keepMovedFiles } from "../../files/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
+import { emptyMirrorList, type ListedMirror } from "../../protocol/own_files/mirror_list.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
+import { nameMirror } from "../../reports/mirrors.ts";
 import type { PlannedStep } from "../../ring/request.ts";
 import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { formatAgo, formatTime } from "../../sync/past_time.ts";
 import { deployOf } from "../../sync/send/compare_again.ts";
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
@@ -16,7 +20,7 @@ import { exitCode } from "../errors.ts";
 import { describeFailure, failureJson } from "../failure.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
-import { confirmDeletion } from "./delete.ts";
+import { confirmDeletion, lacksRoom } from "./delete.ts";
 import { describeCommand, findCommand, resolveTime } from "./history.ts";
 import { showPlace } from "./place.ts";
 import { Tally } from "./tally.ts";
@@ -27,12 +31,8 @@ export async function undoCommand(
   { id, dryRun, yes }: ClientAction & { type: "undo" },
 ): Promise<Outcome> {
   const { steps, command = id, undone } = await context.askPast(async (client) => {
-    const plan = await client.plan({ undo: id });
-    return {
-      ...plan,
-      steps: keepMovedFiles(plan.steps),
-      undone: plan.undone ?? await findCommand(client, plan.command ?? id),
-    };
+    const plan = await readPlan(client, { undo: id });
+    return { ...plan, undone: plan.undone ?? await findCommand(client, plan.command ?? id) };
   });
   if (undone !== undefined) {
     // Older servers choose the saves of mirrors, too.
@@ -51,6 +51,15 @@ export async function undoCommand(
   return await carryOut(context, { steps, json });
 }
 
+/** The plan of an undo or a restore. It keeps each file that may be the only copy of one that cannot come back. */
+async function readPlan(
+  client: RingClient,
+  ...request: Parameters<RingClient["plan"]>
+): ReturnType<RingClient["plan"]> {
+  const plan = await client.plan(...request);
+  return { ...plan, steps: keepMovedFiles(plan.steps) };
+}
+
 /** Asks the user to confirm an undo that brings nothing back, and deletes more than half of the files. */
 async function assertSiteStays(context: ClientContext, steps: readonly PlannedStep[]): Promise<void> {
   if (steps.some(({ to }) => to !== undefined)) return;
@@ -63,24 +72,56 @@ async function assertSiteStays(context: ClientContext, steps: readonly PlannedSt
 /** Brings files back as they were at a time. */
 export async function restoreFiles(
   context: ClientContext,
-  { name, at, dryRun }: ClientAction & { type: "restore" },
+  { name, at, dryRun, yes }: ClientAction & { type: "restore" },
 ): Promise<Outcome> {
   const prefix = name === "/" ? "" : name;
-  const { steps, time, status } = await context.askPast(async (client) => {
+  const { steps, time, status, mirrors } = await context.askPast(async (client) => {
     const status = isFolderName(name) ? await client.status() : undefined;
     const time = await resolveTime(client, at);
     const purpose = `restore ${name} as of ${formatTime(time)}`;
-    const { steps } = await client.plan({ prefix, at: time, partial: true }, purpose);
+    const { steps } = await readPlan(client, { prefix, at: time, partial: true }, purpose);
     if (steps.every(({ to, lost }) => to === undefined && !lost)) {
       await assertExisted(client, { name, prefix, time, deletions: steps.length });
     }
-    return { steps, time, status };
+    const { mirrors } = status === undefined ? emptyMirrorList : await readMirrorList(client, status);
+    return { steps, time, status, mirrors };
   });
   context.print(`${name} as of ${formatTime(time)}`);
   const json = { command: "restore", name, at: new Date(time) };
+  confirmMirrors(context, { prefix, steps, mirrors, asks: !yes && !dryRun });
   if (dryRun) return printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
   return await carryOut(context, { steps, json, status, deploy: status && deployOf(status, [name]) });
+}
+
+/**
+ * Names the mirrored folders within `prefix` that a restore changes, and asks at a terminal: the user may have meant only
+ * the site around them.
+ *
+ * @throws {LocalError} If the user declines.
+ */
+function confirmMirrors(
+  context: ClientContext,
+  { prefix, steps, mirrors, asks }: {
+    readonly prefix: string;
+    readonly steps: readonly PlannedStep[];
+    readonly mirrors: readonly ListedMirror[];
+    readonly asks: boolean;
+  },
+): void {
+  const names = steps.filter((step) => obstacleTo(step) === undefined).map(({ item }) => item.normalize());
+  const named = prefix.normalize();
+  const lines = [...Map.groupBy(mirrors, ({ folder }) => folder.normalize())].flatMap(([folder, mirrors]) => {
+    const count = named.startsWith(folder) ? 0 : names.filter((name) => name.startsWith(folder)).length;
+    const files = countText(count, ["file", "files"]);
+    return count === 0 ? [] : [`  ${folder}: ${files}, mirrored at ${mirrors.map(nameMirror).join(", ")}`];
+  });
+  if (lines.length === 0) return;
+  for (const line of ["This restore also takes back the work in mirrored folders:", ...lines]) context.note(line);
+  if (!asks || !Deno.stdin.isTerminal() || confirm("Restore these folders, too?")) return;
+  throw new LocalError(
+    "Nothing was restored. Name a folder or a file instead, or take back one command: `ring log` shows them",
+  );
 }
 
 /**
@@ -175,11 +216,6 @@ function stepOf({ item: name, replaces, to, more }: PlannedStep): Step {
 
 const fullText = "Nothing was changed, and the older versions stay: delete other files, " +
   "or give the server more room (--max-bytes, or a larger disk), and run this again";
-
-/** Whether a change has failed because the servers have no room for it. Only the message says so. */
-function lacksRoom({ message }: Pick<Error, "message">): boolean {
-  return /\bno room left\b/.test(message);
-}
 
 /** Carries out the steps of a plan. Files that others have changed since then stay, and are named. */
 async function carryOut(

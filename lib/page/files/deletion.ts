@@ -7,7 +7,7 @@ import { beginCommand, send } from "../command.ts";
 import { lastPart } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
 import { ask } from "../controls/question.ts";
-import { capitalize, formatCount } from "../../reports/units.ts";
+import { capitalize, formatCount, formatSize, largeDeletionBytes } from "../../reports/units.ts";
 
 /** The most names in the question for confirmation. */
 const namesMax = 5;
@@ -16,12 +16,12 @@ const namesMax = 5;
  * Deletes files and folders from all servers.
  *
  * @param names names of files, and of folders with a slash at their end
- * @param options `loss` is the reason why this cannot be undone; empty if it can
+ * @param options `loss` is the reason why this cannot be undone; empty if it can. `bytes` is the known size of the files
  * @returns what was done, and the ID of the command for Undo; `undefined` if the user has cancelled
  */
 export async function deleteFiles(
   names: readonly string[],
-  { loss, onProgress }: { loss: string; onProgress: (text: string) => void },
+  { loss, bytes, onProgress }: { loss: string; bytes: number; onProgress: (text: string) => void },
 ): Promise<{ text: string; command?: string } | undefined> {
   if (loss !== "" && await confirm(names, loss) === undefined) return undefined;
   const { id, headers } = beginCommand(`delete ${names[0]}${names.length > 1 ? " …" : ""}`);
@@ -46,7 +46,10 @@ export async function deleteFiles(
     const rest = failures.length === 1 ? failures[0] : formatCount(failures.length, "file");
     return { text: `Not deleted: ${rest}. ${capitalize(reason)}`, ...command };
   }
-  return { text: `${describe(names)} deleted from all servers`, ...command };
+  const kept = loss === "" && bytes >= largeDeletionBytes
+    ? `. ${formatSize(bytes)} stay for Undo; ring purge frees the room now`
+    : "";
+  return { text: `${describe(names)} deleted from all servers${kept}`, ...command };
 }
 
 function confirm(names: readonly string[], loss: string): Promise<string | undefined> {

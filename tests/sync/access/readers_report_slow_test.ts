@@ -6,6 +6,7 @@ import { ReaderMap } from "../../../lib/client/reader_map.ts";
 import type { Acl } from "../../../lib/protocol/records/facts.ts";
 import { findMeantAmong } from "../../../lib/sync/access/meant_place.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { useTerminal } from "../../cli/terminal.ts";
 
 const password = "/members/*\n  Basic-Auth: ada:wonder\n";
 
@@ -14,20 +15,6 @@ async function linesOf(owner: Owner, acl: Acl, name: string): Promise<readonly s
   const context = owner.context();
   await setAcl(context, [name], acl);
   return context.output.trimEnd().split("\n");
-}
-
-/** Answers the questions of a terminal, and collects them. */
-function useTerminal(answer: boolean): Disposable & { readonly questions: string[] } {
-  const [{ confirm }, { isTerminal }, questions] = [globalThis, Deno.stdin, [] as string[]];
-  globalThis.confirm = (question = "") => questions.push(question) > 0 && answer;
-  Deno.stdin.isTerminal = () => true;
-  return {
-    questions,
-    [Symbol.dispose]() {
-      globalThis.confirm = confirm;
-      Deno.stdin.isTerminal = isTerminal;
-    },
-  };
 }
 
 testAsOwner("ring private counts what it closes, and names links and keys", async (owner) => {
