@@ -105,16 +105,16 @@ export class Effects {
     this.#effects.push({ type: "check", token, ...what });
   }
 
-  digest(then: (digests: string) => void): void {
-    const token = this.#expect("digested", ({ digests }) => then(digests));
+  digest(then: (result: ResultOf<"digested">) => void): void {
+    const token = this.#expect("digested", then);
     this.#effects.push({ type: "digest", token });
   }
 
   compare(
     what: { digests: string; after: string; limit: number },
-    then: (records: readonly FileRecord[], next: string | undefined) => void,
+    then: (result: ResultOf<"compared">) => void,
   ): void {
-    const token = this.#expect("compared", ({ records, next }) => then(records, next));
+    const token = this.#expect("compared", then);
     this.#effects.push({ type: "compare", token, ...what });
   }
 
@@ -196,6 +196,8 @@ export interface Host {
   /** Compares the list of a change with the store, and then calls back. */
   check(what: Omit<EffectOf<"check">, "type" | "token">, then: (result: ResultOf<"checked">) => void): void;
   digests(): string;
+  /** How many files the store has. */
+  countFiles(): number;
   compare(range: Omit<EffectOf<"compare">, "type" | "token">): ResultOf<"compared">;
   collect(range: Omit<EffectOf<"collect">, "type" | "token">): ResultOf<"collected">;
   /** Gets a body; `onMoving` is called about once a second while it arrives. */
@@ -248,9 +250,19 @@ export function perform(effect: Effect, host: Host): void {
       return host.check(effect, (result) => host.handle({ type: "checked", token, ...result }));
     }
     case "digest":
-      return host.handle({ type: "digested", token: effect.token, digests: host.digests() });
+      return host.handle({
+        type: "digested",
+        token: effect.token,
+        digests: host.digests(),
+        fileCount: host.countFiles(),
+      });
     case "compare":
-      return host.handle({ type: "compared", token: effect.token, ...host.compare(effect) });
+      return host.handle({
+        type: "compared",
+        token: effect.token,
+        ...host.compare(effect),
+        fileCount: host.countFiles(),
+      });
     case "collect":
       return host.handle({ type: "collected", token: effect.token, ...host.collect(effect) });
     case "fetch": {

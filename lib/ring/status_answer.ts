@@ -1,5 +1,6 @@
 /** The answer to STATUS: all that a server tells about itself and its ring. */
 import type { Member, MemberId } from "./membership/member.ts";
+import type { CompletenessReport } from "./repair/completeness.ts";
 import type { Replaceable } from "./request.ts";
 
 /** A member as one server sees it. */
@@ -57,6 +58,8 @@ export interface StatusAnswer extends Privacy {
   readonly certifiedUntil?: number;
   /** While the server is joining: how many records of another it has compared with its own. */
   readonly compared?: number;
+  /** Whether the server knows that it has everything. Absent if it is of an older version, and for keys and visitors. */
+  readonly completeness?: CompletenessReport;
   /**
    * How many bytes of files can be deleted at once so that `ring undo` can bring all of them back. Absent if commands
    * cannot be undone: this server keeps no versions, or a live server is of an older version.

@@ -9,6 +9,7 @@ import type { Address } from "./address.ts";
 import type { FileRecord } from "./file_record.ts";
 import type { Member, MemberId } from "./membership/member.ts";
 import type { MemberMessage } from "./message.ts";
+import type { SavedCompleteness } from "./repair/completeness.ts";
 import type { CollectAnswer, FileAnswer, Replaceable } from "./request.ts";
 import type { Stamp } from "./stamp.ts";
 
@@ -128,12 +129,14 @@ export type Input =
   }
   | { readonly type: "looked"; readonly token: Token; readonly record?: FileRecord }
   | ({ readonly type: "checked"; readonly token: Token } & ListCheck)
-  | { readonly type: "digested"; readonly token: Token; readonly digests: string }
+  /** `fileCount` is the number of files in the store. Without it, a server notices fewer of the files that it lacks. */
+  | { readonly type: "digested"; readonly token: Token; readonly digests: string; readonly fileCount?: number }
   | {
     readonly type: "compared";
     readonly token: Token;
     readonly records: readonly FileRecord[];
     readonly next?: string;
+    readonly fileCount?: number;
   }
   | {
     readonly type: "collected";
@@ -255,6 +258,7 @@ export interface SavedRing {
   readonly members: readonly Member[];
   /** A stamp above all that this server has made. */
   readonly stampCeiling: Stamp;
+  readonly completeness?: SavedCompleteness;
 }
 
 /** The saved state, as a server gets it when it is started. */

@@ -66,6 +66,11 @@ export class Disk {
     return this.#records.totals.summary.digest;
   }
 
+  /** How many files it has. */
+  get fileCount(): number {
+    return this.#records.totals.summary.files;
+  }
+
   /** The digests of all buckets, as in `Store`. */
   get digests(): string {
     return this.#records.totals.bucketDigests;
@@ -82,8 +87,8 @@ export class Disk {
   }
 
   load(): StoredRing {
-    const { incarnation, members, stampCeiling } = this.#ring;
-    return { incarnation, members, highestStamp: higherStamp(stampCeiling, this.highestStamp) };
+    const { stampCeiling, ...saved } = this.#ring;
+    return { ...saved, highestStamp: higherStamp(stampCeiling, this.highestStamp) };
   }
 
   save(ring: SavedRing): void {

@@ -13,6 +13,7 @@ import { type EffectOf, type Host, perform, type ResultOf } from "../ring/effect
 import { isLive, type Member, type MemberId } from "../ring/membership/member.ts";
 import type { MemberMessage } from "../ring/message.ts";
 import type { NodeOptions } from "../ring/node.ts";
+import type { CompletenessReport } from "../ring/repair/completeness.ts";
 import type { FileAnswer } from "../ring/request.ts";
 import type {
   Effect,
@@ -57,6 +58,8 @@ const inboxMax = 50_000;
 export interface Core {
   step(input: Input, now: Now): readonly Effect[];
   readonly members: readonly Member[];
+  /** Absent if the core makes no such claim. */
+  completenessAt?(now: Now): CompletenessReport;
 }
 
 /** Why a core stops itself. */
@@ -100,6 +103,8 @@ export class Process implements Endpoint {
   readonly #requests: Requests;
   readonly #bounds: Bounds;
   #isBusy = false;
+  /** Whether the core claimed after its last step that it has everything. */
+  #wasComplete = false;
   #timer = 0;
   /** After this many more effects the process dies, in the middle of a step. */
   #effectsLeft = Infinity;
@@ -164,6 +169,12 @@ export class Process implements Endpoint {
   get isAlive(): boolean {
     return this.state === "running" && !this.isLeaving &&
       this.members.some((member) => member.id === this.id && member.status === "alive");
+  }
+
+  /** The core's own report of what it may lack. */
+  get completeness(): CompletenessReport | undefined {
+    const { world, clock } = this.#options;
+    return this.#guard(() => this.#core.completenessAt?.(clock.now(world.now)));
   }
 
   /** Whether a client waits for a write. */
@@ -367,6 +378,9 @@ export class Process implements Endpoint {
       perform(effect, this.#host);
       if (this.state === "ended") return;
     }
+    const isComplete = this.completeness?.isComplete === true;
+    if (isComplete && !this.#wasComplete) world.checks.history.handleComplete(server);
+    this.#wasComplete = isComplete;
     if (random.chance(spuriousWakeChance)) {
       world.schedule(random.between(1, 100), () => this.#enqueue({ type: "wake" }));
     }
@@ -391,6 +405,7 @@ export class Process implements Endpoint {
         this.#writer.afterWrites(() => then(checkList(disk, what)));
       },
       digests: () => this.#options.server.disk.digests,
+      countFiles: () => this.#options.server.disk.fileCount,
       compare: (range) => this.#options.server.disk.compare(range),
       collect: (range) => this.#collect(range),
       fetch: (wanted, then, onMoving) => this.#fetch(wanted, then, onMoving),
@@ -422,10 +437,10 @@ export class Process implements Endpoint {
     };
   }
 
-  #save({ incarnation, members, stampCeiling }: SavedRing): void {
+  #save({ incarnation, members, stampCeiling, completeness }: SavedRing): void {
     const { world } = this.#options;
     this.#log(() => `save ${incarnation} [${world.trace.list(members)}]`);
-    this.#writer.save({ incarnation, members, stampCeiling });
+    this.#writer.save({ incarnation, members, stampCeiling, ...(completeness && { completeness }) });
   }
 
   #fetch(

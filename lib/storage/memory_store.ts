@@ -134,9 +134,9 @@ export class MemoryStore implements Store {
   }
 
   load(): StoredRing {
-    const { incarnation, members, stampCeiling } = this.#saved;
+    const { incarnation, members, stampCeiling, completeness } = this.#saved;
     const highestStamp = higherStamp(this.#records.totals.highestStamp, stampCeiling);
-    return { incarnation, members, highestStamp };
+    return { incarnation, members, highestStamp, ...(completeness && { completeness }) };
   }
 
   save(ring: SavedRing): void {

@@ -8,7 +8,9 @@
  * Source: SQLite, "Write-Ahead Logging" and "Pragma statements".
  */
 import { DatabaseSync, type StatementSync } from "node:sqlite";
-import { type Member, type MemberId, memberStatuses } from "../ring/membership/member.ts";
+import { listOf, objectOf, readCount, readId, readStamp } from "../protocol/field.ts";
+import { ProtocolError } from "../protocol/wire/protocol_error.ts";
+import { type Member, type MemberId, membersMax, memberStatuses } from "../ring/membership/member.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import type { SavedRing } from "../ring/step.ts";
 import { renameOldTables } from "./format_4.ts";
@@ -223,11 +225,11 @@ function configure(database: DatabaseSync, path: string): void {
   }
 }
 
-/** The names of all tables and indexes, and of the columns of tables. Leaves out the table of the {@linkcode FormatMark}. */
+/** The names of all tables and indexes, and of the columns of tables. Leaves out the tables that a store may lack. */
 const namesQuery = `
   SELECT group_concat(item.name || '.' || ifnull(part.name, ''), ' ' ORDER BY item.name, cid) AS names
   FROM sqlite_schema AS item LEFT JOIN pragma_table_info(item.name) AS part
-  WHERE item.name <> 'has_differences'`;
+  WHERE item.name NOT IN ('has_differences', 'completeness')`;
 
 /** Whether a database has exactly the tables, columns and indexes of `schema`. */
 function hasTables(database: DatabaseSync): boolean {
@@ -309,8 +311,14 @@ export class FormatMark {
   }
 }
 
+const readCompleteness = objectOf({}, {
+  lacks: listOf(objectOf({ id: readId, files: readCount }), membersMax),
+  collectedUpTo: readStamp,
+});
+
 /** The state of a server and its list of members. Every write needs a transaction of the caller. */
 export class ServerTable {
+  readonly #database: DatabaseSync;
   readonly #read: StatementSync;
   readonly #readMembers: StatementSync;
   readonly #saveId: StatementSync;
@@ -320,6 +328,7 @@ export class ServerTable {
   readonly #addMember: StatementSync;
 
   constructor(database: DatabaseSync) {
+    this.#database = database;
     this.#read = database.prepare("SELECT * FROM server");
     this.#readMembers = database.prepare("SELECT * FROM members ORDER BY place");
     this.#saveId = database.prepare("UPDATE server SET id = ?");
@@ -350,6 +359,30 @@ export class ServerTable {
     return this.#readMembers.all().map(memberOf);
   }
 
+  /** The saved facts about the files that the server lacks. Damaged ones are left out, as if there were none. */
+  completeness(): Pick<SavedRing, "completeness"> {
+    try {
+      const facts = readCompleteness(JSON.parse(this.#completenessText()), "completeness");
+      return Object.keys(facts).length === 0 ? {} : { completeness: facts };
+    } catch (error) {
+      if (error instanceof SyntaxError || error instanceof ProtocolError) return {};
+      throw error;
+    }
+  }
+
+  #completenessText(): string {
+    const database = this.#database;
+    const hasTable = database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'completeness'").get() !== undefined;
+    return String((hasTable ? database.prepare("SELECT facts FROM completeness").get()?.facts : undefined) ?? "{}");
+  }
+
+  /** The table is made when it is first needed. It is no part of the format: older programs ignore it. */
+  #saveCompleteness(text: string): void {
+    if (text === this.#completenessText()) return;
+    this.#database.prepare("CREATE TABLE IF NOT EXISTS completeness (facts TEXT NOT NULL) STRICT").run();
+    this.#database.prepare("REPLACE INTO completeness (rowid, facts) VALUES (1, ?)").run(text);
+  }
+
   /** The last text that {@linkcode saveChange} has saved. */
   change(): string {
     return textOf(this.#read.get(), "changing");
@@ -359,7 +392,8 @@ export class ServerTable {
     this.#saveChange.run(text);
   }
 
-  save({ incarnation, members, stampCeiling }: SavedRing): void {
+  save({ incarnation, members, stampCeiling, completeness = {} }: SavedRing): void {
+    this.#saveCompleteness(JSON.stringify(completeness));
     this.#saveServer.run(incarnation, stampCeiling);
     this.#clearMembers.run();
     for (const member of members) {

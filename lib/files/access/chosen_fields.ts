@@ -22,6 +22,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   certifiedFrom: true,
   certifiedUntil: true,
   compared: true,
+  completeness: false,
   undoBytes: true,
   changes: true,
   withPrivateFlag: true,

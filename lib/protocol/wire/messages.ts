@@ -88,6 +88,10 @@ const readMember = objectOf(memberFields, { web: readWeb });
 /** Reads a list of members. */
 const readMembers = listOf(readMember, membersMax);
 
+const readIds = listOf(readId, membersMax);
+
+const readLacks = listOf(objectOf({ id: readId, files: readCount }), membersMax);
+
 /** Reads the members in a STATUS. */
 const readListedMembers = listOf(
   objectOf(memberFields, {
@@ -240,7 +244,15 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
     "PAGE",
     objectOf(
       { type: oneOf(["PAGE"]), ...envelope, sequence: readCount, records: readRecords },
-      { next: readName, partial: readTrue, level: readCount },
+      {
+        next: readName,
+        partial: readTrue,
+        level: readCount,
+        fileCount: readCount,
+        compared: readIds,
+        lacks: readLacks,
+        collectedUpTo: readStamp,
+      },
     ),
   ],
   ["MISSED", objectOf({ type: oneOf(["MISSED"]), ...envelope })],
@@ -392,7 +404,7 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
         from: readId,
         to: readId,
         upload: readLabel,
-        visited: listOf(readId, membersMax),
+        visited: readIds,
         size: readBodySize,
       },
       { label: readDigest },
@@ -521,6 +533,12 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         page: readUrl,
         readOnly: readTrue,
         compared: readCount,
+        completeness: objectOf({
+          isComplete: readBoolean,
+          uncompared: readIds,
+          lacking: readCount,
+          collectedUpTo: readStamp,
+        }),
         certifiedFrom: readCount,
         certifiedUntil: readCount,
         undoBytes: readCount,

@@ -19,7 +19,20 @@ export function assertSettled(world: World): void {
   assertBodies(live);
   assertAcknowledged(world, live);
   assertNothingBack(world, live);
+  assertCompared(world, live);
   for (const server of live) world.checks.versions.assertSettled(server);
+}
+
+/** Checks that every live server knows that it has the files of the others. */
+function assertCompared({ trace }: World, live: readonly Server[]): void {
+  for (const { process, name } of live) {
+    const open = process?.completeness?.uncompared.find((id) => live.some(({ disk }) => disk.id === id));
+    assertCheck(
+      open === undefined,
+      "pulls",
+      () => `At the end ${name} has not compared with ${trace.nameOf(open ?? "")}`,
+    );
+  }
 }
 
 /** Checks that no deleted file is back after its tombstone was dropped. */

@@ -305,6 +305,24 @@ export class History {
     }
   }
 
+  /**
+   * Checks a server that begins to claim that it has everything. Unlike one that is only `alive`, it must also have the
+   * writes of servers that are gone. Exceptions: the ring was divided, a disk was damaged, or all servers that had the write
+   * are forgotten, or in another ring.
+   */
+  handleComplete({ disk, name, process }: Server): void {
+    if (this.#wasDamaged()) return;
+    const known = new Set(process?.members.filter(({ status }) => status !== "forgotten").map(({ id }) => id));
+    for (const { record, isWhole, holders } of this.acknowledged) {
+      if (!isWhole || !holders.some(({ id }) => known.has(id))) continue;
+      assertCheck(
+        this.holds(disk, record),
+        "pulls",
+        () => `${name} claims to have everything, but lacks "${record.name}" ${record.stamp}`,
+      );
+    }
+  }
+
   /** Checks that a server which could not store an acknowledged write does not mark itself as `alive`. */
   #assertLapsed(disk: Disk, record: FileRecord): void {
     const server = this.#world.servers.find((server) => server.disk === disk);

@@ -32,6 +32,12 @@ export const fileMutants: readonly Mutant[] = [
     replace: "",
   },
   {
+    name: "a server that is alive claims to have everything",
+    file: "lib/ring/repair/completeness.ts",
+    find: "isComplete: isCurrent && uncompared.length === 0,",
+    replace: "isComplete: isCurrent,",
+  },
+  {
     name: "the clock does not follow the stamps of others",
     file: "lib/ring/replication/local_store.ts",
     find: "    clock.observe(stamp);\n",

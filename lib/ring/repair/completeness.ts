@@ -1,0 +1,150 @@
+/**
+ * Completeness: whether a server knows that it has everything.
+ *
+ * `alive` does not say that. A server that has 393 of 600 files is `alive` as soon as all others are gone: it is the best
+ * that is left. So a server keeps two facts:
+ *
+ * 1. For each member: whether it has compared with that member since it was last away, and if not, how many of the
+ *    member's files it is known to lack (`Peer.lacking`). It has compared after a pull without a failure, or if their
+ *    digests are equal. A pull also brings the facts of its source: so a member that has been dead for long is no doubt
+ *    while one server has stayed up.
+ * 2. Up to which stamp tombstones were dropped. A later file of which it has no record was not deleted.
+ *
+ * A start counts as an absence, so only the known lack and that stamp are saved. A member that is forgotten is no doubt any
+ * more, unless files are known to be lost with it.
+ *
+ * No server can know of writes on the other side of a partition, or that its own disk is an old copy if it is alone. The
+ * second fact holds then, too.
+ */
+import type { MemberId } from "../membership/member.ts";
+import type { Page } from "../message.ts";
+import type { Parts } from "../parts.ts";
+import { type Stamp, stampZero } from "../stamp.ts";
+
+/** A member, and how many of its files a server is known to lack. */
+export interface Lack {
+  readonly id: MemberId;
+  readonly files: number;
+}
+
+/** The facts that outlast a restart. Each is absent if there is nothing to say. */
+export interface SavedCompleteness {
+  readonly lacks?: readonly Lack[];
+  readonly collectedUpTo?: Stamp;
+}
+
+/** The facts of a server, as its STATUS has them. */
+export interface CompletenessReport {
+  /** Whether it is alive, and has compared with every member. */
+  readonly isComplete: boolean;
+  /** The members that may have files which it lacks. */
+  readonly uncompared: readonly MemberId[];
+  /** How many files it is known to lack, the ring's own included. During a pull, and after one that broke off, an estimate. */
+  readonly lacking: number;
+  /** A file with a greater stamp was not deleted unless there is a tombstone. */
+  readonly collectedUpTo: Stamp;
+}
+
+/** The facts that the first page of a pull has. */
+export type SourceFacts = Pick<Page, "compared" | "lacks" | "collectedUpTo">;
+
+/** What one server knows about the files that it may lack. */
+export class Completeness {
+  /** Whether the facts have changed so much that they have to be saved. */
+  isUnsaved = false;
+  readonly #parts: Parts;
+  #collectedUpTo: Stamp = stampZero;
+  #savedLacks: readonly Lack[] = [];
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** Takes over the facts of the last run. */
+  load({ lacks = [], collectedUpTo = stampZero }: SavedCompleteness = {}): void {
+    this.#collectedUpTo = collectedUpTo;
+    this.#savedLacks = lacks;
+    for (const { id, files } of lacks) this.#parts.peers.of(id).lacking = files;
+  }
+
+  /** The facts for a STATUS. `isCurrent` says whether this server may answer from its store. */
+  report({ isCurrent }: { readonly isCurrent: boolean }): CompletenessReport {
+    const { self, membership, peers } = this.#parts;
+    const uncompared = membership.all.filter(({ id, status }) => {
+      const { lacking } = peers.of(id);
+      return id !== self && lacking !== undefined && (lacking > 0 || status !== "forgotten");
+    }).map(({ id }) => id);
+    return {
+      isComplete: isCurrent && uncompared.length === 0,
+      uncompared,
+      // The members mostly have the same files.
+      lacking: Math.max(0, ...this.#lasting.lacks?.map(({ files }) => files) ?? []),
+      collectedUpTo: this.#collectedUpTo,
+    };
+  }
+
+  /** The facts for a member that begins to pull from this server. */
+  factsFor(asker: MemberId): SourceFacts {
+    const { self, membership, peers } = this.#parts;
+    const compared = membership.all.map(({ id }) => id)
+      .filter((id) => id !== self && id !== asker && peers.of(id).lacking === undefined);
+    return { ...(compared.length > 0 && { compared }), ...this.#lasting };
+  }
+
+  /** Returns the facts for a `save`; `undefined` if there are none. */
+  save(): SavedCompleteness | undefined {
+    const facts = this.#lasting;
+    this.isUnsaved = false;
+    this.#savedLacks = facts.lacks ?? [];
+    return Object.keys(facts).length === 0 ? undefined : facts;
+  }
+
+  /** This server may have missed writes of any member. */
+  noteAway(): void {
+    for (const [id] of this.#parts.peers.all) this.noteMissed(id);
+  }
+
+  /** This server may have missed writes of one member. */
+  noteMissed(id: MemberId): void {
+    this.#parts.peers.of(id).lacking ??= 0;
+  }
+
+  /** A member has so many files that this server lacks. Saves the number only when it has halved or doubled. */
+  noteLack(id: MemberId, files: number): void {
+    this.#parts.peers.of(id).lacking = files;
+    const saved = this.#savedLacks.find((lack) => lack.id === id)?.files ?? 0;
+    this.isUnsaved ||= files > 2 * saved || saved > 2 * files;
+  }
+
+  /** This server has everything that a member has. `facts` are those of the member before it sent its records. */
+  noteCompared(id: MemberId, { compared = [], lacks = [], collectedUpTo = stampZero }: SourceFacts = {}): void {
+    const { membership, peers } = this.#parts;
+    const isOpen = (id: MemberId) => membership.get(id) !== undefined && peers.of(id).lacking !== undefined;
+    for (const lack of lacks) if (lack.id !== this.#parts.self && isOpen(lack.id)) this.noteLack(lack.id, lack.files);
+    for (const other of [id, ...compared].filter(isOpen)) {
+      this.noteLack(other, 0);
+      peers.of(other).lacking = undefined;
+    }
+    this.noteCollected(collectedUpTo);
+  }
+
+  /** Tombstones up to this stamp were dropped. */
+  noteCollected(upTo: Stamp): void {
+    if (upTo <= this.#collectedUpTo) return;
+    this.#collectedUpTo = upTo;
+    this.isUnsaved = true;
+  }
+
+  /** The store has lost records by damage. So a missing record is no sign of a dropped tombstone any more. */
+  noteDamage(): void {
+    this.isUnsaved ||= this.#collectedUpTo !== stampZero;
+    this.#collectedUpTo = stampZero;
+  }
+
+  get #lasting(): SavedCompleteness {
+    const lacks = [...this.#parts.peers.all].map(([id, { lacking = 0 }]) => ({ id, files: lacking }))
+      .filter(({ files }) => files > 0);
+    const collectedUpTo = this.#collectedUpTo;
+    return { ...(lacks.length > 0 && { lacks }), ...(collectedUpTo !== stampZero && { collectedUpTo }) };
+  }
+}

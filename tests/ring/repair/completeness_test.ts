@@ -1,0 +1,146 @@
+/** Whether a server knows that it has everything. */
+import { assert, assertEquals } from "@std/assert";
+import type { Member } from "../../../lib/ring/membership/member.ts";
+import type { Page } from "../../../lib/ring/message.ts";
+import { stampZero } from "../../../lib/ring/stamp.ts";
+import { envelope, inRing, last, returning, Server } from "../harness.ts";
+import { idOf, memberOf, type Name, nameOf, recordOf } from "../sample.ts";
+import { compare, known, page, tell } from "./repair_harness.ts";
+
+/** `complete`, or the members that the server has not compared with, and how many files it lacks. */
+function stateOf(server: Server): string {
+  const { isComplete, uncompared, lacking } = server.node.completenessAt(server.now);
+  return isComplete ? "complete" : `${uncompared.map(nameOf).join(" ")}: ${lacking}`;
+}
+
+function pageWith(server: Server, from: Name, fields: Partial<Page>): void {
+  const { sequence } = last(server.sent("COMPARE", from));
+  server.hear({ type: "PAGE", ...envelope(from), sequence, records: [], ...fields });
+}
+
+function kill(server: Server, name: Name): void {
+  server.answering.delete(name);
+  for (let count = 0; count < 3; count++) server.unreachable(name, "refused");
+  assertEquals(server.member(name)?.status, "dead");
+}
+
+function restart(server: Server): Server {
+  const { type: _, stampCeiling: highestStamp, ...saved } = last(server.effectsOf("save"));
+  return new Server({ disk: server.disk, stored: { ...saved, highestStamp } }).start();
+}
+
+/** A server that had no room for two of the files of B, which is dead now. */
+function leftWithPart(): Server {
+  const server = returning(memberOf("B"));
+  server.disk.full = true;
+  page(server, "B", { records: [known(server, "a"), known(server, "b")] });
+  kill(server, "B");
+  server.advance(10_000);
+  assertEquals(server.own?.status, "alive");
+  return server;
+}
+
+const dead = (name: Name): Member => memberOf(name, { status: "dead" });
+
+Deno.test("a server that has always been alone is complete, also after a pause and a restart", () => {
+  const server = new Server().start();
+  server.pause(60_000);
+  assertEquals([stateOf(server), stateOf(restart(server))], ["complete", "complete"]);
+});
+
+Deno.test("a server stays complete while another one joins and dies, until it is away itself", () => {
+  const server = inRing();
+  server.learn("B", memberOf("B", { status: "joining" }));
+  assertEquals(stateOf(server), "complete");
+  kill(server, "B");
+  assertEquals(stateOf(server), "complete");
+  server.pause(60_000);
+  assertEquals([server.own?.status, stateOf(server)], ["alive", "B: 0"]);
+  server.step({ type: "forget", member: idOf("B") });
+  assertEquals(stateOf(server), "complete");
+});
+
+Deno.test("a server that returns is complete when it has pulled from all", () => {
+  const server = returning(memberOf("B"), memberOf("C"));
+  assertEquals(stateOf(server), "B C: 0");
+  page(server, "C");
+  assertEquals(stateOf(server), "B: 0");
+  page(server, "B");
+  assertEquals(stateOf(server), "complete");
+});
+
+Deno.test("a dead member stays a doubt unless the source of a pull has compared with it", () => {
+  for (const [fields, state] of [[{}, "C: 0"], [{ compared: [idOf("C")] }, "complete"]] as const) {
+    const server = returning(memberOf("B"), dead("C"));
+    pageWith(server, "B", fields);
+    assertEquals([server.own?.status, stateOf(server)], ["alive", state]);
+  }
+});
+
+Deno.test("a known lack outlasts the death of the other server, a restart, and `forget`", () => {
+  const server = leftWithPart();
+  assertEquals(stateOf(server), "B: 2");
+  const again = restart(server);
+  again.step({ type: "forget", member: idOf("B") });
+  assertEquals([stateOf(again), stateOf(restart(again))], ["B: 2", "B: 2"]);
+});
+
+Deno.test("a lack ends when the other server returns, and its files arrive", () => {
+  const server = leftWithPart();
+  server.disk.full = false;
+  server.answering.add("B");
+  server.learn("B", memberOf("B", { incarnation: 5 }));
+  page(server, "B", { records: [known(server, "a"), known(server, "b")] });
+  assertEquals([stateOf(server), last(server.effectsOf("save")).completeness], ["complete", undefined]);
+});
+
+Deno.test("a server that pulls from one with a lack has the same lack", () => {
+  const source = leftWithPart();
+  source.learn("C", memberOf("C", { status: "joining" }));
+  compare(source, "C");
+  const { lacks = [] } = last(source.sent("PAGE"));
+  const server = returning(memberOf("B", { status: "forgotten" }), memberOf("C"));
+  pageWith(server, "C", { lacks });
+  assertEquals(stateOf(server), "B: 2");
+});
+
+Deno.test("the lack counts down during a pull, and stays if the source dies", () => {
+  const stored = { incarnation: 1, members: [memberOf("A"), memberOf("B")], highestStamp: stampZero };
+  const server = new Server({ stored });
+  server.held.add("digest");
+  server.start();
+  server.step({ type: "digested", token: last(server.jobs("digest")).token, digests: "", fileCount: 391 });
+  pageWith(server, "B", { fileCount: 600, records: [known(server, "a"), known(server, "b")], next: "b" });
+  assertEquals(stateOf(server), "B: 207");
+  kill(server, "B");
+  assertEquals(stateOf(restart(server)), "B: 207");
+});
+
+Deno.test("the files of a page that were not fetched are a lack, even if the source does not count its files", () => {
+  const server = returning(memberOf("B"));
+  page(server, "B", { records: [recordOf("a", "a"), recordOf("b", "b")] });
+  kill(server, "B");
+  assertEquals(stateOf(server), "B: 2");
+});
+
+Deno.test("equal digests count as a comparison", () => {
+  const server = inRing("B");
+  assertEquals(stateOf(server), "B: 0");
+  tell(server, server.disk.digest);
+  assertEquals(stateOf(server), "complete");
+});
+
+Deno.test("a server remembers up to where it has dropped tombstones, until it loses a record", () => {
+  const upTo = (server: Server) => server.node.completenessAt(server.now).collectedUpTo;
+  const server = new Server().start();
+  server.collect();
+  assertEquals(upTo(server), stampZero);
+  const tombstone = recordOf("a", "", { deleted: true, stamp: stampZero });
+  server.disk.add(tombstone);
+  server.collect();
+  const again = restart(server);
+  again.damaged();
+  assert(upTo(again) > tombstone.stamp);
+  again.damaged("b");
+  assertEquals(upTo(restart(again)), stampZero);
+});
