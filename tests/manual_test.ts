@@ -1,4 +1,4 @@
-/** Types the commands of the manual: all of them into the parser, and those of two pages into a ring. */
+/** Types the commands of the manual: all of them into the parser, and those of three pages into a ring. */
 import { assert, assertEquals } from "@std/assert";
 import { changeFlags } from "../lib/cli/client/change_secret.ts";
 import { moveFiles } from "../lib/cli/client/move_command.ts";
@@ -8,8 +8,10 @@ import { parseServerCommand } from "../lib/cli/flags/server_flags.ts";
 import { manualOf } from "../lib/cli/ring_command.ts";
 import { formatInvitation } from "../lib/protocol/wire/invitation.ts";
 import { Secret } from "../lib/protocol/wire/secret.ts";
-import { type Owner, testAsOwner } from "./cli/owner.ts";
+import { listBackups } from "../lib/sync/backup/kept_backups.ts";
+import { Owner, testAsOwner } from "./cli/owner.ts";
 import { needs } from "./permission.ts";
+import { ip, Ring } from "./server/ring.ts";
 
 const root = new URL("../", import.meta.url);
 const invitation = formatInvitation(new Secret(Secret.generate()), { address: "10.0.0.1:4043", end: 1_800_000_000 });
@@ -58,9 +60,54 @@ testAsOwner("the commands of the page about undo work after a sync", async (owne
   assertEquals(Deno.readTextFileSync(owner.path("old/a.css")), "first");
 });
 
+testAsOwner("the steps for the loss of all servers keep the newer saves of a laptop", async (owner) => {
+  owner.save({ "site/index.html": "site", "Documents/plan.txt": "old", "Documents/same.txt": "same" });
+  await owner.run("sync ~/site/");
+  await owner.mirrorOnce("~/Documents --private");
+  await owner.run("backup ~/nas --keep 30 --keep-monthly 12");
+  owner.save({ "Documents/plan.txt": "newer", "Documents/added.txt": "added" });
+  await owner.mirrorOnce("~/Documents");
+  await owner.ring.server().stop();
+  owner.save({ "Documents/offline.txt": "offline" });
+
+  const secret = new Secret(Secret.generate());
+  await using ring = await Ring.start({ server: { secret, web: { ip, port: 0 } } });
+  const heir = new Owner(ring, owner.home, secret);
+  const steps = commandsUnder("docs/backups.md", "## All servers are lost");
+  assertEquals(steps.map(([name]) => name), ["restore", "mirror", "backup"]);
+  for (const [name, ...args] of steps) {
+    const words = args.join(" ").replace("/mnt/nas/ring", "~/nas");
+    if (name === "mirror") await heir.mirrorOnce(words);
+    else assertEquals((await heir.run(`${name} ${words}`)).exitCode, 0);
+  }
+  const conflict = (await heir.names()).find((name) => name.includes("(conflict")) ?? "no conflict copy";
+  const texts = {
+    "Documents/added.txt": "added",
+    "Documents/offline.txt": "offline",
+    [conflict]: "old",
+    "Documents/plan.txt": "newer",
+    "Documents/same.txt": "same",
+  };
+  await heir.assertFiles({ private: Object.keys(texts), public: ["index.html"] });
+  const backup = listBackups(owner.path("nas")).at(-1);
+  for (const folder of [owner.home, backup]) {
+    assertEquals(Object.keys(texts).map((name) => Deno.readTextFileSync(`${folder}/${name}`)), Object.values(texts));
+  }
+});
+
 /** The commands in the code blocks of a page, each as its words after `ring`. */
 function commandsIn(page: string): string[][] {
-  const text = Deno.readTextFileSync(new URL(page, root)).replaceAll("\\\n", "");
+  return commandsOf(Deno.readTextFileSync(new URL(page, root)));
+}
+
+/** As {@linkcode commandsIn}, for one section. */
+function commandsUnder(page: string, heading: string): string[][] {
+  const sections = Deno.readTextFileSync(new URL(page, root)).split(/^(?=## )/m);
+  return commandsOf(sections.find((section) => section.startsWith(heading)) ?? "");
+}
+
+function commandsOf(markdown: string): string[][] {
+  const text = markdown.replaceAll("\\\n", "");
   return [...text.matchAll(/^ *```(\w*)\n(.*?)^ *```$/gms)].filter(([, language = ""]) =>
     ["", "sh", "console", "yaml"].includes(language)
   ).flatMap(([, , block = ""]) => [...block.matchAll(commandLine)]).map(([, line = ""]) =>

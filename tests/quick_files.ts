@@ -256,6 +256,7 @@ export const quickFiles = {
   "sync/access/opened_files_test.ts": () => import("./sync/access/opened_files_test.ts"),
   "sync/access/private_ring_test.ts": () => import("./sync/access/private_ring_test.ts"),
   "sync/backup/backup_list_test.ts": () => import("./sync/backup/backup_list_test.ts"),
+  "sync/backup/kept_backups_test.ts": () => import("./sync/backup/kept_backups_test.ts"),
   "sync/deploy/other_sites_test.ts": () => import("./sync/deploy/other_sites_test.ts"),
   "sync/deploy/spared_files_test.ts": () => import("./sync/deploy/spared_files_test.ts"),
   "sync/folder/bucket_tags_test.ts": () => import("./sync/folder/bucket_tags_test.ts"),

@@ -229,3 +229,9 @@ testOnMachine("--keep keeps earlier backups by hard links, and deletes the oldes
   const mixed = await run(machine, ring, "backup", "nas");
   assertStringIncludes(mixed.stderr, "to go on with the backups in it, add --keep");
 });
+
+testOnMachine("the nightly backup of a service gets --keep-monthly", async (machine) => {
+  const { code, stdout } = await machine.run(["service", "backup", "nas", "--keep", "30", "--keep-monthly", "12"]);
+  assertEquals(code, 0);
+  assertMatch(stdout, /^ExecStart=.* backup \S+\/nas --keep 30 --keep-monthly 12 --quiet$/m);
+});

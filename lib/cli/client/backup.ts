@@ -1,9 +1,12 @@
 /** `ring backup`: makes a local folder equal to the ring (`lib/sync/backup/backup.ts`). */
-import { makeBackup } from "../../sync/backup/backup.ts";
+import { isOwnFile } from "../../protocol/records/name.ts";
+import { localAddressOf } from "../../ring/address.ts";
+import { makeBackup, retentionOf } from "../../sync/backup/backup.ts";
 import { planBackup } from "../../sync/backup/backup_plan.ts";
 import { reportBackup } from "../../sync/backup/backup_report.ts";
+import type { NextFiles } from "../../sync/backup/next_files.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { numberText, sizeText } from "../../sync/words.ts";
+import { countText, namesText, numberText, shellWord, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
@@ -13,7 +16,7 @@ import { Tally } from "./tally.ts";
 /** Makes a backup, and prints its last line. */
 export async function backUp(
   context: ClientContext,
-  { folder, keep, yes, dryRun }: ClientAction & { type: "backup" },
+  { folder, keep, keepMonthly, yes, dryRun }: ClientAction & { type: "backup" },
 ): Promise<Outcome> {
   const { secret } = await context.connectOptions();
   if (secret?.user !== undefined) {
@@ -23,12 +26,16 @@ export async function backUp(
     );
   }
   if (dryRun) {
-    const { wanted, deleted } = await planBackup(context, { folder, keep });
+    const { next, wanted, deleted } = await planBackup(context, {
+      folder,
+      retention: retentionOf({ keep, keepMonthly }),
+    });
     const planned = printPlanned(context, [
       ...wanted.map(({ name, size }) => ({ type: "get", name, size } as const)),
       ...deleted.map((name) => ({ type: "delete", name } as const)),
     ]);
-    return { exitCode: exitCode.done, json: { command: "backup", folder, ...planned } };
+    const lack = reportLack(context, { next, folder });
+    return { exitCode: exitCode.done, json: { command: "backup", folder, ...planned, ...lack } };
   }
   const tally = new Tally(context);
   // A user at a terminal sees a failure there, and its cause may be a typing error.
@@ -37,23 +44,55 @@ export async function backUp(
       await reportBackup(context, { folder, failure });
     }
   };
-  const backup = await makeBackup(context, { folder, keep, yes, tally }).catch(async (error) => {
+  const backup = await makeBackup(context, { folder, keep, keepMonthly, yes, tally }).catch(async (error) => {
     if (error instanceof LocalError) await report(context.explain(error));
     throw error;
   });
   const { failures: { length: failed }, doneCount: got } = tally;
   await report(failed === 0 ? undefined : `${numberText(failed)} of its files could not be saved`);
   const { bytes, deleted } = backup;
-  const same = backup.fileCount - got - failed;
+  const lack = reportLack(context, backup);
+  const keptCount = lack.kept?.length ?? 0;
+  const same = Math.max(0, backup.fileCount - got - failed - keptCount);
   const counts = [
     `${numberText(got)} new or changed (${sizeText(bytes)})`,
     `${numberText(deleted.length)} deleted`,
     `${numberText(same)} unchanged`,
+    ...(keptCount === 0 ? [] : [`${numberText(keptCount)} kept`]),
     ...(failed === 0 ? [] : [`${numberText(failed)} missing`]),
   ];
   context.print(`${backup.folder}: ${counts.join(", ")}`);
   return {
     exitCode: failed === 0 ? exitCode.done : exitCode.failed,
-    json: { command: "backup", folder: backup.folder, files: tally.files, deleted, same },
+    json: { command: "backup", folder: backup.folder, files: tally.files, deleted, same, ...lack },
   };
+}
+
+/** Says which files the backup keeps, and why its server may lack some. Returns the properties for `--json`. */
+function reportLack(
+  context: ClientContext,
+  { next, folder }: { readonly next: NextFiles; readonly folder: string },
+): { readonly kept?: readonly string[]; readonly uncompared?: readonly string[] } {
+  const { address, members, compared, completeness } = next.ring.status;
+  const server = localAddressOf(address);
+  const kept = next.kept.map(({ name }) => name).filter((name) => !isOwnFile(name));
+  const uncompared = members.filter(({ id }) => completeness?.uncompared.includes(id))
+    .map(({ name, address }) => name ?? localAddressOf(address));
+  if (uncompared.length > 0) {
+    const { lacking = 0 } = completeness ?? {};
+    const others = uncompared.join(", ");
+    // A server that is joining has passed on the list of another one.
+    if (lacking > 0 && compared === undefined) {
+      context.note(
+        `${server} lacks about ${countText(lacking, ["file", "files"])} of ${others}; the backup may lack them, too`,
+      );
+    } else context.remark(`${server} has not caught up with ${others} since it was away; the backup may lack files`);
+  }
+  if (kept.length > 0) {
+    context.note(
+      `The backup keeps ${countText(kept.length, ["file", "files"])} that ${server} lacks, or has only in an older ` +
+        `version${namesText(kept)}. If no other server has them: ring restore / --from ${shellWord(folder)}`,
+    );
+  }
+  return { ...(kept.length > 0 && { kept }), ...(uncompared.length > 0 && { uncompared }) };
 }

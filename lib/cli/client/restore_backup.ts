@@ -2,7 +2,8 @@
  * `ring restore NAME --from FOLDER`: brings files back from a backup (`lib/sync/backup/`), with their types, dates, permissions and
  * metadata:
  *
- * 1. It reads the files of the backup, and leaves out those that are damaged.
+ * 1. It reads the files of the backup, and leaves out those that are damaged. It names the files that are newer in the
+ *    ring, and at a terminal asks whether to replace them.
  * 2. The ring (`lib/sync/backup/backup_privacy.ts`) and private folders become private, and so do newer files whose password the backup removes.
  * 3. The files are uploaded, and become live at one moment.
  * 4. Empty folders and the properties of WebDAV follow.
@@ -15,6 +16,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import { askBeforeRules } from "../../sync/access/readers_report.ts";
 import type { BackedFile } from "../../sync/backup/backup_list.ts";
 import { keepProtected } from "../../sync/backup/backup_passwords.ts";
@@ -23,7 +25,7 @@ import { readBackupReaders } from "../../sync/backup/backup_readers.ts";
 import { checkRestored, chooseRestored, openBackup } from "../../sync/backup/restore_plan.ts";
 import { sendAll } from "../../sync/send/send.ts";
 import { stepOfLine, type Upload } from "../../sync/send/step.ts";
-import { numberText, sizeText } from "../../sync/words.ts";
+import { countText, numberText, sizeText } from "../../sync/words.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { showPlace } from "./place.ts";
@@ -35,7 +37,7 @@ const ownAtOnce = 64;
 /** Brings back a file, a folder, or everything (`/`). */
 export async function restoreBackup(
   context: ClientContext,
-  { name, folder: given, dryRun }: ClientAction & { type: "restoreBackup" },
+  { name, folder: given, dryRun, yes }: ClientAction & { type: "restoreBackup" },
 ): Promise<Outcome> {
   // Fails early if the secret or the certificates cannot be read.
   const { secret } = await context.connectOptions();
@@ -62,7 +64,11 @@ export async function restoreBackup(
   const readersOf = await readBackupReaders(folder, backed);
   const mayClose = name === "/" && secret !== undefined && secret.user === undefined;
   const privacy = planRestoredPrivacy(backed, { status, mayClose });
-  const files = chosen.files.filter(({ path }) => !damaged.has(join(folder, path)));
+  const whole = chosen.files.filter(({ path }) => !damaged.has(join(folder, path)));
+  const newer = whole.map(({ name }) => name).filter((name) => chosen.newer.has(name));
+  for (const name of newer) context.note(`${quoteText(name)} is newer in the ring than in the backup`);
+  const keepsNewer = newer.length > 0 && !dryRun && !yes && Deno.stdin.isTerminal() && !confirm(newerQuestion(newer));
+  const files = keepsNewer ? whole.filter(({ name }) => !chosen.newer.has(name)) : whole;
   const taskOf = (file: BackedFile) => {
     const { name, path, size, contentType, modified, more } = file;
     const facts = { contentType, modified, ...optional("more", more) };
@@ -74,7 +80,10 @@ export async function restoreBackup(
   uploads.noteFound({ files: [], wrong: [], skipped: [], excluded: [], failures, places: chosen.places });
   const conclude = (summary: (putCount: number) => string) => {
     const { json, ...outcome } = uploads.conclude(checked.length, { summary });
-    return { ...outcome, json: { ...json, command: "restore", name, from: folder, same } };
+    return {
+      ...outcome,
+      json: { ...json, command: "restore", name, from: folder, same, ...(newer.length > 0 && { newer }) },
+    };
   };
   if (dryRun) {
     for (const { name, size } of tasks) {
@@ -114,9 +123,16 @@ export async function restoreBackup(
   });
   await uploads.change(steps, { path: folder, mode: "whole", status });
   if (!uploads.canRetry) await context.ask((client) => putOwn(client, others));
-  const outcome = conclude((putCount) => `${folder}: ${numberText(putCount)} restored, ${numberText(same)} unchanged`);
+  const left = keepsNewer ? `, ${numberText(newer.length)} newer in the ring` : "";
+  const outcome = conclude((putCount) =>
+    `${folder}: ${numberText(putCount)} restored, ${numberText(same)} unchanged${left}`
+  );
   const { putNames: names, hasReplaced } = uploads;
   return await showPlace(context, { outcome, names, hasReplaced, question });
+}
+
+function newerQuestion({ length }: readonly string[]): string {
+  return `Replace ${countText(length, ["newer file", "newer files"])}? If not, only the others are restored.`;
 }
 
 /** Stores files of the ring's own, such as the markers of empty folders. */

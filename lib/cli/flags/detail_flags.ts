@@ -39,6 +39,13 @@ export const detailFlags: readonly DetailFlag[] = [
     needs: ["backup"],
     isOnlyShort: true,
   },
+  {
+    name: "keep-monthly",
+    value: "NUMBER",
+    help: "keep the last backup of each of this many months, also with --keep",
+    needs: ["backup"],
+    isOnlyShort: true,
+  },
   { ...dryRunFlag, needs: ["put", "sync", "mirror", "publish", "get", "delete", "backup", "undo", "restore", "purge"] },
   { name: "watch", help: "repeat whenever a file in the folder changes", needs: ["sync"] },
   {

@@ -34,7 +34,7 @@ ring service: run a server, a nightly backup or a mirror as a service of the sys
 Usage
   sudo ring service --install --ip 10.0.0.1       the first server of a ring
   sudo ring service --install --join INVITATION   another one
-  sudo ring service backup /mnt/nas/ring --keep 30 --install
+  sudo ring service backup /mnt/nas/ring --keep 30 --keep-monthly 12 --install
 
 The flags are those of \`ring server\`. --install adds them to the settings in
 /etc/ring.env, writes a unit for systemd, and starts the server. Its files are stored in

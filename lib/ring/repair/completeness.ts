@@ -48,7 +48,7 @@ export interface CompletenessReport {
 /** The facts that the first page of a pull has. */
 export type SourceFacts = Pick<Page, "compared" | "lacks" | "collectedUpTo">;
 
-/** What one server knows about the files that it may lack. */
+/** The facts of one server about the files that it may lack. */
 export class Completeness {
   /** Whether the facts have changed so much that they have to be saved. */
   isUnsaved = false;

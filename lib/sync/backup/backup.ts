@@ -5,12 +5,14 @@
  *   backup (`backup_list.ts`), with the SHA-256 of each file.
  * - The next backup gets only files whose SHA-256 has changed. If the list does not tell what a local file has, as after
  *   an interrupted backup, the file is read.
+ * - A file that the server lacks stays, unless it was deleted (`next_files.ts`).
+ * - The list calls a file complete only when the file is on the disk.
  * - With `--keep`, each backup has a folder of its own (`kept_backups.ts`).
  *
  * Not in a backup: files in buckets, keys, mounts, locks, previews, and older versions.
  */
 import { hash } from "node:crypto";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
@@ -21,23 +23,34 @@ import { foldersOf, quoteText } from "../../protocol/records/name.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { diskError } from "../../storage/disk_error.ts";
 import { StoreFullError } from "../../storage/store.ts";
-import { realPath, userFolder } from "../../system/files.ts";
+import { readableNames, realPath, userFolder } from "../../system/files.ts";
 import { system } from "../../system/system.ts";
 import { type DiskRules, findDiskRules, pathOn } from "../folder/disk_paths.ts";
 import { assertDiskMounted } from "../folder/known_disks.ts";
-import { writePrivateList } from "../folder/private_list.ts";
+import { privateListName, writePrivateList } from "../folder/private_list.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { keptPathIn, removeAtInterrupt, removePartsIn } from "../folder/part_files.ts";
-import { removeIfExists } from "../folder/write_file.ts";
+import { exists, removeIfExists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { isDrasticDeletion } from "../plan.ts";
 import { currentVersion, receive } from "../receive.ts";
 import type { Progress, Report } from "../report.ts";
 import { findRecord } from "../ring_files.ts";
-import { countText, numberText, sizeText } from "../words.ts";
-import { type BackedFile, readBackupList, readServers, writeBackupList } from "./backup_list.ts";
-import { backedFile, listRing, placeFiles } from "./backup_records.ts";
-import { beginBackup, closeFolder, finishBackup, listBackups, nextOrder } from "./kept_backups.ts";
+import { countText, numberText, shellWord, sizeText } from "../words.ts";
+import { type BackedFile, readBackupList, readServers, stampOf, writeBackupList } from "./backup_list.ts";
+import { protectKept } from "./backup_passwords.ts";
+import { backedFile, placeFiles } from "./backup_records.ts";
+import { syncPaths } from "./disk_syncs.ts";
+import {
+  beginBackup,
+  closeFolder,
+  finishBackup,
+  listBackups,
+  nextOrder,
+  pruneBackups,
+  type Retention,
+} from "./kept_backups.ts";
+import { findNextFiles, type NextFiles } from "./next_files.ts";
 
 /** A file is saved under this name in the folder of the backup until it is complete. */
 const partName = ".ring-0.part";
@@ -72,6 +85,8 @@ export interface BackupOptions {
   readonly folder: string;
   /** How many backups are kept, each in a folder of its own. */
   readonly keep: number | undefined;
+  /** For how many months the last backup is kept. */
+  readonly keepMonthly?: number | undefined;
   /** Whether the backup may lose most of its files. */
   readonly yes: boolean;
   readonly tally: BackupTally;
@@ -79,7 +94,7 @@ export interface BackupOptions {
 
 /** A finished backup. */
 export interface MadeBackup {
-  /** With `keep`, a folder within the one of the options. */
+  /** If several are kept, a folder within the one of the options. */
   readonly folder: string;
   /** How many files it has, or should have; without the ring's own. */
   readonly fileCount: number;
@@ -87,30 +102,42 @@ export interface MadeBackup {
   readonly bytes: number;
   /** The names of the files that were removed. */
   readonly deleted: readonly string[];
+  /** The last comparison with the ring. */
+  readonly next: NextFiles;
 }
 
-/** Makes a folder equal to the ring. */
-export async function makeBackup(
-  context: Remote & Report,
-  { folder, keep, yes, tally }: BackupOptions,
-): Promise<MadeBackup> {
+/** Which backups stay; `undefined` if there is only one. */
+export function retentionOf({ keep, keepMonthly }: Pick<BackupOptions, "keep" | "keepMonthly">): Retention | undefined {
+  return (keep ?? keepMonthly) === undefined ? undefined : { last: keep ?? 0, monthly: keepMonthly ?? 0 };
+}
+
+/** Makes a folder equal to the ring. Returns when the backup is on the disk. */
+export async function makeBackup(context: Remote & Report, options: BackupOptions): Promise<MadeBackup> {
+  const { folder, yes, tally } = options;
+  const retention = retentionOf(options);
   assertDiskMounted(folder);
   await makeFolder(folder);
   using _lock = lockFolder(folder);
+  if (retention === undefined) return { ...await new Backup(context, { folder, tally }).update({ yes }), folder };
   const backup = new Backup(context, {
-    folder: keep === undefined ? folder : await beginBackup(folder, context),
-    order: keep === undefined ? undefined : nextOrder(folder),
+    folder: await beginBackup(folder, context),
+    series: { order: nextOrder(folder), last: listBackups(folder).at(-1) },
     tally,
   });
   const result = await backup.update({ yes });
-  if (keep === undefined) return { ...result, folder };
+  const finished = await finishBackup(folder);
   // An earlier backup may have the last good copy of a file that this one lacks.
-  return { ...result, folder: finishBackup(folder, { keep: backup.isComplete ? keep : Infinity, now: Date.now() }) };
+  if (backup.isComplete) pruneBackups(finished, retention);
+  return { ...result, folder: finished };
 }
 
 async function makeFolder(path: string): Promise<void> {
   try {
+    const parents: string[] = [];
+    for (let at = resolve(path); !exists(at) && at !== dirname(at); at = dirname(at)) parents.push(dirname(at));
     await Deno.mkdir(path, { recursive: true, mode: folderMode });
+    // A folder that its user may not read cannot be synced.
+    for (const parent of parents) if (readableNames(parent).length > 0) await syncPaths(parent);
   } catch (cause) {
     throw localFailure(cause, `create the folder ${quoteText(path)}`);
   }
@@ -135,26 +162,38 @@ function openLockFile(folder: string): Deno.FsFile {
 /** Fewer files may be replaced by others without a question, such as the daily dumps of a database. */
 const replacedMin = 4;
 
+/** The place of a backup among kept ones. */
+interface Series {
+  readonly order: number;
+  /** The folder of the backup before it. */
+  readonly last: string | undefined;
+}
+
 /** A folder that becomes equal to the ring. */
 class Backup {
   readonly #context: Remote & Report;
   readonly #folder: string;
-  readonly #order: number | undefined;
+  readonly #series: Series | undefined;
+  /** The folders that may have the files of the last backup. Without hard links, a new folder is empty. */
+  readonly #sources: readonly string[];
   /** The files as they will be in the list, by their names. */
   readonly #files = new Map<string, BackedFile>();
   readonly #tally: BackupTally;
-  /** The files that were deleted in the ring since it was listed. */
+  /** The paths that have changed since the list was written. */
+  readonly #unsynced = new Set<string>();
+  /** The files that the server has listed, and then did not have: they were deleted, or another server has answered. */
   #gone: BackedFile[] = [];
   #servers: readonly string[] | undefined;
   #bytes = 0;
 
   constructor(
     context: Remote & Report,
-    { folder, order, tally }: Pick<BackupOptions, "folder" | "tally"> & { readonly order: number | undefined },
+    { folder, series, tally }: Pick<BackupOptions, "folder" | "tally"> & { readonly series?: Series },
   ) {
     this.#context = context;
     this.#folder = folder;
-    this.#order = order;
+    this.#series = series;
+    this.#sources = series?.last === undefined ? [folder] : [folder, series.last];
     this.#tally = tally;
   }
 
@@ -167,50 +206,88 @@ class Backup {
     removeIfExists(join(this.#folder, partName));
     const first = await readBackupList(this.#folder) ?? await this.#begin();
     const disk = await findDiskRules(this.#folder);
-    const known = await readServers(this.#folder);
+    this.#servers = await readServers(this.#folder);
     // A file that is gone when its turn comes may have been moved, so the ring is listed again.
     for (let [before, listings] = [first, 1];; listings++) {
-      const ring = await this.#context.ask(listRing);
-      const files = placeFiles(ring.records, disk);
-      const isOtherRing = known?.some((id) => ring.servers.includes(id)) === false;
-      if (!yes && isOtherRing) assertNothingLost(this.#folder, { before: first, after: files });
+      const last = { files: before, servers: this.#servers, folders: this.#sources };
+      const next = await this.#context.ask((client) => findNextFiles(client, last));
+      const kept = await protectKept(next, { folder: this.#series?.last ?? this.#folder, before });
+      const files = placeFiles([...kept, ...next.current], disk);
+      if (!yes && next.isOtherRing) this.#assertNothingLost(first, files);
       if (!yes) this.#assertIntended(first, files);
-      this.#servers = ring.servers;
-      await this.#makeEqual(files, { before, places: ring.places, disk });
+      this.#servers = next.ring.status.members.map(({ id }) => id);
+      await this.#makeEqual(files, { before, kept, places: next.places, disk });
       if (this.#gone.length > 0 && listings < listingsMax) {
         before = [...this.#files.values()];
         continue;
       }
-      for (const file of this.#gone) this.#forget(file);
+      // The next backup finds out whether they were deleted.
+      for (const file of this.#gone) await this.#keep({ ...file, isPending: true });
       this.#makeFolders(disk);
+      // All its folders are new.
+      if (this.#series !== undefined) { for (const { path } of files) this.#unsynced.add(dirname(path)); }
       await this.#writeList();
-      for (const sentence of ring.missing) this.#context.remark(sentence);
+      for (const sentence of next.ring.missing) this.#context.remark(sentence);
       const saved = [...this.#files.values()].filter(({ text }) => text === undefined);
-      const deleted = outdated(first, saved).map(({ name }) => name);
-      return { fileCount: saved.length, bytes: this.#bytes, deleted };
+      const deleted = first.filter(({ name, text }) => text === undefined && !this.#files.has(name));
+      return { fileCount: saved.length, bytes: this.#bytes, deleted: deleted.map(({ name }) => name), next };
     }
   }
 
-  /** Changes the folder from the files `before` to those of the ring. `places` are the private ones. */
+  /** Changes the folder from the files `before` to `files`, which include the `kept` ones. `places` are private. */
   async #makeEqual(
     files: readonly BackedFile[],
-    { before, places, disk }: { before: readonly BackedFile[]; places: readonly string[]; disk: DiskRules },
+    { before, kept, places, disk }: Record<"before" | "kept", readonly BackedFile[]> & {
+      readonly places: readonly string[];
+      readonly disk: DiskRules;
+    },
   ): Promise<void> {
-    const old = outdated(before, files);
+    const keptPaths = new Map(kept.map(({ name, path }) => [name, path]));
+    const current = files.filter(({ name }) => !keptPaths.has(name));
+    const old = outdated(before.filter(({ name }) => !keptPaths.has(name)), files);
     this.#files.clear();
     this.#gone = [];
     this.#assertNoLinks([...old, ...files]);
-    this.#followMoves(old, files.filter(({ text }) => text === undefined));
+    for (const file of files) if (keptPaths.has(file.name)) await this.#keep(file, keptPaths.get(file.name));
+    this.#followMoves(old, current.filter(({ text }) => text === undefined));
     for (const { path } of old) this.#remove(path);
-    const wanted = await this.#compare(files, before);
+    const wanted = await this.#compare(current, before);
     if (wanted.length > 0) await this.#writeList();
     // First: `ring put` also keeps the files of an interrupted backup private.
     await writePrivateList(this.#folder, {
       places: places.map((place) => this.#files.get(place)?.path ?? pathOn(disk, place)),
       from: "",
     });
+    this.#unsynced.add(privateListName);
     await this.#get(wanted);
     removePartsIn(this.#folder);
+  }
+
+  /** Keeps the content that the backup has for a file, at the path `from`. Leaves the file out if there is none. */
+  async #keep(file: BackedFile, from = file.path): Promise<void> {
+    const { isPending, ...line } = file;
+    const { name, path, text } = line;
+    if (text !== undefined) return void (isPending ? this.#files.delete(name) : this.#files.set(name, file));
+    const [place, part] = [join(this.#folder, path), join(this.#folder, partName)];
+    const source = this.#sources.find((folder) => statOf(join(folder, from))?.isFile);
+    if (source === undefined) return void this.#files.delete(name);
+    try {
+      if (source !== this.#folder) {
+        await Deno.copyFile(join(source, from), part);
+        this.#place(part, file);
+      } else if (from !== path) {
+        Deno.renameSync(join(source, from), place);
+        this.#unsynced.add(path);
+      }
+      if (isPending) this.#unsynced.add(path);
+      // The version in a pending line may not have arrived.
+      this.#files.set(
+        name,
+        isPending ? { ...line, size: Deno.statSync(place).size, sha256: await hashFile(place) } : file,
+      );
+    } catch (error) {
+      throw localFailure(error, `write ${quoteText(place)}`);
+    }
   }
 
   /** Begins a backup in an empty folder. */
@@ -231,8 +308,8 @@ class Backup {
   }
 
   /**
-   * Throws if the ring has lost most of its files, also if it has others instead: perhaps it was set up again, or the wrong
-   * folder was deployed. Renamed files are not lost, and neither are the assets of a site's earlier build.
+   * Throws if most files were deleted, also if the ring has others instead: perhaps the wrong folder was deployed.
+   * Renamed files are not lost, and neither are the assets of a site's earlier build.
    */
   #assertIntended(before: readonly BackedFile[], after: readonly BackedFile[]): void {
     const [old = [], files = []] = [before, after].map((list) => list.filter(({ text }) => text === undefined));
@@ -245,8 +322,25 @@ class Backup {
     const loss = hasShrunk ? `only ${numberText(files.length)}` : `lacks ${numberText(lost.length)} of them`;
     throw new LocalError(
       `The backup stays as it is: it has ${countText(old.length, ["file", "files"])}, and the ring ${loss}. ` +
-        `If that is right, add --yes; to bring the files back: ring restore / --from ${this.#folder}`,
+        `If that is right, add --yes; to bring the files back: ${this.#restoreCommand}`,
     );
+  }
+
+  /** Throws if the backup of one ring would lose a file to another ring. */
+  #assertNothingLost(before: readonly BackedFile[], after: readonly BackedFile[]): void {
+    const contents = new Set(after.map(({ sha256 }) => sha256));
+    const lost = before.find(({ text, sha256 }) => text === undefined && !contents.has(sha256));
+    if (lost === undefined) return;
+    throw new LocalError(
+      `The backup stays as it is: it is of a ring with other servers, and would lose ${quoteText(lost.name)}. ` +
+        `For another ring, use another folder. If this one has taken its place, add --yes, or bring the files back: ` +
+        this.#restoreCommand,
+    );
+  }
+
+  /** The command that restores the last backup. */
+  get #restoreCommand(): string {
+    return `ring restore / --from ${shellWord(this.#series?.last ?? this.#folder)}`;
   }
 
   /** Throws if a folder of these files has become a symbolic link: the backup would change files outside its folder. */
@@ -267,6 +361,7 @@ class Backup {
       try {
         Deno.mkdirSync(dirname(place), { recursive: true });
         Deno.renameSync(join(this.#folder, source.path), place);
+        this.#unsynced.add(path);
       } catch (error) {
         // The file is missing, or another one is in the way. It is downloaded then.
         if (!isMissing(error) && !(error instanceof Deno.errors.AlreadyExists)) {
@@ -301,6 +396,8 @@ class Backup {
     const isKnown = known !== undefined && !known.isPending && hasDate(info, known.modified);
     const sha256 = isKnown ? known.sha256 : await hashFile(path, info.size);
     if (sha256 !== file.sha256) return undefined;
+    // An interrupted backup has not synced it.
+    if (!isKnown) this.#unsynced.add(file.path);
     if (!hasDate(info, file.modified)) {
       // Earlier backups may have the same file by a hard link, and keep its date.
       const part = join(this.#folder, partName);
@@ -316,6 +413,7 @@ class Backup {
     Deno.utimeSync(part, new Date(), new Date(modified));
     Deno.mkdirSync(dirname(place), { recursive: true });
     Deno.renameSync(part, place);
+    this.#unsynced.add(path);
   }
 
   /** Gets files. If others change some of them meanwhile, gets those again. */
@@ -356,14 +454,22 @@ class Backup {
       const { file } = result;
       try {
         if (result.type === "failed") throw result.error;
+        const { sha256, stamp = stampOf(file) } = result.answer;
+        // Another server has answered. The folder may have a newer version than that.
+        if (sha256 !== file.sha256 && stamp < stampOf(file)) {
+          this.#gone.push(file);
+          continue;
+        }
         // One of the ring's own files is only text in the list.
         const saved = file.text === undefined
           ? file
           : { ...file, text: new TextDecoder().decode(Deno.readFileSync(part)) };
         if (file.text === undefined) this.#place(part, file);
-        const { sha256 } = result.answer;
         if (sha256 === file.sha256) this.#note(saved);
-        else changed.push({ ...saved, sha256 });
+        else {
+          changed.push({ ...saved, sha256, stamp });
+          this.#files.set(file.name, { ...file, stamp, isPending: true });
+        }
       } catch (error) {
         if (error instanceof RingError && error.kind === "notFound") this.#gone.push(file);
         else this.#failToSave(file, error);
@@ -390,11 +496,11 @@ class Backup {
       const wanted: BackedFile[] = [];
       for (const got of changed) {
         const record = await findRecord(client, got.name);
-        if (record === undefined) {
+        if (record === undefined || record.stamp < stampOf(got)) {
           this.#gone.push(got);
           continue;
         }
-        const file = { ...backedFile(record), path: got.path, ...optional("text", got.text) };
+        const file = { ...backedFile(record), stamp: record.stamp, path: got.path, ...optional("text", got.text) };
         if (file.sha256 !== got.sha256) wanted.push(file);
         else {
           const path = join(this.#folder, file.path);
@@ -416,14 +522,9 @@ class Backup {
     this.#context.printFile(`got ${name} ${sizeText(size)}`);
   }
 
-  /** Leaves out a file that was deleted in the ring meanwhile. */
-  #forget({ name, path, text }: BackedFile): void {
-    this.#files.delete(name);
-    if (text === undefined) this.#remove(path);
-  }
-
   /** Removes a file, and the folders that are empty then. */
   #remove(path: string): void {
+    this.#unsynced.add(dirname(path));
     try {
       Deno.removeSync(join(this.#folder, path));
     } catch (error) {
@@ -446,9 +547,12 @@ class Backup {
     for (const name of this.#files.keys()) {
       const place = placeOf(name);
       if (!place?.endsWith("/")) continue;
-      const path = join(this.#folder, pathOn(disk, place.slice(0, -1)));
+      const folder = pathOn(disk, place.slice(0, -1));
+      const path = join(this.#folder, folder);
       try {
+        if (exists(path)) continue;
         Deno.mkdirSync(path, { recursive: true });
+        this.#unsynced.add(folder);
       } catch (error) {
         // A file of the same name is in the way: the list still has the folder.
         if (!(error instanceof Deno.errors.AlreadyExists)) {
@@ -458,21 +562,12 @@ class Backup {
     }
   }
 
+  /** Syncs the files, and then writes the list. One sync of each file when it arrives would take several times as long. */
   async #writeList(): Promise<void> {
-    await writeBackupList(this.#folder, this.#files.values(), { order: this.#order, servers: this.#servers });
+    await syncPaths(this.#folder, this.#unsynced);
+    this.#unsynced.clear();
+    await writeBackupList(this.#folder, this.#files.values(), { order: this.#series?.order, servers: this.#servers });
   }
-}
-
-/** Throws if the backup of one ring would lose a file to another ring. */
-function assertNothingLost(folder: string, { before, after }: Record<"before" | "after", readonly BackedFile[]>): void {
-  const contents = new Set(after.map(({ sha256 }) => sha256));
-  const lost = before.find(({ text, sha256 }) => text === undefined && !contents.has(sha256));
-  if (lost === undefined) return;
-  throw new LocalError(
-    `The backup stays as it is: it is of a ring with other servers, and would lose ${quoteText(lost.name)}. ` +
-      `For another ring, use another folder. If this one has taken its place, add --yes, or bring the files back: ` +
-      `ring restore / --from ${folder}`,
-  );
 }
 
 /** The files on the disk whose paths none of the new files has. */

@@ -4,7 +4,7 @@
  *
  * ```
  * {"ringbackup":1,"made":"2026-12-21T01:00:04.117Z","lines":4,"about":"…"}
- * {"name":"index.html","size":812,"sha256":"9f86…","type":"text/html; charset=utf-8","modified":"2026-12-19T…"}
+ * {"name":"index.html","size":812,"sha256":"9f86…","stamp":"019b…","type":"text/html","modified":"2026-12-19T…"}
  * {"name":"hr/may.txt",…,"facts":{"acl":"private","meta":{"author":"Ada"}}}
  * {"name":"about","path":"about.file",…}
  * {"name":"_ring/folders/photos/new","size":0,…,"text":""}
@@ -12,10 +12,12 @@
  *
  * `path` is there if the file has another path in the folder than its name in the ring (`lib/sync/folder/disk_paths.ts`). `text` is the
  * content of one of the ring's own files, which has no file in the folder: this one is the marker of an empty folder.
- * `pending` marks a file that had not arrived when the list was written: its path may have another content.
+ * `pending` marks a file that had not arrived when the list was written: its path may have another content. `lost`
+ * marks a file that the ring has lost although nobody deleted it (`next_files.ts`).
  *
  * `lines` shows whether the list was cut off: its last lines say which folders are private. Kept backups are sorted by
- * `order`, or else by `made`. `servers` tells one ring from another. Earlier releases write none of these three.
+ * `order`, or else by `made`. `servers` tells one ring from another. Earlier releases may write none of these three, and
+ * write no `stamp`.
  */
 import { join } from "node:path";
 import {
@@ -25,6 +27,7 @@ import {
   readCount,
   readDigest,
   readName,
+  readStamp,
   readTrue,
   textThat,
 } from "../../protocol/field.ts";
@@ -32,10 +35,13 @@ import { withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import { type Stamp, stampAt } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { readLines } from "../folder/read_file.ts";
-import { saveFile } from "../folder/part_files.ts";
+import { partPathBeside, placePart, removeAtInterrupt, writePart } from "../folder/part_files.ts";
+import { removeIfExists } from "../folder/write_file.ts";
 import { LocalError, localFailure } from "../local_error.ts";
+import { syncPaths } from "./disk_syncs.ts";
 
 /** The name of the file. */
 export const backupListName = ".ringbackup";
@@ -60,6 +66,8 @@ export interface BackedFile {
   /** In bytes. */
   readonly size: number;
   readonly sha256: string;
+  /** The stamp of its record in the ring; see {@linkcode stampOf}. */
+  readonly stamp?: Stamp;
   readonly contentType: string;
   /** In milliseconds since 1970. */
   readonly modified: number;
@@ -69,6 +77,13 @@ export interface BackedFile {
   readonly text?: string;
   /** Present, and true, if the file had not arrived when the list was written. */
   readonly isPending?: true;
+  /** Present, and true, if a complete server had no record of it. A later `ring gc` is not the reason for that. */
+  readonly isLost?: true;
+}
+
+/** The stamp of a file. In the list of an earlier release, its date stands in: it was not written before that. */
+export function stampOf({ stamp, modified }: BackedFile): Stamp {
+  return stamp ?? stampAt(modified);
 }
 
 const readDateText = textThat((text) => !Number.isNaN(Date.parse(text)), "a date");
@@ -80,7 +95,9 @@ const readLine = objectOf(
     path: readName,
     facts: readFacts,
     text: textThat(() => true, "text"),
+    stamp: readStamp,
     pending: readTrue,
+    lost: readTrue,
   },
 );
 
@@ -97,13 +114,23 @@ interface Heading {
   readonly servers?: readonly string[] | undefined;
 }
 
-/** Writes the list of a backup into its folder. */
+/** Writes the list of a backup into its folder. Returns when it is on the disk. */
 export async function writeBackupList(
   folder: string,
   files: Iterable<BackedFile>,
   heading: Heading = {},
 ): Promise<void> {
-  await saveFile(join(folder, backupListName), linesOf([...files], heading));
+  const path = join(folder, backupListName);
+  const part = partPathBeside(path);
+  using _ = removeAtInterrupt(() => part);
+  try {
+    await writePart(part, { body: linesOf([...files], heading), kept: undefined, syncs: true });
+    placePart(part, path);
+  } catch (error) {
+    removeIfExists(part);
+    throw localFailure(error, `write ${quoteText(path)}`);
+  }
+  await syncPaths(folder);
 }
 
 /** The servers of the ring that a backup was made of; `undefined` if its list does not say. Read the list itself first. */
@@ -140,17 +167,20 @@ async function* linesOf(files: readonly BackedFile[], { order, servers }: Headin
   yield encoder.encode(`${lines.join("\n")}\n`);
 }
 
-function lineOf({ name, path, size, sha256, contentType, modified, more, text, isPending }: BackedFile): string {
+function lineOf(file: BackedFile): string {
+  const { name, path, size, sha256, stamp, contentType, modified, more, text, isPending, isLost } = file;
   return JSON.stringify({
     name,
     ...(path !== name && { path }),
     size,
     sha256,
+    stamp,
     type: contentType,
     modified: new Date(modified),
     ...(more !== undefined && { facts: JSON.parse(more) }),
     ...(text !== undefined && !isPending && { text }),
     ...(isPending && { pending: true }),
+    ...(isLost && { lost: true }),
   });
 }
 
@@ -174,7 +204,7 @@ export async function readBackupList(folder: string): Promise<readonly BackedFil
         if (value["ringbackup"] === formatVersion) continue;
         throw new LocalError(`Cannot ${what}: a newer version of ring has written it`);
       }
-      const { type: contentType, modified, facts, pending, ...file } = readLine(value, "it");
+      const { type: contentType, modified, facts, pending, lost, ...file } = readLine(value, "it");
       files.push({
         path: file.name,
         ...file,
@@ -182,6 +212,7 @@ export async function readBackupList(folder: string): Promise<readonly BackedFil
         modified: Math.max(0, Date.parse(modified)),
         ...optional("more", facts),
         ...optional("isPending", pending),
+        ...optional("isLost", lost),
       });
     }
     if (files.length >= announced) return files;

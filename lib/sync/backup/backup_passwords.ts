@@ -1,17 +1,19 @@
-/** Keeps a restore from opening newer files: the `_headers` of a backup may lack the passwords that protect them. */
+/** Keeps a restore from opening files: the `_headers` of a backup may lack the passwords that have protected them. */
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import type { Remote } from "../../client/remote.ts";
 import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
-import { headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
+import { folderAbove, headersName, isHeadersFile, isOwnFile, isWithin } from "../../protocol/records/name.ts";
 import type { Replaceable } from "../../ring/request.ts";
 import type { Report } from "../report.ts";
 import { readFile } from "../ring_files.ts";
 import { sendAll } from "../send/send.ts";
 import { factsChangeOf, type Step } from "../send/step.ts";
 import type { BackedFile } from "./backup_list.ts";
-import type { ReadersOf } from "./backup_readers.ts";
+import { readBackupReaders, type ReadersOf } from "./backup_readers.ts";
+import type { NextFiles } from "./next_files.ts";
 
 /** A backup, and the files of it that are about to be restored. */
 interface Restore {
@@ -28,6 +30,27 @@ export async function keepProtected(context: Remote & Report, restore: Restore):
     if (steps.length > 0) await sendAll(context, steps, { mode: "whole", report: context });
     for (const { name } of steps) context.madePrivate.add(name);
   }
+}
+
+/**
+ * Returns the files that the next backup keeps. Those with a password become private if a `_headers` above them changes:
+ * the command that removed their password may have deleted them, too. `folder` has the files `before`.
+ */
+export async function protectKept(
+  { kept, current }: NextFiles,
+  { folder, before }: { readonly folder: string; readonly before: readonly BackedFile[] },
+): Promise<readonly BackedFile[]> {
+  if (kept.length === 0) return kept;
+  const isRules = ({ name }: BackedFile) => isHeadersFile(name);
+  const next = new Map([...kept, ...current].filter(isRules).map(({ name, sha256 }) => [name, sha256]));
+  const rules = before.filter(isRules);
+  const changed = rules.filter(({ name, sha256 }) => next.get(name) !== sha256).map(({ name }) => folderAbove(name));
+  const readersOf = await readBackupReaders(folder, rules);
+  return kept.map((file) => {
+    const { name, more } = file;
+    const mayOpen = !isOwnFile(name) && changed.some((place) => isWithin(name, place)) && readersOf(file) !== undefined;
+    return mayOpen ? { ...file, more: withFacts(more, { acl: "private", aclFrom: name }) } : file;
+  });
 }
 
 /** Finds the files that would become public when this `_headers` is replaced. Returns steps that make them private. */

@@ -1,26 +1,40 @@
 /** Finds what the next backup would change, from the list of the last one. Writes nothing. */
 import { join } from "node:path";
 import type { Remote } from "../../client/remote.ts";
+import { isOwnFile } from "../../protocol/records/name.ts";
 import { exists } from "../folder/write_file.ts";
-import { type BackedFile, readBackupList } from "./backup_list.ts";
-import { backedFile, listRing } from "./backup_records.ts";
-import { expiredBackups, listBackups } from "./kept_backups.ts";
+import { type BackedFile, readBackupList, readServers } from "./backup_list.ts";
+import { expiredBackups, listBackups, nextBackupIn, type Retention } from "./kept_backups.ts";
+import { findNextFiles, type NextFiles } from "./next_files.ts";
 
-/** The files that a backup would fetch, and the files or the older backups that it would delete. */
+/** The changes of the next backup. */
+export interface BackupPlan {
+  readonly next: NextFiles;
+  /** The files that it would fetch. */
+  readonly wanted: readonly BackedFile[];
+  /** The files, or with a retention the older backups, that it would delete. */
+  readonly deleted: readonly string[];
+}
+
+/** Plans the next backup in a folder. */
 export async function planBackup(
   remote: Remote,
-  { folder, keep }: { readonly folder: string; readonly keep: number | undefined },
-): Promise<{ readonly wanted: readonly BackedFile[]; readonly deleted: readonly string[] }> {
-  const kept = keep !== undefined && exists(folder) ? listBackups(folder) : [];
-  const last = kept.at(-1) ?? folder;
-  const isFile = ({ text }: BackedFile) => text === undefined;
-  const before = new Map((await readBackupList(last) ?? []).filter(isFile).map((file) => [file.name, file]));
-  const files = (await remote.ask(listRing)).records.map(backedFile).filter(isFile);
-  const wanted = files.filter(({ name, sha256 }) => {
+  { folder, retention }: { readonly folder: string; readonly retention: Retention | undefined },
+): Promise<BackupPlan> {
+  const backups = retention !== undefined && exists(folder) ? listBackups(folder) : [];
+  const last = backups.at(-1) ?? folder;
+  const files = await readBackupList(last);
+  const servers = files && await readServers(last);
+  const next = await remote.ask((client) => findNextFiles(client, { files: files ?? [], servers, folders: [last] }));
+  const isFile = ({ name }: BackedFile) => !isOwnFile(name);
+  const before = new Map(files?.filter(isFile).map((file) => [file.name, file]));
+  const wanted = next.current.filter(isFile).filter(({ name, sha256 }) => {
     const known = before.get(name);
     return known?.sha256 !== sha256 || known.isPending || !exists(join(last, known.path));
   });
-  if (keep !== undefined) return { wanted, deleted: expiredBackups(kept, keep) };
-  for (const { name } of files) before.delete(name);
-  return { wanted, deleted: [...before.keys()] };
+  if (retention !== undefined) {
+    return { next, wanted, deleted: expiredBackups([...backups, nextBackupIn(folder, Date.now())], retention) };
+  }
+  for (const { name } of [...next.current, ...next.kept]) before.delete(name);
+  return { next, wanted, deleted: [...before.keys()] };
 }

@@ -13,7 +13,7 @@ import type { ListedFile, Privacy, Readers, StatusAnswer } from "../../ring/requ
 import { stampZero } from "../../ring/stamp.ts";
 import type { BackedFile } from "./backup_list.ts";
 
-/** The records that stand for a privacy in a backup. An older server with `--private` stores no such records. */
+/** The records that stand for a privacy. An older server with `--private` stores no such records. */
 export function recordsOfPrivacy(privacy: Privacy): readonly FileRecord[] {
   return linesOfPrivacy(privacy).map(({ name }) => ({
     name,

@@ -3,25 +3,31 @@ import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { optional } from "../../protocol/field.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
-import { copiedFolders, ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
+import { copiedFolders, kindOf, ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { foldersAbove, isOwnFile } from "../../protocol/records/name.ts";
 import { factsBesideOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256, type FileRecord, modifiedAt } from "../../ring/file_record.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
+import { stampZero } from "../../ring/stamp.ts";
 import { type DiskRules, separatePaths } from "../folder/disk_paths.ts";
 import { isPartName } from "../folder/part_files.ts";
 import { privateListName } from "../folder/private_list.ts";
 import { countLegacyObjects } from "../ring_files.ts";
 import { countText } from "../words.ts";
 import { type BackedFile, backupListName } from "./backup_list.ts";
-import { recordsOfPrivacy, unpublishedPlaces } from "./backup_privacy.ts";
+import { recordsOfPrivacy } from "./backup_privacy.ts";
 
 /** The files of the ring that belong into a backup. */
 export interface RingFiles {
   readonly records: readonly FileRecord[];
+  /** Those of the names that were asked for. */
+  readonly tombstones: readonly FileRecord[];
   /** The private files and folders, as in a LIST. */
-  readonly places: readonly string[];
-  /** The IDs of its servers. */
-  readonly servers: readonly string[];
+  readonly places: ReadonlySet<string>;
+  /** The status of the server after the listing. */
+  readonly status: StatusAnswer;
+  /** Whether the server knew during the whole listing that it had everything. */
+  readonly isComplete: boolean;
   /** A sentence for each thing that is not in the backup. */
   readonly missing: readonly string[];
 }
@@ -41,10 +47,13 @@ export async function listRecords(
   return records;
 }
 
-/** Lists everything that belongs into a backup. */
-export async function listRing(client: RingClient): Promise<RingFiles> {
+/** Lists everything that belongs into a backup, and finds out which of the `known` names were deleted. */
+export async function listRing(client: RingClient, known: readonly string[]): Promise<RingFiles> {
+  const statusBefore = await client.status();
   const places = new Set<string>();
-  const records = await listRecords(client, "", { places });
+  const records = [...await listRecords(client, "", { places }), ...await collectFiles(client.list(ownNames.privacy))];
+  const names = new Set(records.map(({ name }) => name));
+  const tombstones = await findTombstones(client, new Set(known.filter((name) => !names.has(name))));
   const status = await client.status();
   const { mounts = [] } = status;
   const keys = await Array.fromAsync(client.list(ownNames.keys));
@@ -60,46 +69,71 @@ export async function listRing(client: RingClient): Promise<RingFiles> {
       "all servers of the ring first",
     ]),
   ];
-  const files = records.filter(({ name }) => !isOwnFile(name));
   return {
-    records: [...records, ...missingMarkers(records, places), ...recordsOfPrivacy(status)],
-    places: [...places.union(unpublishedPlaces(status, files))],
-    servers: status.members.map(({ id }) => id),
+    records: [...records, ...recordsOfPrivacy(status).filter(({ name }) => !names.has(name))],
+    tombstones,
+    places,
+    status,
+    // A server that catches up passes a LIST on to another one. Each absence raises its incarnation.
+    isComplete: [statusBefore, status].every(({ completeness }) => completeness?.isComplete) &&
+      incarnationIn(statusBefore) === incarnationIn(status),
     missing,
   };
 }
 
+function incarnationIn({ id, members }: StatusAnswer): number | undefined {
+  return members.find((member) => member.id === id)?.incarnation;
+}
+
+/** Finds the tombstones of these names. */
+async function findTombstones(client: RingClient, names: ReadonlySet<string>): Promise<readonly FileRecord[]> {
+  const found: FileRecord[] = [];
+  for (const prefix of new Set(names.values().map((name) => kindOf(name)?.prefix ?? ""))) {
+    for await (const record of client.list(prefix, { tombstones: true })) {
+      if (record.deleted && names.has(record.name)) found.push(record);
+    }
+  }
+  return found;
+}
+
 /**
  * Creates markers for private folders that have files although their marker is deleted. That happens if a file is
- * uploaded while its folder is deleted or moved.
+ * uploaded while its folder is deleted or moved, or if the backup keeps it.
  */
-function missingMarkers(records: readonly FileRecord[], places: ReadonlySet<string>): FileRecord[] {
+export function missingMarkers(files: readonly BackedFile[], places: ReadonlySet<string>): BackedFile[] {
   const unmarked = new Set(places.values().filter((place) => place.endsWith("/")));
-  for (const { name } of records) unmarked.delete(placeOf(name) ?? "");
-  const markers: FileRecord[] = [];
-  for (const { name, stamp } of unmarked.size === 0 ? [] : records) {
+  for (const { name } of files) unmarked.delete(placeOf(name) ?? "");
+  const markers: BackedFile[] = [];
+  for (const { name, modified } of unmarked.size === 0 ? [] : files) {
     for (const folder of foldersAbove(name)) {
       if (!unmarked.delete(folder)) continue;
       const { name, more = "" } = markerLine(folder, "private");
-      markers.push({ name, stamp, sha256: emptySha256, size: 0, contentType: "", more });
+      // With the lowest stamp, every record of the ring replaces it.
+      markers.push({
+        name,
+        path: name,
+        stamp: stampZero,
+        sha256: emptySha256,
+        size: 0,
+        contentType: "",
+        modified,
+        more,
+      });
     }
   }
   return markers;
 }
 
-/** The lines of the list for these files, with their paths. */
-export function placeFiles(records: readonly FileRecord[], disk: DiskRules): readonly BackedFile[] {
-  const { own = [], site = [] } = Object.groupBy(
-    records.map(backedFile),
-    ({ name }) => isOwnFile(name) ? "own" : "site",
-  );
+/** The lines of the list for these files, with their paths. If two files need the same path, the first one gets it. */
+export function placeFiles(files: readonly BackedFile[], disk: DiskRules): readonly BackedFile[] {
+  const { own = [], site = [] } = Object.groupBy(files, ({ name }) => isOwnFile(name) ? "own" : "site");
   return [
     ...separatePaths(site, {
       disk,
       taken: [backupListName, privateListName, ...site.map(({ path }) => path).filter(isPartName)],
     }),
     // The ring's internal files are only text in the list.
-    ...own.map((file) => ({ ...file, text: "" })),
+    ...own.map((file) => ({ text: "", ...file })),
   ];
 }
 

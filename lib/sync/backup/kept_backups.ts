@@ -1,5 +1,5 @@
 /**
- * Kept backups (`ring backup --keep`): each has a folder of its own, which is named after its time:
+ * Kept backups (`ring backup --keep`, `--keep-monthly`): each has a folder of its own, which is named after its time:
  *
  * ```
  * nas/2026-12-20_02-00-03/
@@ -11,13 +11,14 @@
  * `rsync --link-dest`. So a file in a backup is never changed, only replaced. On a disk without hard links, each backup
  * downloads all files.
  */
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { logger } from "../../log.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { exists } from "../folder/write_file.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { backupListName, readBackupList, readOrder, readServers, writeBackupList } from "./backup_list.ts";
+import { syncPaths } from "./disk_syncs.ts";
 
 const log = logger("client");
 
@@ -27,6 +28,14 @@ const incompleteName = "incomplete";
 const probeName = ".ringlinks";
 
 const backupNames = /^\d{4}-\d\d-\d\d_\d\d-\d\d-\d\d$/;
+
+/** Which backups stay. As with `restic forget`, one stays if either number keeps it, and may count for both. */
+export interface Retention {
+  /** The newest so many. */
+  readonly last: number;
+  /** The newest one of each month, for the last so many months that have one. */
+  readonly monthly: number;
+}
 
 /** The kept backups in a folder, the oldest first. Their names do not decide, as clocks and time zones change. */
 export function listBackups(folder: string): readonly string[] {
@@ -78,7 +87,7 @@ export async function beginBackup(folder: string, report: Pick<Report, "note">):
   }
   if (isBegun) return incomplete;
   const files = await readBackupList(last) ?? [];
-  // The list alone still shows whether the ring has lost most of its files.
+  // The list alone still shows which files the ring has lost.
   if (!canLink) {
     return await writeBackupList(incomplete, files, { servers: files.length > 0 ? await readServers(last) : undefined })
       .then(() => incomplete);
@@ -127,21 +136,37 @@ export function closeFolder(path: string): void {
   }
 }
 
-/** Gives a complete backup its name, and deletes the oldest ones. Returns its folder. */
-export function finishBackup(folder: string, { keep, now }: { readonly keep: number; readonly now: number }): string {
-  let time = now;
-  while (exists(join(folder, nameAt(time)))) time += 1000;
-  const finished = join(folder, nameAt(time));
+/** Gives a backup its name, and makes that durable. Returns its folder. */
+export async function finishBackup(folder: string): Promise<string> {
+  const finished = nextBackupIn(folder, Date.now());
   Deno.renameSync(join(folder, incompleteName), finished);
-  // After the clock was set back, as at the end of summer time, the new backup does not have the last name.
-  const others = listBackups(folder).filter((path) => path !== finished);
-  for (const old of expiredBackups(others, keep)) removeFolder(old);
+  await syncPaths(folder);
   return finished;
 }
 
-/** The backups, the oldest first, that have to go so that `keep` are left with a new one. */
-export function expiredBackups(backups: readonly string[], keep: number): readonly string[] {
-  return backups.slice(0, Math.max(0, backups.length - keep + 1));
+/** Deletes the backups beside a new one that need not stay. */
+export function pruneBackups(newest: string, retention: Retention): void {
+  // After the clock was set back, as at the end of summer time, the new backup does not have the last name.
+  const others = listBackups(dirname(newest)).filter((path) => path !== newest);
+  for (const old of expiredBackups([...others, newest], retention)) removeFolder(old);
+}
+
+/** The backups that need not stay. Both lists begin with the oldest. */
+export function expiredBackups(backups: readonly string[], { last, monthly }: Retention): readonly string[] {
+  const months = new Set<string>();
+  return backups.toReversed().filter((path, index) => {
+    const month = basename(path).slice(0, "2026-12".length);
+    const isMonthly = !months.has(month) && months.size < monthly;
+    months.add(month);
+    return index >= last && !isMonthly;
+  }).reverse();
+}
+
+/** A free path for a backup that is finished at this time. */
+export function nextBackupIn(folder: string, now: number): string {
+  let time = now;
+  while (exists(join(folder, nameAt(time)))) time += 1000;
+  return join(folder, nameAt(time));
 }
 
 /** The name of a backup: its local time. */

@@ -13,7 +13,7 @@ import { LocalError, localFailure } from "../local_error.ts";
 import { areInBucket } from "../places.ts";
 import type { Report } from "../report.ts";
 import { findRecord } from "../ring_files.ts";
-import { type BackedFile, readBackupList } from "./backup_list.ts";
+import { type BackedFile, readBackupList, stampOf } from "./backup_list.ts";
 import { backedFile, listRecords } from "./backup_records.ts";
 import { listBackups } from "./kept_backups.ts";
 
@@ -22,6 +22,8 @@ interface Chosen {
   /** Its files that are not in the ring, or differ there. */
   readonly files: readonly BackedFile[];
   readonly own: readonly BackedFile[];
+  /** The names of those `files` for which the ring has got another content since the backup. */
+  readonly newer: ReadonlySet<string>;
   /** The reasons why some of these cannot be restored, by their names: a file or a folder is in the way. */
   readonly clashes: ReadonlyMap<string, string>;
   /** All its files. */
@@ -73,6 +75,7 @@ export async function chooseRestored(
     clashes: findClashes(site, records),
     files: site.filter(differs),
     own: own.filter(differs),
+    newer: new Set(site.filter((file) => isNewer(records.get(file.name), file)).map(({ name }) => name)),
     replacedBy: (name) => records.get(name)?.stamp ?? "",
     places: backed.flatMap((file) => {
       const place = placeOf(file.name) ?? "";
@@ -108,6 +111,10 @@ function belongsTo(name: string, file: BackedFile): boolean {
   const place = placeOf(file.name) ?? subjectOf(file.name).name;
   const isOfFolder = file.text !== undefined && `${place}/` === name;
   return place === name || isOfFolder || (name.endsWith("/") && place.startsWith(name));
+}
+
+function isNewer(record: FileRecord | undefined, file: BackedFile): boolean {
+  return record !== undefined && record.sha256 !== file.sha256 && record.stamp > stampOf(file);
 }
 
 function isSame(file: BackedFile, record: FileRecord | undefined): boolean {

@@ -2,6 +2,7 @@
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { replaceMethod } from "../../server/double.ts";
 import { makeBackup } from "../../../lib/sync/backup/backup.ts";
+import { readText } from "../../../lib/sync/ring_files.ts";
 import { testAsOwner } from "../owner.ts";
 
 testAsOwner("only its owner can open a backup in a folder that existed", async (owner) => {
@@ -173,4 +174,31 @@ testAsOwner("a backup keeps its files if the ring has lost most of them", async 
   await owner.run("backup ~/b");
   await owner.run("delete / --yes");
   await assertRejects(() => owner.run("backup ~/b"), Error, "it has 3 files, and the ring only 0");
+});
+
+testAsOwner("a restore names newer files, and asks only at a terminal whether to replace them", async (owner) => {
+  const put = (name: string, body: string) => owner.send({ method: "PUT", target: `/${name}`, body });
+  for (const name of ["changed", "deleted", "touched"]) await put(name, "old");
+  await owner.run("backup ~/b");
+  for (
+    const [flags, isTerminal, answer, expected] of [
+      [" --dry-run", true, undefined, "new"],
+      ["", true, false, "new"],
+      ["", true, true, "old"],
+      [" --yes", true, undefined, "old"],
+      ["", false, undefined, "old"],
+    ] as const
+  ) {
+    await put("changed", "new");
+    await put("touched", "old");
+    await owner.send({ method: "DELETE", target: "/deleted" });
+    let questions = 0;
+    using _stdin = replaceMethod(Deno.stdin, "isTerminal", () => () => isTerminal);
+    using _confirm = replaceMethod(globalThis, "confirm", () => () => ++questions > 0 && answer === true);
+    const { exitCode, json, output } = await owner.run(`restore / --from ~/b${flags}`);
+    assertMatch(output, /^"changed" is newer in the ring than in the backup\n/);
+    assertEquals([exitCode, json.newer, questions], [0, ["changed"], answer === undefined ? 0 : 1]);
+    assertEquals(await owner.context().ask((client) => readText(client, "changed")), expected);
+    assertEquals((await owner.names()).includes("deleted"), flags !== " --dry-run");
+  }
 });

@@ -1,0 +1,104 @@
+/**
+ * The files of the next backup. This is the only place that lets a file of the last backup go, and it needs a proof:
+ *
+ * - The server has a record of the name that is not older: the file, or its tombstone.
+ * - Or it has no record, knows that it has everything, and `ring gc` has dropped tombstones since the file was written.
+ *
+ * Every other file is **kept**: the server lacks it, or has an older version. The same goes for the ring's own files, such as
+ * the markers of empty and private folders.
+ */
+import { join } from "node:path";
+import type { RingClient } from "../../client/client.ts";
+import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
+import { linesOfPrivacy, privacyOf } from "../../protocol/own_files/privacy.ts";
+import { commandKindOf } from "../../protocol/records/command_kind.ts";
+import { factOf, factsOf } from "../../protocol/records/facts.ts";
+import { isOwnFile } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import { exists } from "../folder/write_file.ts";
+import { type BackedFile, stampOf } from "./backup_list.ts";
+import { unpublishedPlaces } from "./backup_privacy.ts";
+import { backedFile, listRing, missingMarkers, type RingFiles } from "./backup_records.ts";
+
+/** The last backup. */
+export interface LastBackup {
+  readonly files: readonly BackedFile[];
+  /** The IDs of the servers of its ring, if its list has them. */
+  readonly servers: readonly string[] | undefined;
+  /** The folders that may have its files. */
+  readonly folders: readonly string[];
+}
+
+/** The next backup. */
+export interface NextFiles {
+  readonly ring: RingFiles;
+  /** Whether all servers are others than last time. Then nothing is kept: the stamps of two rings have no order. */
+  readonly isOtherRing: boolean;
+  /** The files that are as in the ring. Their paths are their names. */
+  readonly current: readonly BackedFile[];
+  /** The files that stay as they are in the last backup. */
+  readonly kept: readonly BackedFile[];
+  /** The private files and folders. */
+  readonly places: readonly string[];
+}
+
+/** Lists the ring, and chooses the files of the next backup. Writes nothing. */
+export async function findNextFiles(client: RingClient, last: LastBackup): Promise<NextFiles> {
+  const ring = await listRing(client, last.files.map(({ name }) => name));
+  const { members, completeness } = ring.status;
+  const ids = new Set([...members.map(({ id }) => id), ...completeness?.uncompared ?? []]);
+  const isOtherRing = last.servers?.some((id) => ids.has(id)) === false;
+  const kept = isOtherRing ? [] : findKept(last, ring);
+  const keptNames = new Set(kept.map(({ name }) => name));
+  const listed = ring.records.filter(({ name }) => !keptNames.has(name))
+    .map((record): BackedFile => ({ ...backedFile(record), stamp: record.stamp }));
+  const all = [...listed, ...kept];
+  // A publication ends when the ring is made private again, and keeps its record.
+  const privacy = privacyOf(all);
+  const privacyNames = new Set(linesOfPrivacy(privacy).map(({ name }) => name));
+  const counts = ({ name }: BackedFile) => !name.startsWith(ownNames.privacy) || privacyNames.has(name);
+  // The server knows nothing of the permissions that kept files have, or give.
+  const closed = kept.length === 0 ? [] : all.filter((file) => factOf(file, "acl") === "private");
+  return {
+    ring,
+    isOtherRing,
+    current: [...listed.filter(counts), ...missingMarkers(all, ring.places)],
+    kept: kept.filter(counts),
+    places: [
+      ...ring.places,
+      ...closed.flatMap(({ name }) => placeOf(name) ?? []),
+      ...unpublishedPlaces(privacy, all.filter(({ name }) => !isOwnFile(name))),
+    ],
+  };
+}
+
+/** The files of the last backup that may not go. */
+function findKept(
+  last: LastBackup,
+  { records, tombstones, status: { completeness }, isComplete }: RingFiles,
+): BackedFile[] {
+  const byName = new Map([...tombstones, ...records].map((record) => [record.name, record]));
+  const { lacking = 0, collectedUpTo = "" } = completeness ?? {};
+  const contents = lacking > 0 ? new Set(records.map(({ sha256 }) => sha256)) : undefined;
+  const mayGo = (file: BackedFile, record: FileRecord | undefined) => {
+    if (record === undefined) return isComplete && !file.isLost && stampOf(file) <= collectedUpTo;
+    // A full server stores the tombstone of a moved file, and may have no room for the new name.
+    if (record.deleted && contents?.has(file.sha256) === false && isMove(record)) return false;
+    return record.stamp >= stampOf(file) || (file.stamp === undefined && isSame(file, record));
+  };
+  return last.files.filter((file) => !mayGo(file, byName.get(file.name)) && isThere(file, last))
+    .map((file) => isComplete && !byName.has(file.name) ? { ...file, isLost: true } : file);
+}
+
+function isMove(tombstone: FileRecord): boolean {
+  return commandKindOf(factsOf(tombstone)).type === "move";
+}
+
+function isSame(file: BackedFile, record: FileRecord): boolean {
+  return file.sha256 === record.sha256 && file.more === backedFile(record).more;
+}
+
+/** Whether the last backup has a content for a line. A user may have deleted the file. */
+function isThere({ name, path, isPending }: BackedFile, { folders }: LastBackup): boolean {
+  return isOwnFile(name) ? !isPending : folders.some((folder) => exists(join(folder, path)));
+}
