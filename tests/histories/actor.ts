@@ -21,6 +21,8 @@ export interface Result {
   readonly shown?: readonly string[];
   /** The view of a new ring into which the step has restored a backup. */
   readonly restored?: View;
+  /** The files that a backup has lost although nobody has deleted them. */
+  readonly lostInBackup?: readonly string[];
   /** How many bytes of a large file have travelled, and how many may. */
   readonly travelled?: { readonly bytes: number; readonly bytesMax: number };
   /** The findings of a key that has named the hash of a file beyond its folder. */

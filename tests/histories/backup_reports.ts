@@ -12,7 +12,7 @@ const path = "_ring/mirrors.json";
 
 /** Returns what a server says wrongly about the backups, and who else than the owner learns their folders. */
 export async function findWrongReports(server: Server, model: Model): Promise<string[]> {
-  const tries = [...model.steps].filter(([, step]) => ["backup", "rebuild"].includes(step.do));
+  const tries = [...model.steps].filter(([, step]) => ["backup", "rebuild", "lackingBackup"].includes(step.do));
   const [id, { time = 0 } = {}] = tries.at(-1) ?? [];
   // A backup that has failed is a warning of its own.
   const hasFailed = tries.some(([id, step]) => step.do === "backup" && !model.backups.has(id));

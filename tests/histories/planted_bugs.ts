@@ -308,6 +308,13 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: `if (line.source) permission = { acl, aclFrom: factOf(line, "aclFrom") ??`,
   },
   {
+    name: "a backup takes a file that its server lacks for deleted",
+    rule: "lacking",
+    file: "lib/sync/backup/next_files.ts",
+    find: "return isComplete && !file.isLost && stampOf(file) <= collectedUpTo;",
+    replace: "return true;",
+  },
+  {
     name: "the purge of a folder leaves the versions of its deleted files",
     rule: "purge",
     file: "lib/sync/purge.ts",

@@ -189,6 +189,11 @@ export const rules = {
     for (const text of differences({ ...after, files }, restored)) yield `in the new ring, ${text}`;
   },
 
+  /** A backup loses no content that nobody has deleted, whatever its server lacks. */
+  *lacking({ result: { lostInBackup = [] } }: Evidence) {
+    for (const name of lostInBackup) yield `the backup has lost ${name}, which nobody has deleted`;
+  },
+
   /** The page warns exactly when the last backup is days old, and only the owner sees its folder. */
   reports: ({ wrongReports }: Evidence) => wrongReports,
 

@@ -323,8 +323,8 @@ export class Ring implements AsyncDisposable {
   }
 
   /** Starts a new, empty server, and does not wait for it. With `isAlone`, it starts a ring of its own. */
-  async startNewcomer({ isAlone = false } = {}): Promise<Server> {
-    const server = await this.#startServer({}, { isAlone });
+  async startNewcomer({ isAlone = false, ...room }: { isAlone?: boolean; bytesMax?: number } = {}): Promise<Server> {
+    const server = await this.#startServer(room, { isAlone });
     this.servers.push(server);
     return server;
   }

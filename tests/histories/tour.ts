@@ -55,6 +55,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "restore", place: "ddd/", step: 4, via: "page" },
   { do: "recover", place: "bbb/", step: 4 },
   { do: "rebuild" },
+  { do: "lackingBackup", bytesMax: 30, deleted: "bbb/y.txt", keeps: true, events: ["restart", "forget", "gc"] },
   { do: "download", place: "ddd/", to: "eee/" },
   { do: "sync", to: "eee/", changed: { "eee/x.txt": "text11" }, same: [] },
   { id: 5, do: "preview", to: "fff/", changed: { "fff/x.txt": "text12" }, same: [] },

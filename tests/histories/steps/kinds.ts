@@ -4,6 +4,7 @@
  */
 import { changeSecret, close, key, link, open, password, revoke } from "./access.ts";
 import { add, resume, upload } from "./additions.ts";
+import { lackingBackup } from "./backups.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { download, mirror, preview, privateMirror, publish, sync } from "./folders.ts";
@@ -68,6 +69,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     backup,
     recover,
     rebuild,
+    lackingBackup,
     wholeRing,
     startWith,
     restart,
