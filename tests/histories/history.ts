@@ -26,6 +26,7 @@ import { findWrongReports } from "./backup_reports.ts";
 import { tryBrowsers } from "./browsers.ts";
 import { hurry, resetClock, skip, withDeadline } from "./clock.ts";
 import { type Sent, type Sightings, tryDoors } from "./doors.ts";
+import { onFullDisks } from "./full_disk.ts";
 import { KeptContents } from "./kept_contents.ts";
 import { followLinks } from "./links.ts";
 import { chooseMirrorSetup, MirrorDice } from "./mirrors/dice.ts";
@@ -258,8 +259,9 @@ class History implements AsyncDisposable {
     if (person === undefined) return;
     const { machines } = this;
     const scene = this.#sceneFor(step, { server, person });
-    const plan = machines ? planBesideMirrors(step, { ...scene, machines }) : kind?.plan(step, scene);
-    if (plan === undefined) return;
+    const planned = machines ? planBesideMirrors(step, { ...scene, machines }) : kind?.plan(step, scene);
+    if (planned === undefined) return;
+    const plan = onFullDisks(planned, { step, scene });
     this.#steps.push(step);
     try {
       for (let part = 0; part === 0 || (this.holds && plan.continues?.()); part++) {
@@ -409,7 +411,6 @@ class History implements AsyncDisposable {
         result,
         views,
         written: [...writes, ...otherWrites].flatMap(({ content }) => content ?? []),
-        hasChangedFiles: changed.length > 0 || hasNewRule,
       }),
       // A full ring cannot store a report.
       wrongReports: this.#setup.hasLittleRoom ? [] : await findWrongReports(this.#ring.at(step.id), model),

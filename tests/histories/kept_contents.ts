@@ -1,6 +1,9 @@
 /**
  * The model of what a server may give up. It knows no feature: **every content that was ever confirmed can be read at
  * every server, unless one of five reasons applies**. It works the reason out from the manual, and never asks the server.
+ *
+ * Two of them, number and room, apply only to a step that gives the server new content. So **no other step drops
+ * anything**, at any door, however full the disk is (`full_disk.ts`).
  */
 import type { Result } from "./actor.ts";
 import type { Model, Version } from "./model.ts";
@@ -28,8 +31,6 @@ export interface EndedStep {
   readonly views: ReadonlyMap<string, View>;
   /** The contents that the step has written, as far as it has said so. */
   readonly written: readonly Content[];
-  /** Whether files or permissions have changed. A permission takes room, too. */
-  readonly hasChangedFiles: boolean;
 }
 
 /** Follows the contents of all servers through one history. */
@@ -74,7 +75,6 @@ export class KeptContents {
     if (isPurged) return "purge";
     if (endedAt === undefined) return undefined;
     if (Date.now() - endedAt >= keptMs) return "time";
-    if (model.ended.filter((other) => other.name === name).length > versionsMax) return "number";
     // A large version may be a difference from the one that is lost.
     const lost = result.lostEverywhere;
     if (lost !== undefined && (lost === content || (isLarge(lost) && isLarge(content)))) {
@@ -87,19 +87,29 @@ export class KeptContents {
     // A difference whose base was dropped needs more room at a new server, which can store it only whole.
     const lacksBase = isBack && this.#setup.hasLittleRoom && isLarge(content) &&
       others.some(([other]) => this.#givenUp.get(other)?.values().some((one) => one.name === name));
+    if (lacksBase) return "room";
+    if (!this.#getsContent(server, step)) return undefined;
+    if (model.ended.filter((other) => other.name === name).length > versionsMax) return "number";
     const hasFilledDisk = result.isOk && result.filledDisk === server;
-    return lacksBase || hasFilledDisk || this.#exceedsQuota(server, step) ? "room" : undefined;
+    return hasFilledDisk || this.#exceedsQuota(version, { server, step }) ? "room" : undefined;
   }
 
-  /** Whether a write of this step may have left the versions with more than their share of `--max-bytes`. */
-  #exceedsQuota(server: string, { model, views, written, hasChangedFiles }: EndedStep): boolean {
+  /** Whether a step has brought a content to a server that no file or version had there, or has uploaded one to a full disk. */
+  #getsContent(server: string, { views, written, result }: EndedStep): boolean {
+    if (!this.#running.has(server) || result.filledDisk === server) return true;
+    const had = new Set(this.#lastViews.get(server)?.stored.map(({ content }) => content));
+    const has = views.get(server)?.stored.map(({ content }) => content) ?? [];
+    return [...written, ...has].some((content) => !had.has(content));
+  }
+
+  /** Whether a write of this step may have left versions of this kind with more than their share of `--max-bytes`. */
+  #exceedsQuota(version: Version, { server, step }: { server: string; step: EndedStep }): boolean {
+    const { model, views, written } = step;
     if (!this.#setup.hasLittleRoom) return false;
     const last = this.#lastViews.get(server);
     // A new server has the same room as the others, but it gets whole versions where they may have differences.
     const isNew = last === undefined && this.#running.size > 0;
     if (isNew && [...views].some(([other, view]) => other !== server && view.isAtLimit)) return true;
-    // Of several servers, each also writes the versions that it gets from the others.
-    if (!hasChangedFiles && views.size === 1 && this.#running.size === 1) return false;
     const current = new Set(model.files.values().map(keyOf));
     const givenUp = this.#givenUp.get(server);
     const known = [
@@ -114,8 +124,18 @@ export class KeptContents {
     const fileBytes = bytesOf([
       ...new Map(files.map(([name, file]) => [keyOf({ ...file, name }), file.content])).values(),
     ]);
-    return versionBytes > littleRoomBytes / 10 + Math.max(0, littleRoomBytes - fileBytes - unseenBytes);
+    // Only older versions have a tenth of their own. A version goes together with all others of its content.
+    const isDeleted = model.ended.some((other) => other.content === version.content && wasDeleted(other, model));
+    const left = littleRoomBytes - fileBytes - unseenBytes;
+    return versionBytes > (isDeleted ? left : littleRoomBytes / 10 + Math.max(0, left));
   }
+}
+
+/** Whether a version is of a deleted file: its name has no file, or a deletion has ended it. */
+function wasDeleted(version: Version, { files, steps }: Model): boolean {
+  const { name } = version;
+  return !files.has(name) ||
+    steps.values().some(({ before, after }) => before.get(name) === version && !after.has(name));
 }
 
 function isReadable(version: Version, { stored }: View): boolean {

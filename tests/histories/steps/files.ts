@@ -20,6 +20,7 @@ import {
   textOf,
 } from "../names.ts";
 import { isWriterOf } from "../people.ts";
+import { areUnhindered, exists } from "../obstacles.ts";
 import type { ByGuest, Dice, Scene, StepKind } from "./step.ts";
 
 /** The file of an upload. */
@@ -156,7 +157,7 @@ export const remove: StepKind<Delete> = {
       if (!isFolder(place)) return actor.s3("delete-object", { method: "DELETE", name: place });
       return deleteObjects(actor, writes.map(({ name }) => name));
     };
-    return { writes, run, mustSucceed: actor.person === actor.server.owner && !isFolder(place) };
+    return { writes, run, mustSucceed: actor.person === actor.server.owner };
   },
 };
 
@@ -217,8 +218,10 @@ export const move: StepKind<Route & ByGuest & { readonly via: "dav" | "page" | "
     if (copies.length === 0 || (via === "cli" && !actor.person.login)) return undefined;
     // If an object of S3 has the name of a folder, the command means the folder.
     if (via === "cli" && files.keys().some((name) => name.startsWith(`${place}/`))) return undefined;
+    const writes = [...via === "dav" ? overwritten(files, to) : [], ...deletionsAt(files, place), ...copies];
     return {
-      writes: [...via === "dav" ? overwritten(files, to) : [], ...deletionsAt(files, place), ...copies],
+      writes,
+      mustSucceed: areUnhindered(writes, { scene, places: [place, to] }) && (via === "dav" || !exists(scene, to)),
       run: () =>
         via === "cli"
           ? actor.ring("move", place, to)
@@ -239,16 +242,20 @@ export const copy: StepKind<Route & ByGuest & { readonly via: "dav" | "page" | "
     const { actor, files } = scene;
     const copies = copiesOf(files, { place, to });
     if (copies.length === 0) return undefined;
+    const writes = [...via === "dav" ? overwritten(files, to) : [], ...copies];
+    const mustSucceed = areUnhindered(writes, { scene, places: [place, to] }) && (via !== "page" || !exists(scene, to));
     if (via === "dav" || via === "page") {
       return {
-        writes: [...via === "dav" ? overwritten(files, to) : [], ...copies],
+        writes,
+        mustSucceed,
         run: () => sendToDav(scene, { method: "COPY", place, to, overwrites: via === "dav" }),
       };
     }
     if (!canUseS3(scene, place) || !canUseS3(scene, to)) return undefined;
     const fields = { "x-amz-copy-source": encodePath(place) };
     return {
-      writes: copies,
+      writes,
+      mustSucceed,
       run: () =>
         via === "s3"
           ? actor.s3("copy-object", { method: "PUT", name: to, fields })

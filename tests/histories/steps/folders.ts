@@ -4,6 +4,7 @@ import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { waitUntil } from "../clock.ts";
 import type { Write } from "../model.ts";
 import { type Content, folders, isWithin, leafOf, mountedFolder, parentOf, site, usualLeaves } from "../names.ts";
+import { areUnhindered } from "../obstacles.ts";
 import { planDeletions } from "../spared_files.ts";
 import { isInPrivateFolder } from "../view.ts";
 import { choosePassword } from "./access.ts";
@@ -89,7 +90,8 @@ export const sync: StepKind<Deploy> = {
     const deploy = planDeploy(step, scene);
     if (deploy === undefined) return undefined;
     const { writes, spares, prepare } = deploy;
-    return { writes, spares, run: () => scene.actor.ring(...prepare()) };
+    const mustSucceed = areUnhindered(writes, { scene, places: [`${step.to}x`] });
+    return { writes, spares, mustSucceed, run: () => scene.actor.ring(...prepare()) };
   },
 };
 

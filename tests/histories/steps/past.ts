@@ -3,6 +3,7 @@ import { keepMsDefault } from "../../../lib/storage/version_rules.ts";
 import type { Actor, Result } from "../actor.ts";
 import type { Files, Model, Readers, Version, Write } from "../model.ts";
 import { encodePath, foldersOf, isFolder, isWithin, mountedFolder } from "../names.ts";
+import { areUnhindered, isPastKnown } from "../obstacles.ts";
 import { RingPrivacy } from "../ring_privacy.ts";
 import { Ring, type Server } from "../servers.ts";
 import { look } from "../view.ts";
@@ -28,7 +29,8 @@ export const undo: StepKind<Undo> = {
     via: dice.oneOf("cli", "page", "page"),
     ...(dice.chance(0.03) && { isAtFull: true }),
   }),
-  plan({ step, via, isAtFull }, { actor, model, files, setup, ring, view }) {
+  plan({ step, via, isAtFull }, scene) {
+    const { actor, model, files, setup, ring, view } = scene;
     if (isAtFull && !files.keys().some(isInRing)) return undefined;
     const past = model.steps.get(step);
     if (past?.command === undefined) return undefined;
@@ -81,8 +83,11 @@ export const undo: StepKind<Undo> = {
       actor.say(`# ${server.name} has joined with --max-bytes 1`);
       return send(actor.with({ server }));
     };
+    const isUnchanged = changed.every((name) => files.get(name)?.content === after.get(name)?.content);
     return {
       writes,
+      mustSucceed: isUnchanged && areUnhindered(writes, { scene, places: changed }) &&
+        isPastKnown(changed, { scene, time }),
       ...(isExact ? { returnsTo: viewBefore } : { mayClose: true }),
       run: () => isAtFull ? ring.withFullServer(sendToFull) : send(actor),
     };
@@ -103,7 +108,8 @@ export const restore: StepKind<Earlier & { readonly via: "cli" | "page" }> = {
     const place = choosePlace(dice, dice.model.steps.get(step)?.before);
     return { place, step, via: isFolder(place) ? dice.oneOf("cli", "page", "page") : "cli" };
   },
-  plan({ place, step, via }, { actor, model, files }) {
+  plan({ place, step, via }, scene) {
+    const { actor, model, files } = scene;
     const past = model.steps.get(step);
     if (past === undefined) return undefined;
     const writes = namesIn(past.before, files).filter((name) => isWithin(name, place) && isInRing(name)).map((name) => {
@@ -111,8 +117,12 @@ export const restore: StepKind<Earlier & { readonly via: "cli" | "page" }> = {
       return isFromBucket(model, name) ? { ...write, isOptional: true } : write;
     });
     const time = new Date(past.time).toISOString();
+    const names = writes.map(({ name }) => name);
     return {
       writes,
+      // The command takes a place that did not exist for a typing error.
+      mustSucceed: writes.some(({ content }) => content !== undefined) &&
+        areUnhindered(writes, { scene, places: [place] }) && isPastKnown(names, { scene, time: past.time }),
       mayClose: true,
       run: () =>
         via === "cli"
