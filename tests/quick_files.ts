@@ -272,6 +272,7 @@ export const quickFiles = {
   "sync/folder/selection_test.ts": () => import("./sync/folder/selection_test.ts"),
   "sync/folder/site_rule_files_test.ts": () => import("./sync/folder/site_rule_files_test.ts"),
   "sync/folder/watched_folder_test.ts": () => import("./sync/folder/watched_folder_test.ts"),
+  "sync/mirror/aside_files_test.ts": () => import("./sync/mirror/aside_files_test.ts"),
   "sync/mirror/deletions_test.ts": () => import("./sync/mirror/deletions_test.ts"),
   "sync/mirror/folder_writer_test.ts": () => import("./sync/mirror/folder_writer_test.ts"),
   "sync/mirror/kept_contents_test.ts": () => import("./sync/mirror/kept_contents_test.ts"),

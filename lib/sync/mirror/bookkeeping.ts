@@ -18,7 +18,6 @@ import type { MirroredNames } from "./mirrored_names.ts";
 import type { MirroredPlace } from "./mirrored_place.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import type { Notes } from "./notes.ts";
-import type { Proof } from "./proofs.ts";
 import type { MirrorState, SyncedFile } from "./state.ts";
 
 /**
@@ -52,10 +51,7 @@ export interface MirrorParts {
 }
 
 /** The content of a file in the folder. */
-export interface Content extends Pick<SyncedFile, "sha256" | "facts" | "isExecutable"> {
-  /** The reason why the mirror may replace or delete it. */
-  readonly proof?: Proof | undefined;
-}
+export type Content = Pick<SyncedFile, "sha256" | "facts" | "isExecutable">;
 
 /** The contents of the files that change, by their names. */
 export type Contents = ReadonlyMap<string, Content>;

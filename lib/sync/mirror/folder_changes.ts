@@ -6,6 +6,7 @@ import { withFacts } from "../../protocol/records/facts.ts";
 import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
+import { ifFound } from "../../storage/data_directory.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { exists } from "../folder/write_file.ts";
 import { currentVersion, receive, type Received } from "../receive.ts";
@@ -16,18 +17,30 @@ import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { filesOfDatabase } from "./database_logs.ts";
 import { removeEmptied, renameFolders } from "./empty_folders.ts";
+import type { Leaving } from "./folder_writer.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
+import { findProven } from "./proofs.ts";
 import { findRenamedFolders } from "./renamed_folders.ts";
 import { uploadOf } from "./ring_steps.ts";
 import type { FileFacts } from "./state.ts";
 import { TaskQueue } from "./task_queue.ts";
-import { cutBatches, groupSteps, type Transfers } from "./transfers.ts";
+import { batchBytesMax, cutBatches, groupSteps, type Transfers } from "./transfers.ts";
 
 /** How many files are copied on this machine at the same time. */
 const copiesAtOnceMax = 16;
 
 /** How many connections get large files at the same time: each waits for the disk after a file. Small files share one more. */
 const lanesMax = 8;
+
+/** How many deleted files get their proofs at a time. */
+const provenAtOnceMax = 1000;
+
+/** The files of the folder that some steps replace. */
+interface Replacing {
+  readonly contents: Contents;
+  /** The names whose contents the ring has. */
+  findProven(): Promise<ReadonlySet<string>>;
+}
 
 /** Changes the folder as the ring has changed. */
 export class FolderChanges {
@@ -71,11 +84,10 @@ export class FolderChanges {
   }
 
   async #carryOut(steps: readonly FolderStep[], contents: Contents): Promise<void> {
-    const { report, path } = this.#parts;
+    const { report, path, tree } = this.#parts;
     const gets = steps.filter((step) => step.type === "get");
     const erasures = steps.filter((step) => step.type === "erase");
     const sources = new Set(gets.map(({ from }) => from));
-    const isAlone = erasures.length === 1;
     const done = { get: 0, erase: 0 };
     const attempt = async (step: FolderStep, change: () => boolean | Promise<boolean>) => {
       try {
@@ -84,10 +96,26 @@ export class FolderChanges {
         this.#books.postpone(step.name, error);
       }
     };
+    const prove = (steps: readonly FolderStep[]) => {
+      const names = steps.map(({ name }) => name).filter((name) => contents.has(name) && tree.findFacts(name));
+      return findProven(names, { contents, parts: this.#parts });
+    };
+    const erase = async (steps: readonly Erase[], { isAlone }: { isAlone: boolean }) => {
+      for (let start = 0; start < steps.length; start += provenAtOnceMax) {
+        const some = steps.slice(start, start + provenAtOnceMax);
+        const proven = await prove(some);
+        for (const step of some) await attempt(step, () => this.#erase(step, { contents, proven, isAlone }));
+      }
+    };
     // Deleted files go first, as a new folder may need the name of one. The sources of moves go last.
     const { first = [], last = [] } = Object.groupBy(erasures, ({ name }) => sources.has(name) ? "last" : "first");
-    for (const step of first) await attempt(step, () => this.#erase(step, { contents, isAlone }));
+    await erase(first, { isAlone: erasures.length === 1 });
     const renamed = await this.#renameFolders(steps, contents);
+    const replaced = gets.filter(({ keep, sha256, record }) => !keep && sha256 !== record.sha256);
+    let proving: Promise<ReadonlySet<string>> | undefined;
+    const replacing = { contents, findProven: () => proving ??= prove(replaced) };
+    // Small files get their proofs during their download, large ones after it. The steps that need them report a failure.
+    const early = gets.every(({ record }) => record.size <= batchBytesMax) && replacing.findProven().catch(() => {});
     const wanted: Get[] = [];
     const queue = new TaskQueue(copiesAtOnceMax);
     await Promise.all(gets.map((step) =>
@@ -95,22 +123,21 @@ export class FolderChanges {
         attempt(step, async () => {
           const facts = renamed.get(step.name);
           if (facts !== undefined) return this.#changeMode(step, facts);
-          const result = await this.#getHere(step, contents);
+          const result = await this.#getHere(step, replacing);
           if (result === "wanted") wanted.push(step);
           return result === true;
         })
       )
     ));
     await this.#download(wanted, (result) =>
-      attempt(result.file, () => {
+      attempt(result.file, async () => {
         if (result.type === "failed") throw result.error;
         const { file: step, path, answer } = result;
         // If the ring has a newer version by now, the next plan gets that.
-        return answer.sha256 === step.record.sha256 && this.#place(step, { path, contents });
-      }));
-    for (const step of last) {
-      await attempt(step, () => this.#erase(step, { contents, isAlone: false }));
-    }
+        if (answer.sha256 !== step.record.sha256) return false;
+        return this.#place(step, { path, contents, replaces: await findLeaving(step, replacing) });
+      })).finally(() => early);
+    await erase(last, { isAlone: false });
     if (done.get + done.erase > 1) {
       report.print(`${path}: ${numberText(done.get)} got, ${numberText(done.erase)} deleted`);
     }
@@ -144,22 +171,28 @@ export class FolderChanges {
   }
 
   /** Gets a file without a download. Returns whether the folder has it now, or that its content is `wanted` from the ring. */
-  async #getHere(step: Get, contents: Contents): Promise<boolean | "wanted"> {
+  async #getHere(step: Get, replacing: Replacing): Promise<boolean | "wanted"> {
+    const { contents } = replacing;
     const { tree, writer, bodies } = this.#parts;
     const { name, record, keep, from = "" } = step;
     const here = contents.get(name);
     if (keep) await this.#keepLoser(step, contents);
     if (here?.sha256 === record.sha256) return this.#changeMode(step, here.facts);
     const source = contents.get(from);
+    // Nothing may be awaited while a file is taken away.
+    const leaving = source && await findLeaving(step, replacing);
+    if (!this.#parts.folder.isThere) throw new FileChangedError(name);
     const taken = source && writer.take(record, { name: from, facts: source.facts });
     const path = taken ?? writer.newTemporaryPath();
     try {
       // Creates no folder yet: the download may not happen.
       const isBlocked = (folder: string) => !["folder", "absent"].includes(tree.look(folder).type);
       if (foldersOf(name).some(isBlocked) && !this.#makeFolders(name)) return false;
-      if (taken === undefined && !await bodies.copyBody(record, path)) return "wanted";
-      return this.#place(step, { path, contents });
+      if (taken !== undefined) return this.#place(step, { path, contents, replaces: leaving });
+      if (!await bodies.copyBody(record, path)) return "wanted";
+      return this.#place(step, { path, contents, replaces: await findLeaving(step, replacing) });
     } finally {
+      if (taken !== undefined && exists(path)) writer.putBack(path, from);
       if (taken === undefined && exists(path)) Deno.removeSync(path);
     }
   }
@@ -180,6 +213,10 @@ export class FolderChanges {
       const older = tree.pathOf(copies.get(step.record.sha256) ?? step.name);
       return { older, kept: writer.keptPathOf(step.name) };
     };
+    // An interrupted download has left a part, which takes its room already.
+    const partBytes = (step: Get) => ifFound(() => Deno.statSync(writer.keptPathOf(step.name)))?.size ?? 0;
+    const bytes = steps.reduce((sum, step) => sum + step.record.size - (isPieced(step) ? partBytes(step) : 0), 0);
+    if (bytes > 0) writer.aside.makeRoom(bytes);
     let largeCount = 0;
     const lanes = Map.groupBy(steps, ({ record }) => record.size <= inlineBytesMax ? "small" : largeCount++ % lanesMax);
     const results = await Promise.allSettled(
@@ -197,16 +234,17 @@ export class FolderChanges {
   }
 
   /** Renames the complete file at `path` to its name in the folder. Returns whether that was possible. */
-  #place(step: Get, { path, contents }: { path: string; contents: Contents }): boolean {
+  #place(
+    step: Get,
+    { path, contents, replaces }: { path: string; contents: Contents; replaces: Leaving | undefined },
+  ): boolean {
     const { tree, folder, writer } = this.#parts;
-    const { name, record, keep } = step;
+    const { name, record } = step;
     // A program has opened the database during the download, and written a log.
     const isSaved = (other: string) =>
       other !== name && folder.changed.has(other) && !contents.has(other) && tree.findFacts(other);
     if (!folder.isThere || filesOfDatabase(name).some(isSaved)) throw new FileChangedError(name);
     if (!this.#makeFolders(name)) return false;
-    const here = contents.get(name);
-    const replaces = here && keep ? { facts: here.facts, proof: "copied" } as const : here;
     const executable = (step.isExecutable ?? isExecutable(record)) || undefined;
     const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, { name, path, replaces });
     // Somebody has changed the file meanwhile. The ring still has the other content.
@@ -270,9 +308,14 @@ export class FolderChanges {
     this.#parts.report.note(`Conflict in ${name}: that of ${by} is newer. Yours is kept: ${kept}`);
   }
 
-  #erase({ name, record }: Erase, { contents, isAlone }: { contents: Contents; isAlone: boolean }): true {
-    const { report, tree, writer } = this.#parts;
-    const file = contents.get(name);
+  #erase(
+    { name, record }: Erase,
+    { contents, proven, isAlone }: { contents: Contents; proven: ReadonlySet<string>; isAlone: boolean },
+  ): true {
+    const { report, tree, folder, writer } = this.#parts;
+    if (!folder.isThere) throw new FileChangedError(name);
+    const facts = contents.get(name)?.facts;
+    const file: Leaving | undefined = facts && { facts, keptIn: proven.has(name) ? "ring" : "nowhere" };
     const isErased = tree.look(name).type !== "file" || (file !== undefined && writer.erase(record, { name, file }));
     if (!isErased) throw new FileChangedError(name);
     removeEmptied({ name, record, isAlone }, this.#parts);
@@ -324,6 +367,13 @@ export class FolderChanges {
     const sha256 = await hashFile(path);
     return await this.#copies.keepLocal(name, { source: path, winner, sha256, modified });
   }
+}
+
+/** The file that a step replaces; `undefined` if its name is free. */
+async function findLeaving({ name, keep }: Get, { contents, findProven }: Replacing): Promise<Leaving | undefined> {
+  const facts = contents.get(name)?.facts;
+  if (facts === undefined) return undefined;
+  return { facts, keptIn: keep ? "folder" : (await findProven()).has(name) ? "ring" : "nowhere" };
 }
 
 function lateWriteText(name: string, copy: string): string {

@@ -2,9 +2,9 @@
  * Writes into the folder of a mirror, so that no program sees a part of a file, and nothing that a program saves is lost.
  *
  * 1. A new file is written in `.ring/tmp`, and then renamed, if its destination is still as the plan expects.
- * 2. A file leaves the folder only through one gate, `#giveUp`, which takes a proof (`proofs.ts`).
- * 3. With a proof, the file stays in `.ring/tmp` for some seconds, as a program may still have it open.
- * 4. Without one, it is set aside in `.ring/replaced` for 30 days.
+ * 2. A file leaves the folder only through one gate, `#giveUp`, which has to be told where else its content is.
+ * 3. If the ring has it (`proofs.ts`), or another file here, it stays in `.ring/tmp` for some seconds, as a program may still have it open.
+ * 4. Otherwise it is set aside (`aside_files.ts`).
  */
 import { dirname } from "node:path";
 import { originalOf } from "../../protocol/records/excluded_names.ts";
@@ -16,9 +16,9 @@ import type { Clock } from "../../clock.ts";
 import { isPartName, keptPathIn, removePartsIn } from "../folder/part_files.ts";
 import { exists, removeIfExists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
+import { AsideFiles } from "./aside_files.ts";
 import { type DiskTraits, factsOf, type LocalTree, type Obstacle, ownFolder } from "./local_tree.ts";
 import { isExecutable } from "./plan.ts";
-import type { Proof } from "./proofs.ts";
 import type { FileFacts } from "./state.ts";
 
 const temporaryFolder = `${ownFolder}/tmp`;
@@ -26,18 +26,12 @@ const temporaryFolder = `${ownFolder}/tmp`;
 /** How long a replaced file is kept, in milliseconds. */
 const replacedMs = 10_000;
 
-/** The folder for files that have left without a proof. It has a folder for each day, such as `2026-12-19`. */
-export const asideFolder = `${ownFolder}/replaced`;
-
-/** How many days a file stays there. */
-export const asideDays = 30;
-
-const dayMs = 24 * 60 * 60 * 1000;
-
-/** A file that has to make way: the facts that it must still have, and the reason why its content may go. */
+/** A file that has to make way. */
 export interface Leaving {
+  /** The facts that it must still have. */
   readonly facts: FileFacts;
-  readonly proof?: Proof | undefined;
+  /** Where else its content is. The folder has it as a conflict copy, or is about to have it under a new name. */
+  readonly keptIn: "ring" | "folder" | "nowhere";
 }
 
 /** A file that was replaced or deleted by the mirror. */
@@ -103,20 +97,18 @@ function tryLink(path: string, link: string): boolean {
 
 /** Changes the files of one folder. */
 export class FolderWriter {
+  readonly aside: AsideFiles;
   readonly #tree: LocalTree;
   readonly #clock: Clock;
   /** By their temporary paths, the oldest first. */
   readonly #replaced = new Map<string, Replaced>();
   #temporaryCount = 0;
   #mayHaveParts = true;
-  /** The names of the files that were set aside since {@linkcode takeSetAside}. */
-  readonly #setAside: string[] = [];
-  /** The day on which old files were last removed from there. */
-  #sweptDay = "";
 
   constructor(tree: LocalTree, clock: Clock) {
     this.#tree = tree;
     this.#clock = clock;
+    this.aside = new AsideFiles(tree.root, { clock });
   }
 
   /** The path for a new temporary file. */
@@ -155,65 +147,51 @@ export class FolderWriter {
   }
 
   /**
-   * The gate: takes a file out of the folder, if it still has its facts. Returns the path at which it is now. With
-   * `keepsName`, the caller renames another file over it next.
+   * The gate: takes a file out of the folder, if it still has its facts. Returns the path at which it is now. The file at
+   * the path `successor` takes its place.
    */
   #giveUp(
     name: string,
-    { facts, proof, record, keepsName = false }: Leaving & { record: FileRecord; keepsName?: boolean },
+    { facts, keptIn, record, successor }: Leaving & { record: FileRecord; successor?: string },
   ): string | undefined {
     if (!this.#tree.isUnchanged(name, facts)) return undefined;
     const source = this.#tree.pathOf(name);
-    const path = proof === undefined ? this.#newAsidePath(name) : this.newTemporaryPath();
-    // Without a link, for a moment there is no file. On Windows, the rename fails while a program has the file open.
-    if (!keepsName || !system.unlinksOpenFiles || !tryLink(source, path)) {
-      Deno.renameSync(source, path);
-    }
-    if (proof === undefined) this.#setAside.push(name);
-    else this.#keepReplaced(path, { record, facts });
+    const move = (path: string) => {
+      // Without a link, for a moment there is no file. On Windows, the rename fails while a program has the file open.
+      const isLinked = successor !== undefined && system.unlinksOpenFiles && tryLink(source, path);
+      if (!isLinked) Deno.renameSync(source, path);
+      try {
+        if (successor !== undefined) Deno.renameSync(successor, source);
+      } catch (error) {
+        if (isLinked) Deno.removeSync(path);
+        else Deno.renameSync(path, source);
+        throw error;
+      }
+    };
+    if (keptIn === "nowhere") return this.aside.add(name, move);
+    const path = this.newTemporaryPath();
+    move(path);
+    this.#keepReplaced(path, { record, facts });
     return path;
-  }
-
-  /** A free path for a file that is set aside today. Creates its folders. */
-  #newAsidePath(name: string): string {
-    const today = `${this.#tree.root}/${asideFolder}/${dayOf(this.#clock.date())}`;
-    for (let number = 1;; number++) {
-      const day = number === 1 ? today : `${today} ${number}`;
-      const isBlocked = (folder: string) =>
-        exists(`${day}/${folder}`) && !Deno.lstatSync(`${day}/${folder}`).isDirectory;
-      if (foldersOf(name).some(isBlocked) || exists(`${day}/${name}`)) continue;
-      Deno.mkdirSync(dirname(`${day}/${name}`), { recursive: true });
-      return `${day}/${name}`;
-    }
   }
 
   /** Sets a temporary file aside, for which the folder has no place. Returns its path. */
   setAside(path: string, name: string): string {
-    const aside = this.#newAsidePath(name);
-    Deno.renameSync(path, aside);
-    return aside;
+    return this.aside.add(name, (aside) => Deno.renameSync(path, aside));
   }
 
-  /** The names of the files that were set aside since the last call. */
-  takeSetAside(): readonly string[] {
-    return this.#setAside.splice(0);
-  }
-
-  /** Removes the files that were set aside more than 30 days ago. Does that once a day. */
-  sweepAside(): void {
-    const [folder, now] = [`${this.#tree.root}/${asideFolder}`, this.#clock.date()];
-    if (this.#sweptDay === dayOf(now)) return;
-    this.#sweptDay = dayOf(now);
-    for (const name of readableNames(folder)) {
-      if (Date.parse(name.slice(0, 10)) + (asideDays + 1) * dayMs < now) {
-        Deno.removeSync(`${folder}/${name}`, { recursive: true });
-      }
-    }
-  }
-
-  /** Takes a file away for another name, if it still has these facts: `record` has its content. Returns its temporary path. */
+  /**
+   * Takes a file away for the name of `record`, if it still has these facts. Returns its temporary path. The caller has to
+   * place it at once, or to call {@linkcode putBack}.
+   */
   take(record: FileRecord, { name, facts }: { name: string; facts: FileFacts }): string | undefined {
-    return this.#giveUp(name, { facts, proof: "inRing", record });
+    return this.#giveUp(name, { facts, keptIn: "folder", record });
+  }
+
+  /** Gives a file that was taken away its old name again. */
+  putBack(path: string, name: string): void {
+    if (this.#tree.isUnchanged(name, undefined)) Deno.renameSync(path, this.#tree.pathOf(name));
+    else this.setAside(path, name);
   }
 
   /** Renames a file or a folder to a name that is free. */
@@ -240,9 +218,9 @@ export class FolderWriter {
     const likeNew = original !== name && this.#tree.findFacts(original) ? this.#tree.pathOf(original) : path;
     this.#setMode(path, { record, like: replaces === undefined ? likeNew : target });
     const facts = factsOf(Deno.lstatSync(path));
-    if (replaces && !this.#giveUp(name, { ...replaces, record, keepsName: true })) return undefined;
     try {
-      Deno.renameSync(path, target);
+      if (replaces === undefined) Deno.renameSync(path, target);
+      else if (!this.#giveUp(name, { ...replaces, record, successor: path })) return undefined;
     } catch (error) {
       throw nameFailure(error, name);
     }
@@ -356,11 +334,6 @@ export class FolderWriter {
       [path, { record }],
     ) => [path, record]);
   }
-}
-
-/** The day of a date, in UTC. */
-function dayOf(date: number): string {
-  return new Date(date).toISOString().slice(0, 10);
 }
 
 /** Explains the error with which FAT and exFAT refuse some characters. Returns other errors as they are. */

@@ -3,9 +3,10 @@
  *
  * 1. `mirrored_folder.ts` and `mirrored_ring.ts` collect the names that may have changed.
  * 2. `due_names.ts` waits until they have come to rest. Files that change together are one change of the ring.
- * 3. `plan.ts` decides what to do, and `proofs.ts` finds out which files of the folder may be replaced.
+ * 3. `plan.ts` decides what to do, after `ancestry.ts` has checked the history of the ring's records.
  * 4. `ring_changes.ts` and `folder_changes.ts` carry out each step, if both sides are still as the plan expects. Otherwise
- *    the name is planned again. All that needs the line runs beside the loop (`transfers.ts`).
+ *    the name is planned again. All that needs the line runs beside the loop (`transfers.ts`). A file of the folder is destroyed
+ *    only with a proof (`proofs.ts`).
  * 5. `state.ts` remembers what both sides have in common then.
  * 6. `stuck_files.ts` finds what stays behind, and `reporter.ts` tells the ring.
  *
@@ -13,6 +14,7 @@
  */
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { countText, namesText } from "../words.ts";
+import { withAncestry } from "./ancestry.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
 import { findDatabaseConflicts } from "./database_logs.ts";
 import { DoubtedFiles } from "./doubted_files.ts";
@@ -20,12 +22,10 @@ import { type Due, DueNames, togetherMin } from "./due_names.ts";
 import { doubtFolders, prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
 import { ExposedFiles } from "./exposed_files.ts";
 import { FolderChanges } from "./folder_changes.ts";
-import { asideDays, asideFolder } from "./folder_writer.ts";
 import { LastingDeletions } from "./lasting_deletions.ts";
 import { withOlderVersions } from "./lost_state.ts";
 import { type Plan, planMirror } from "./plan.ts";
 import { closeLost, notePlacePrivacy } from "./private_folders.ts";
-import { withProofs } from "./proofs.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
 import { Reporter } from "./reporter.ts";
 import { findOlder, forgetRestored } from "./restored_files.ts";
@@ -141,6 +141,7 @@ export class Mirror {
   /** Saves what was done so far, at the end of the mirror. */
   async save(): Promise<void> {
     await this.#folderChanges.keepLateWritesHere();
+    this.#tellSetAside();
     await this.#books.save();
   }
 
@@ -154,22 +155,17 @@ export class Mirror {
     return (await this.#plan(await this.#names.collect(Infinity))).plan;
   }
 
-  /** Plans the due names. Returns their entries as the planner has seen them, and their contents with the proofs. */
+  /** Plans the due names. Returns their entries as the planner has seen them. */
   async #plan({ waiting, leftCount, ...due }: Due): Promise<Planned> {
     const known = await withOlderVersions(due.entries, { parts: this.#parts, books: this.#books });
-    const entries = await withProofs(await this.#doubted.correct(known, due.contents), this.#parts);
-    const contents = new Map(due.contents);
-    for (const { name, proof } of entries) {
-      const content = contents.get(name);
-      if (content !== undefined && proof !== undefined) contents.set(name, { ...content, proof });
-    }
+    const entries = await withAncestry(await this.#doubted.correct(known, due.contents), this.#parts);
     const plan = planMirror(entries, {
       leftCount,
       doubted: this.#doubted.names,
       copied: this.#parts.state.fact("copied"),
       waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),
     });
-    return { plan, entries, contents };
+    return { plan, entries, contents: due.contents };
   }
 
   /** Does what is due. Returns after how many milliseconds there is more to do. */
@@ -207,7 +203,10 @@ export class Mirror {
     if (await forgetRestored(due.contents, this.#parts)) return 0;
     if (due.entries.length > 0) await this.#carryOut(await this.#plan(due));
     this.#hasWorked ||= due.entries.length > 0;
-    this.#tellSetAside();
+    // Downloads and replaced files may take room only for a moment.
+    writer.aside.sweep({ checksRoom: !this.#transfers.isReceiving && !writer.hasReplaced });
+    // More files may be about to be set aside.
+    if (!this.#transfers.isReceiving) this.#tellSetAside();
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
     await this.#books.save();
     this.#doubted.settle();
@@ -271,16 +270,10 @@ export class Mirror {
     report.print(`${path}: ${countText(state.fileCount, ["file", "files"])}, equal with the ring${exceptions}`);
   }
 
-  /** Says in one line which files were replaced without a proof, when no more of them are about to follow. */
+  /** Says which files were set aside, and which of those were given up. */
   #tellSetAside(): void {
     const { report, path, writer } = this.#parts;
-    writer.sweepAside();
-    const names = this.#transfers.isReceiving ? [] : writer.takeSetAside();
-    if (names.length === 0) return;
-    report.note(
-      `The ring shows no version of ${countText(names.length, ["file", "files"])} that ` +
-        `it has replaced or deleted. They are kept in ${path}/${asideFolder} for ${asideDays} days${namesText(names)}`,
-    );
+    for (const line of writer.aside.takeLines(path)) report.note(line);
   }
 
   async #carryOut({ plan: whole, entries, contents }: Planned): Promise<void> {

@@ -43,6 +43,20 @@ testOnRing("on a full disk small files go on, and a disk that is taken away dele
   assertEquals(await listNames(first), ["here.txt", "large.txt", "meanwhile.txt", "small.txt"]);
 }, await needsMounts(disks.small));
 
+testOnRing("purged files stay until a download needs their room", async (ring) => {
+  const { machine, first } = ring;
+  await using mounts = await OwnMounts.open(machine, disks.small);
+  await putText(first, "purged.txt", "purged".repeat(300_000));
+  await using a = await MirroredFolder.start(machine, "a", { server: first, wrapper: mounts.wrapper });
+  await a.says(/got purged\.txt/);
+  assertEquals((await first.runClient(["--purge", "purged.txt"])).code, 0);
+  await a.says(/keeps a copy for 30 days: "purged.txt"/);
+  assertEquals(await a.run("cat .ring/replaced/*/purged.txt | wc -c"), "1800000\n");
+  await putText(first, "new.txt", "new".repeat(600_000));
+  await a.says(/got new\.txt/);
+  await a.says(/short of room, so a\/.ring\/replaced has given up its oldest 1 file: "purged.txt"/);
+}, await needsMounts(disks.small));
+
 testOnRing("after a power failure, damaged files come back from the ring", async (ring) => {
   const { machine, first } = ring;
   await using mounts = await OwnMounts.open(machine, disks.xfs);

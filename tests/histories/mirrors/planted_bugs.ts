@@ -132,7 +132,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror takes a greater stamp for a later change, also at a restored server",
     rule: "saves",
-    file: "lib/sync/mirror/proofs.ts",
+    file: "lib/sync/mirror/ancestry.ts",
     find: "ring.hasShown(name) ||",
     replace: "true ||",
   },

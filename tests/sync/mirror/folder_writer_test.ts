@@ -1,9 +1,11 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertThrows } from "@std/assert";
 import { systemClock } from "../../../lib/clock.ts";
 import { FolderWriter, makeOwnFolder, prepareDisk } from "../../../lib/sync/mirror/folder_writer.ts";
 import { LocalTree } from "../../../lib/sync/mirror/local_tree.ts";
 import { TempDirectory } from "../../temp_directory.ts";
 import { needs } from "../../permission.ts";
+import { replaceMethod } from "../../server/double.ts";
+import { asideTexts } from "./folder_texts.ts";
 
 Deno.test({
   name: "a file counts as placed, even if a program deletes it at once",
@@ -29,23 +31,21 @@ Deno.test({
   },
 });
 
-Deno.test("a file that leaves without a proof is kept for 30 days", needs("read", "write"), () => {
+Deno.test("a file that cannot be replaced stays, and is not set aside", needs("read", "write"), () => {
   using directory = new TempDirectory();
   const root = directory.path;
   makeOwnFolder(root);
-  let date = Date.parse("2026-12-19T23:00Z");
   const tree = new LocalTree(root, prepareDisk(root));
-  const writer = new FolderWriter(tree, { ...systemClock, date: () => date });
-  const record = { name: "a", stamp: "1", sha256: "", size: 0, contentType: "" };
-  for (const proof of [undefined, "inRing", undefined] as const) {
-    Deno.writeTextFileSync(`${root}/a`, "abc");
-    const facts = tree.findFacts("a");
-    assertEquals(facts && writer.erase(record, { name: "a", file: { facts, proof } }), true);
-  }
-  const daysAfter = (days: number) => {
-    date += days * 86_400_000;
-    writer.sweepAside();
-    return Array.from(Deno.readDirSync(`${root}/.ring/replaced`), ({ name }) => name).sort();
-  };
-  assertEquals([daysAfter(30), daysAfter(1)], [["2026-12-19", "2026-12-19 2"], []]);
+  const writer = new FolderWriter(tree, systemClock);
+  const path = writer.newTemporaryPath();
+  Deno.writeTextFileSync(path, "new");
+  Deno.writeTextFileSync(`${root}/a`, "old");
+  const record = { name: "a", stamp: "1", sha256: "", size: 3, contentType: "" };
+  const facts = tree.findFacts("a");
+  using _ = replaceMethod(Deno, "renameSync", (rename) => (from, to) => {
+    if (from === path) throw new Deno.errors.PermissionDenied();
+    rename(from, to);
+  });
+  assertThrows(() => writer.place(record, { name: "a", path, replaces: facts && { facts, keptIn: "nowhere" } }));
+  assertEquals([Deno.readTextFileSync(`${root}/a`), asideTexts(root), writer.aside.takeLines("")], ["old", [], []]);
 });

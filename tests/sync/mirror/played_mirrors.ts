@@ -36,7 +36,7 @@ export class PlayedMirrors implements MirroredRing, AsyncDisposable {
   }
 
   get addresses(): readonly string[] {
-    return [this.owner.ring.server().address];
+    return [this.owner.address ?? this.owner.ring.server().address];
   }
 
   get secret() {

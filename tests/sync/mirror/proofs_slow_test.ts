@@ -1,11 +1,13 @@
-/** A mirror replaces or deletes a file only with a proof. */
+/** A mirror destroys a file only if the ring has its content, and finds conflicts with restored servers. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import { hash } from "node:crypto";
 import { cpSync } from "node:fs";
 import { startServer } from "../../../lib/server/server.ts";
 import { findPublic } from "../../../lib/sync/public_places.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { ip } from "../../server/ring.ts";
-import { folderTexts } from "./folder_texts.ts";
+import { asideTexts, folderTexts } from "./folder_texts.ts";
+import { PlayedMirrors } from "./played_mirrors.ts";
 
 /** Lets the owner use a server with its data in this folder, for as long as `act` runs. */
 async function withServer(owner: Owner, data: string, act: () => Promise<unknown>): Promise<void> {
@@ -97,8 +99,89 @@ testAsOwner("files whose versions have ended are set aside, and become no copies
   assertEquals(output.match(/.*for 30 days/g)?.length, 1, output);
   assertEquals(folderTexts(owner, "a"), { "sub/changed.txt": "new" });
   const [day] = Deno.readDirSync(owner.path("a/.ring/replaced"));
-  assertEquals(folderTexts(owner, `a/.ring/replaced/${day?.name}`), { "deleted.txt": "1", "sub/changed.txt": "2" });
+  assertEquals(folderTexts(owner, `a/.ring/replaced/${day?.name}`), {
+    "deleted.txt": "1",
+    "purged.txt": "3",
+    "sub/changed.txt": "2",
+  });
 }, { server: { bytesMax: 20_000 } });
+
+testAsOwner("running mirrors keep what is purged, and nothing that the ring still has", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const names = ["purged", "renewed", "changed", "deleted", "moved"];
+  owner.save({ ...Object.fromEntries(names.map((name) => [`a/${name}`, name])), "a/empty": "" });
+  await mirrors.pass(1000);
+  await owner.send({ method: "MOVE", target: "/moved", headers: { Destination: "/away" } });
+  for (const name of ["purged", "empty", "renewed", "moved"]) await owner.run(`purge ${name}`);
+  await owner.run("delete deleted");
+  for (const target of ["/renewed", "/changed"]) await owner.send({ method: "PUT", target, body: "new" });
+  await mirrors.pass(30_000);
+  for (const { name, output } of [mirrors.a, mirrors.b]) {
+    assertEquals(asideTexts(name), ["purged: purged", "renewed: renewed"]);
+    assertMatch(output, /replaced keeps a copy for 30 days: "(purged|renewed)"/);
+  }
+  assertEquals(folderTexts(owner, "b"), { renewed: "new", changed: "new", away: "moved" });
+});
+
+testAsOwner("a purge during a long download counts", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const { a } = mirrors;
+  const put = () => owner.send({ method: "PUT", target: "/plan.txt", body: "new" });
+  owner.save({ "a/plan.txt": "old" });
+  await mirrors.pass(1000);
+  a.slowLine = { ms: 20_000, bytesMin: 0 };
+  await put();
+  await mirrors.pass(1000);
+  await owner.run("purge plan.txt");
+  await put();
+  await Array.fromAsync(a.run({ ms: 60_000, isDeaf: true }));
+  assertEquals([folderTexts(owner, "a"), asideTexts(a.name)], [{ "plan.txt": "new" }, ["plan.txt: old"]]);
+});
+
+testAsOwner("a save of another mirror is no proof if the server keeps no version of the file", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const [old, other] = ["1".repeat(9000), "2".repeat(9000)];
+  owner.save({ "a/film": old });
+  await mirrors.pass(1000);
+  owner.save({ "a/film": other, "a/more": "3".repeat(9000) });
+  await mirrors.pass(30_000);
+  assertEquals([folderTexts(owner, "b").film, asideTexts(mirrors.b.name)], [other, [`film: ${old}`]]);
+}, { server: { bytesMax: 20_000 } });
+
+const harms: Readonly<Record<string, (path: string) => void>> = {
+  missing: (path) => Deno.removeSync(path),
+  "cut off": (path) => Deno.truncateSync(path, 100_000),
+  damaged: (path) => Deno.writeFileSync(path, Deno.readFileSync(path).fill(0, 150_000, 150_001)),
+};
+
+for (const [harm, act] of Object.entries(harms)) {
+  testAsOwner(`a version whose body is ${harm} is no proof`, async (owner) => {
+    const text = "photo".repeat(60_000);
+    const sha256 = hash("sha256", text, "hex");
+    await withServer(owner, "data", async () => {
+      await using mirrors = await PlayedMirrors.start(owner);
+      owner.save({ "a/photo.jpg": text });
+      await mirrors.pass(1000);
+      act(owner.path(`data/bodies/${sha256.slice(0, 2)}/${sha256}`));
+      await owner.run("delete photo.jpg");
+      await mirrors.pass(30_000);
+      assertEquals([folderTexts(owner, "a"), asideTexts(mirrors.a.name)], [{}, [`photo.jpg: ${text}`]]);
+    });
+  });
+}
+
+testAsOwner("a key that only reads gets no versions, so its mirror keeps three copies", async (owner) => {
+  const put = (body: string) => owner.send({ method: "PUT", target: "/docs/plan.txt", body });
+  await put("1");
+  owner.logIn(await owner.addKey({ name: "ada", write: [], read: ["docs/"] }));
+  await using mirror = await owner.mirror("~/a --to docs/");
+  for (const text of ["22", "333", "4444", "55555"]) {
+    await put(text);
+    await mirror.says(new RegExp(`got plan.txt ${text.length} B`));
+  }
+  await mirror.says(/keeps 3 copies of a name, and has given up the oldest of 1 file: "plan.txt"/);
+  assertEquals(asideTexts(owner.path("a")), ["plan.txt: 22", "plan.txt: 333", "plan.txt: 4444"]);
+});
 
 for (const seconds of [-60, 60]) {
   testAsOwner(`with a key that only reads, a change that is ${seconds} s newer loses`, async (owner) => {
