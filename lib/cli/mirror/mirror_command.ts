@@ -465,6 +465,7 @@ async function showPlan(context: ClientContext, action: MirrorAction, opening: O
     }
   };
   for (const step of steps) context.print(describe(step));
+  for (const name of plan.open) context.print(`would wait for ${name}, which a program has open`);
   const namesOf = (type: string) => steps.filter((step) => step.type === type).map(({ name }) => name);
   const [put, deletedInRing, got, deleted] = ["put", "remove", "get", "erase"].map(namesOf);
   const count = (names: readonly string[] = []) => numberText(names.length);

@@ -9,6 +9,7 @@ import { localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { FileChangedError } from "../send/put_file.ts";
 import type { Alarm } from "./alarm.ts";
+import { databaseOf, filesOfDatabase } from "./database_logs.ts";
 import type { FolderWriter } from "./folder_writer.ts";
 import { KeptContents } from "./kept_contents.ts";
 import type { LocalBodies } from "./local_bodies.ts";
@@ -215,10 +216,10 @@ export class Bookkeeping {
     }
   }
 
-  /** Whether a file has to wait at this time. A change in the folder ends the wait. */
+  /** Whether a file has to wait at this time. Logs wait with their database. A change of one of them in the folder ends the wait. */
   isPostponed(name: string, now: number): boolean {
-    const wait = this.#postponed.get(name);
+    const wait = this.#postponed.get(name) ?? this.#postponed.get(databaseOf(name));
     return wait !== undefined && now < wait.at + wait.ms &&
-      (this.#parts.folder.changed.get(name) ?? -Infinity) <= wait.at;
+      filesOfDatabase(name).every((file) => (this.#parts.folder.changed.get(file) ?? -Infinity) <= wait.at);
   }
 }

@@ -9,15 +9,23 @@
  * 3. The ring accepts a log only together with its database, and only if nobody else has changed either.
  * 4. If both sides have changed some of these files, all files of the folder become one conflict copy.
  * 5. If `.ringignore` leaves out a database, its logs take no part either (`mirrored_names.ts`).
+ * 6. A database is open while it has a log that a program on this machine has made. The mirror then changes none of its
+ *    files (`plan.ts`): the program would write its later commits into files that have no name any more.
  */
 import { emptySha256 } from "../../ring/file_record.ts";
+import { isMissing } from "../local_error.ts";
+import { shellWord } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import type { Entry, FolderStep, Plan, Put, RingStep } from "./plan.ts";
+import { type FileFacts, sizeAndDate, type SyncedFile } from "./state.ts";
 
 /** The endings of the files of a database, the logs first. The index `-shm` has no rows. */
 export const databaseEndings = ["-wal", "-journal", "-shm", ""] as const;
 
 const logEnding = /-(wal|shm|journal)$/;
+
+/** The first bytes of a rollback journal: zeros, until a commit syncs it. Source: SQLite, "Database File Format", section 3. */
+const journalStarts = ["d9d505f920a163d7", "0000000000000000"];
 
 /** The entries that are due, and the deleted files that wait. */
 interface Entries {
@@ -53,6 +61,43 @@ export function isLog(name: string): boolean {
 /** The names that belong together with this one, and itself. */
 export function filesOfDatabase(name: string): readonly string[] {
   return databaseEndings.map((ending) => databaseOf(name) + ending);
+}
+
+/** Whether a file is a log that a program here has made or written, and not one that the mirror has downloaded. */
+export function isOwnLog(
+  name: string,
+  { facts, synced }: { facts: FileFacts; synced: SyncedFile | undefined },
+): boolean {
+  return isLog(name) && (synced === undefined || synced.isOwn || sizeAndDate(facts) !== sizeAndDate(synced.facts));
+}
+
+/** The logs which show that the database of a name is open; none if it is closed, or if there is no database. */
+export function findOpenLogs(name: string, { tree, state }: Pick<MirrorParts, "tree" | "state">): readonly string[] {
+  if (tree.findFacts(databaseOf(name)) === undefined) return [];
+  return filesOfDatabase(name).filter(isLog).filter((log) => {
+    const facts = tree.findFacts(log);
+    return facts !== undefined && isOwnLog(log, { facts, synced: state.findFile(log) }) &&
+      (!log.endsWith("-journal") || isJournal(tree.pathOf(log)));
+  });
+}
+
+/** Whether a file is a rollback journal. Some programs leave an empty one, and people have files such as `travel-journal`. */
+function isJournal(path: string): boolean {
+  try {
+    using file = Deno.openSync(path);
+    const start = new Uint8Array(8);
+    return file.readSync(start) === start.length && journalStarts.includes(start.toHex());
+  } catch (error) {
+    // A journal that cannot be read may be in use.
+    return !isMissing(error);
+  }
+}
+
+/** Why an open database with these logs waits, and what to do about it. */
+export function openText(database: string, logs: readonly string[]): string {
+  return `${database} has changed in the ring, and waits until the program that has it open here closes it. ` +
+    `If none has, as after a crash, open it once: sqlite3 ${shellWord(database)} .tables; ` +
+    `then delete what is left of ${logs.join(" and ")}`;
 }
 
 /** Whether a step changes rows. Opening and closing a database makes and removes an index and empty logs. */

@@ -15,7 +15,7 @@ import { sendAll } from "../send/send.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
-import { filesOfDatabase } from "./database_logs.ts";
+import { filesOfDatabase, findOpenLogs } from "./database_logs.ts";
 import { removeEmptied, renameFolders } from "./empty_folders.ts";
 import type { Leaving } from "./folder_writer.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
@@ -181,7 +181,7 @@ export class FolderChanges {
     const source = contents.get(from);
     // Nothing may be awaited while a file is taken away.
     const leaving = source && await findLeaving(step, replacing);
-    if (!this.#parts.folder.isThere) throw new FileChangedError(name);
+    if (source !== undefined) this.#assertChangeable(from);
     const taken = source && writer.take(record, { name: from, facts: source.facts });
     const path = taken ?? writer.newTemporaryPath();
     try {
@@ -240,16 +240,22 @@ export class FolderChanges {
   ): boolean {
     const { tree, folder, writer } = this.#parts;
     const { name, record } = step;
-    // A program has opened the database during the download, and written a log.
+    this.#assertChangeable(name);
+    // A program has written another file of this database during the download.
     const isSaved = (other: string) =>
       other !== name && folder.changed.has(other) && !contents.has(other) && tree.findFacts(other);
-    if (!folder.isThere || filesOfDatabase(name).some(isSaved)) throw new FileChangedError(name);
+    if (filesOfDatabase(name).some(isSaved)) throw new FileChangedError(name);
     if (!this.#makeFolders(name)) return false;
     const executable = (step.isExecutable ?? isExecutable(record)) || undefined;
     const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, { name, path, replaces });
     // Somebody has changed the file meanwhile. The ring still has the other content.
     if (facts === undefined) throw new FileChangedError(name);
     return this.#noteGot(step, facts);
+  }
+
+  /** Ends a step if the folder has gone since the plan, or if a program has opened the database of this name. */
+  #assertChangeable(name: string): void {
+    if (!this.#parts.folder.isThere || findOpenLogs(name, this.#parts).length > 0) throw new FileChangedError(name);
   }
 
   /** Creates the folders of a file. Returns whether nothing is in the way. */
@@ -312,8 +318,8 @@ export class FolderChanges {
     { name, record }: Erase,
     { contents, proven, isAlone }: { contents: Contents; proven: ReadonlySet<string>; isAlone: boolean },
   ): true {
-    const { report, tree, folder, writer } = this.#parts;
-    if (!folder.isThere) throw new FileChangedError(name);
+    const { report, tree, writer } = this.#parts;
+    this.#assertChangeable(name);
     const facts = contents.get(name)?.facts;
     const file: Leaving | undefined = facts && { facts, keptIn: proven.has(name) ? "ring" : "nowhere" };
     const isErased = tree.look(name).type !== "file" || (file !== undefined && writer.erase(record, { name, file }));

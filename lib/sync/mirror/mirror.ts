@@ -13,10 +13,11 @@
  * `empty_folders.ts` does all this for folders without files.
  */
 import { ignoreFileName } from "../folder/excluded_files.ts";
+import { LocalError } from "../local_error.ts";
 import { countText, namesText } from "../words.ts";
 import { withAncestry } from "./ancestry.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
-import { findDatabaseConflicts } from "./database_logs.ts";
+import { databaseOf, findDatabaseConflicts, findOpenLogs, isOwnLog, openText } from "./database_logs.ts";
 import { DoubtedFiles } from "./doubted_files.ts";
 import { type Due, DueNames, togetherMin } from "./due_names.ts";
 import { doubtFolders, prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
@@ -158,7 +159,10 @@ export class Mirror {
   /** Plans the due names. Returns their entries as the planner has seen them. */
   async #plan({ waiting, leftCount, ...due }: Due): Promise<Planned> {
     const known = await withOlderVersions(due.entries, { parts: this.#parts, books: this.#books });
-    const entries = await withAncestry(await this.#doubted.correct(known, due.contents), this.#parts);
+    const checked = await withAncestry(await this.#doubted.correct(known, due.contents), this.#parts);
+    const entries = checked.map((entry) =>
+      entry.remote && findOpenLogs(entry.name, this.#parts).length > 0 ? { ...entry, isOpen: true } : entry
+    );
     const plan = planMirror(entries, {
       leftCount,
       doubted: this.#doubted.names,
@@ -288,15 +292,19 @@ export class Mirror {
       const content = contents.get(name);
       const before = state.findFile(name);
       const isNew = content !== undefined && content.sha256 !== before?.sha256;
-      const isOwn = !isNew && before?.isOwn === true;
+      const isOwn = (!isNew && before?.isOwn === true) ||
+        (content !== undefined && isOwnLog(name, { facts: content.facts, synced: before }));
       this.#books.noteEqual(name, record, content && { ...content, isOwn });
       if (isNew) this.#books.shareBlocks(name, content);
     }
     const planned = new Set([...plan.ring, ...plan.folder, ...plan.notes].map(({ name }) => name));
     for (const { name, remote } of entries) {
-      if (!planned.has(name)) {
+      if (!planned.has(name) && !plan.open.has(databaseOf(name))) {
         this.#settle(name, { content: contents.get(name), stamp: remote?.stamp });
       }
+    }
+    for (const name of plan.open) {
+      this.#books.postpone(name, new LocalError(openText(name, findOpenLogs(name, this.#parts))));
     }
     if (plan.held.length > 0) this.#bringBack(plan.held);
     await this.#exposed.noteSteps(plan.ring);
@@ -312,7 +320,10 @@ export class Mirror {
     const synced = state.findFile(name);
     const isTouched = synced !== undefined && content?.sha256 === synced.sha256 &&
       !isSameFile(content.facts, synced.facts);
-    if (isTouched) state.noteFile(name, { ...synced, facts: content.facts });
+    if (isTouched) {
+      const { facts } = content;
+      state.noteFile(name, { ...synced, facts, isOwn: synced.isOwn || isOwnLog(name, { facts, synced }) });
+    }
     this.#books.settle(name, stamp);
   }
 

@@ -12,6 +12,7 @@
  * 5. The side that has changed the executable bit decides about it, also if the other side has changed the content.
  * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names its
  *    `Series`. If the ring's record was written without knowing this folder's last write, that write counts as a change again.
+ * 7. The files of an open database get no steps if one of them would be replaced, deleted, or in a conflict.
  *
  * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does nothing,
  * and the name is planned again. The three trees are from Dropbox's Nucleus, and so are the random histories that test them.
@@ -21,6 +22,7 @@ import { isMirrorCommand, originOf } from "../../protocol/records/origin.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Replaceable, Series } from "../../ring/request.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
+import { databaseOf } from "./database_logs.ts";
 
 /** One name in the three trees. */
 export interface Entry {
@@ -37,6 +39,8 @@ export interface Entry {
   } | undefined;
   /** The newest record of the ring, which may be a tombstone; absent if the ring has none. */
   readonly remote?: FileRecord | undefined;
+  /** Whether the name belongs to a database that a program on this machine has open (`database_logs.ts`). */
+  readonly isOpen?: boolean;
 }
 
 /** A step that changes the ring. */
@@ -102,6 +106,8 @@ export interface Plan {
   readonly notes: readonly NoteStep[];
   /** Files that are gone from the folder, and stay in the ring: all files are gone, or these are doubted. */
   readonly held: readonly string[];
+  /** The databases whose files wait until they are closed. */
+  readonly open: ReadonlySet<string>;
 }
 
 /** If at least this many files are gone, and none is left, their deletion counts as an accident. */
@@ -122,7 +128,12 @@ export function planMirror(
   },
 ): Plan {
   const all = [...entries];
-  const steps = all.flatMap((entry) => decideStep(entry, copied) ?? []);
+  const open = new Set<string>();
+  const steps = all.flatMap((entry) => {
+    const step = decideStep(entry, copied);
+    if (entry.isOpen && step !== undefined && needsClosed(step)) open.add(databaseOf(entry.name));
+    return step ?? [];
+  }).filter(({ name }) => !open.has(databaseOf(name)));
   const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(steps, ({ type }) => type) as {
     [Type in Step["type"]]?: Extract<Step, { type: Type }>[];
   };
@@ -139,7 +150,13 @@ export function planMirror(
     folder: [...withMoves(get, erase), ...erase],
     notes: note,
     held: held.map(({ name }) => name),
+    open,
   };
+}
+
+/** Whether a step must wait for an open database. In a conflict, the folder's database would be renamed. */
+function needsClosed(step: Step): boolean {
+  return step.type === "get" || step.type === "erase" || (step.type === "put" && step.loser !== undefined);
 }
 
 /** Decides about one name; `undefined` if there is nothing to do. */

@@ -28,7 +28,7 @@ export interface SyncedFile {
   readonly stamp: Stamp;
   readonly facts: FileFacts;
   readonly isExecutable: boolean;
-  /** Whether this version was put from this folder. */
+  /** Whether this version was put from this folder; for the log of a database, whether a program here has written it. */
   readonly isOwn: boolean;
   /** The series of the record with this stamp, if this folder has written it. */
   readonly series?: Series;

@@ -104,6 +104,11 @@ export class Machine implements Host {
     return this.#mirror?.report?.state === "current";
   }
 
+  /** The names that its mirror has reported as stuck. */
+  get stuckNames(): string[] {
+    return this.#mirror?.report?.stuck.map(({ name }) => name) ?? [];
+  }
+
   /** All that the last mirror has printed. */
   get output(): string {
     return this.#mirror?.output ?? "";

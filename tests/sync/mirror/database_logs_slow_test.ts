@@ -7,15 +7,13 @@ import { PlayedMirrors } from "./played_mirrors.ts";
 // deno-fmt-ignore
 const cases = [
   // the common files; the change that is sent first; the other change; the folder of that one afterwards
-  [{}, { "x.db": "a" }, { "x.db-wal": "b" }, { "x.db": "a", "x (conflict).db": "old", "x (conflict).db-wal": "b" }],
   [{}, { "x.db-wal": "a" }, { "x.db": "b" }, { "x.db": "old", "x.db-wal": "a", "x (conflict).db": "b" }],
   [{}, { "x.db": "a" }, { "x.db-journal": "b" }, { "x.db": "a", "x (conflict).db": "old", "x (conflict).db-journal": "b" }],
-  [
-    { "x.db-wal": "log" }, { "x.db": "a", "x.db-wal": undefined }, { "x.db-wal": "b" },
-    { "x.db": "a", "x (conflict).db": "old", "x (conflict).db-wal": "b" },
-  ],
-  // A program that only reads makes an empty log.
-  [{}, { "x.db": "a" }, { "x.db-wal": "" }, { "x.db": "a", "x.db-wal": "" }],
+  [{ "x.db-wal": "log" }, { "x.db": "a", "x.db-wal": undefined }, { "x.db": "b" }, { "x.db": "a", "x (conflict).db": "b", "x (conflict).db-wal": "log" }],
+  // A log that was written here shows an open database, which waits. A program that has only read makes an empty one.
+  [{}, { "x.db": "a" }, { "x.db-wal": "b" }, { "x.db": "old", "x.db-wal": "b" }],
+  [{ "x.db-wal": "log" }, { "x.db": "a", "x.db-wal": undefined }, { "x.db-wal": "b" }, { "x.db": "old", "x.db-wal": "b" }],
+  [{}, { "x.db": "a" }, { "x.db-wal": "" }, { "x.db": "old", "x.db-wal": "" }],
 ] as const;
 
 for (const [common, first, second, expected] of cases) {
@@ -34,6 +32,9 @@ for (const [common, first, second, expected] of cases) {
     }
     await mirrors.pass(30_000);
     assertEquals(folderTexts(owner, "b"), expected);
+    // The ring has one machine's database with that machine's log.
+    const withRows = (texts: object) => Object.fromEntries(Object.entries(texts).filter(([, text]) => text));
+    assertEquals(withRows(folderTexts(owner, "a")), withRows({ "x.db": "old", ...common, ...first }));
   });
 }
 

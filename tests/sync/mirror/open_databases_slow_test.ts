@@ -1,0 +1,147 @@
+/** A mirror changes no database that a program has open. These are real ones. */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { cpSync } from "node:fs";
+import { DatabaseSync } from "node:sqlite";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { PlayedMirrors } from "./played_mirrors.ts";
+
+/** Opens the database of a folder, and adds a row. */
+function openAndAdd(owner: Owner, folder: string, { row, mode = "WAL" }: { row: string; mode?: string }): DatabaseSync {
+  const database = new DatabaseSync(owner.path(`${folder}/x.db`));
+  database.exec(`PRAGMA journal_mode = ${mode}; CREATE TABLE IF NOT EXISTS t (row); INSERT INTO t VALUES ('${row}')`);
+  return database;
+}
+
+/** The rows of each database in a copy of a folder. */
+function rowsIn(owner: Owner, folder: string): string[] {
+  const copy = Deno.makeTempDirSync({ dir: owner.home });
+  cpSync(owner.path(folder), copy, { recursive: true });
+  return [...Deno.readDirSync(copy)].filter(({ name }) => name.endsWith(".db")).map(({ name }) => {
+    using database = new DatabaseSync(`${copy}/${name}`);
+    return database.prepare("SELECT row FROM t").all().map(({ row }) => row).join(" ");
+  }).sort();
+}
+
+/** The events between the opening of a database at `a`, and its change at `b`. */
+const interludes: Readonly<Record<string, (mirrors: PlayedMirrors) => Promise<void>>> = {
+  "nothing else happens": () => Promise.resolve(),
+  "the mirror is killed": async ({ a }) => {
+    await a.stop({ isKilled: true });
+    await a.start(0);
+  },
+  "the state is lost": async ({ a }) => {
+    await a.stop();
+    a.folder.remove(".ring/");
+    await a.start(0);
+  },
+};
+
+for (const [interlude, play] of Object.entries(interludes)) {
+  testAsOwner(`an open database waits, and keeps its later commits, if ${interlude}`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    const { a } = mirrors;
+    {
+      using database = openAndAdd(owner, "a", { row: "monday" });
+      await mirrors.pass(12_000);
+      await play(mirrors);
+      await mirrors.pass(12_000);
+      openAndAdd(owner, "b", { row: "tuesday" }).close();
+      owner.save({ "b/other.txt": "goes on" });
+      Deno.mkdirSync(owner.path("a/empty"));
+      await mirrors.pass(300_000);
+      assertMatch(a.output, /^.*x\.db has changed in the ring, and waits .* sqlite3 x\.db \.tables/m);
+      assertEquals(a.stuckNames, ["x.db"]);
+      mirrors.assertTexts({ "a/other.txt": "goes on" });
+      assertEquals(mirrors.b.folder.typeOf("empty"), "folder");
+      database.exec("INSERT INTO t VALUES ('wednesday')");
+    }
+    await mirrors.pass(4000);
+    assertEquals(rowsIn(owner, "a"), ["monday tuesday", "monday wednesday"]);
+    assert(a.isCurrent);
+  });
+}
+
+testAsOwner("logs that the mirror has downloaded hold nothing back, until a program opens them", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const { b } = mirrors;
+  using first = openAndAdd(owner, "a", { row: "1" });
+  await mirrors.pass(12_000);
+  await b.stop();
+  first.exec("INSERT INTO t VALUES ('2')");
+  await b.start(0);
+  await mirrors.pass(12_000);
+  assertEquals([rowsIn(owner, "b"), b.stuckNames], [["1 2"], []]);
+  using second = new DatabaseSync(owner.path("b/x.db"));
+  second.exec("SELECT * FROM t");
+  await mirrors.pass(12_000);
+  assertEquals((await owner.run("delete x.db")).exitCode, 0);
+  await mirrors.pass(30_000);
+  assertEquals([rowsIn(owner, "b"), b.stuckNames], [["1 2"], ["x.db"]]);
+});
+
+testAsOwner("the log that a crash has left is cleared as the mirror says", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  Deno.mkdirSync(owner.path("crashed"));
+  {
+    using _ = openAndAdd(owner, "crashed", { row: "monday" });
+    cpSync(owner.path("crashed"), owner.path("a"), { recursive: true });
+  }
+  await mirrors.pass(12_000);
+  openAndAdd(owner, "b", { row: "tuesday" }).close();
+  await mirrors.pass(30_000);
+  assertEquals(mirrors.a.stuckNames, ["x.db"]);
+  {
+    using database = new DatabaseSync(owner.path("a/x.db"));
+    database.exec("SELECT * FROM sqlite_schema");
+  }
+  await mirrors.pass(4000);
+  assertEquals([rowsIn(owner, "a"), mirrors.a.stuckNames], [["monday", "monday tuesday"], []]);
+});
+
+testAsOwner("a database that is opened during its download is not replaced", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const { a } = mirrors;
+  openAndAdd(owner, "a", { row: "monday" }).close();
+  await mirrors.pass(12_000);
+  openAndAdd(owner, "b", { row: "tuesday" }).close();
+  {
+    using stack = new DisposableStack();
+    let database: DatabaseSync | undefined;
+    a.handleAnswer = ({ type }) => {
+      if (type === "GET") database ??= stack.use(openAndAdd(owner, "a", { row: "wednesday" }));
+    };
+    await mirrors.pass(30_000);
+    database?.exec("INSERT INTO t VALUES ('thursday')");
+  }
+  await mirrors.pass(4000);
+  assertEquals(rowsIn(owner, "a"), ["monday tuesday", "monday wednesday thursday"]);
+});
+
+for (const begin of ["BEGIN", "PRAGMA locking_mode = EXCLUSIVE"]) {
+  testAsOwner(`a database with a rollback journal is open after ${begin}`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    {
+      using database = openAndAdd(owner, "a", { row: "monday", mode: "DELETE" });
+      database.exec(`${begin}; INSERT INTO t VALUES ('then')`);
+      await mirrors.pass(12_000);
+      openAndAdd(owner, "b", { row: "tuesday", mode: "DELETE" }).close();
+      await mirrors.pass(30_000);
+      assertEquals(mirrors.a.stuckNames, ["x.db"]);
+      database.exec(`INSERT INTO t VALUES ('wednesday'); ${begin === "BEGIN" ? "COMMIT" : ""}`);
+    }
+    await mirrors.pass(4000);
+    assert(rowsIn(owner, "a").includes("monday then wednesday"));
+  });
+}
+
+testAsOwner("an empty journal, and a person's file with such a name, hold nothing back", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  openAndAdd(owner, "a", { row: "monday", mode: "TRUNCATE" }).close();
+  owner.save({ "a/travel": "old", "a/travel-journal": "Dear diary" });
+  await mirrors.pass(12_000);
+  openAndAdd(owner, "b", { row: "tuesday", mode: "TRUNCATE" }).close();
+  owner.save({ "b/travel": "new" });
+  await mirrors.pass(12_000);
+  assertEquals(rowsIn(owner, "a"), ["monday tuesday"]);
+  mirrors.assertTexts({ "a/travel": "new" });
+});
