@@ -8,7 +8,7 @@
  *    the name is planned again. All that needs the line runs beside the loop (`transfers.ts`). A file of the folder is destroyed
  *    only with a proof (`proofs.ts`).
  * 5. `state.ts` remembers what both sides have in common then.
- * 6. `stuck_files.ts` finds what stays behind, and `reporter.ts` tells the ring.
+ * 6. `stuck_files.ts` and `unsent_files.ts` find what stays behind, and `reporter.ts` tells the ring.
  *
  * `empty_folders.ts` does all this for folders without files.
  */
@@ -34,6 +34,7 @@ import { RingChanges } from "./ring_changes.ts";
 import { isSameFile } from "./state.ts";
 import { StuckFiles } from "./stuck_files.ts";
 import { Transfers } from "./transfers.ts";
+import { UnsentFiles } from "./unsent_files.ts";
 
 /** Many files are changed together when nothing has changed for `togetherRestMs`, or after `togetherMsMax`. */
 const togetherRestMs = 300;
@@ -70,6 +71,7 @@ export class Mirror {
   readonly #ringChanges: RingChanges;
   readonly #folderChanges: FolderChanges;
   readonly #exposed: ExposedFiles;
+  readonly #unsent: UnsentFiles;
   readonly #stuck: StuckFiles;
   readonly #reporter: Reporter;
   readonly #transfers: Transfers;
@@ -95,7 +97,8 @@ export class Mirror {
     this.#ringChanges = new RingChanges(parts, shared);
     this.#folderChanges = new FolderChanges(parts, shared);
     this.#exposed = new ExposedFiles(parts);
-    this.#stuck = new StuckFiles(parts, this.#books);
+    this.#unsent = new UnsentFiles(parts);
+    this.#stuck = new StuckFiles(parts, { books: this.#books, unsent: this.#unsent });
     this.#reporter = new Reporter(parts);
   }
 
@@ -123,6 +126,7 @@ export class Mirror {
         } else {
           await selection.refresh();
           await folder.watch();
+          await this.#unsent.refresh();
         }
       } catch (error) {
         // The rules may be unreadable, or the folder gone in the ring.
@@ -177,6 +181,7 @@ export class Mirror {
     const { tree, selection, folder, writer, ring, state, clock } = this.#parts;
     tree.refresh();
     await selection.refresh();
+    await this.#unsent.refresh();
     this.#applyRules();
     for (const name of ring.lost) this.#books.planAgain(name);
     ring.lost.clear();

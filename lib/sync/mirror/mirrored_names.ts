@@ -104,6 +104,11 @@ export class MirroredNames {
     this.#version = version;
   }
 
+  /** The selection that other lines of `.ringignore` would make. */
+  withLines(lines: readonly string[]): Selection {
+    return new Selection(lines, this.#options);
+  }
+
   /** The facts of `.ringignore`, or of the file that it links to, as a text; empty if there is none. */
   #readVersion(): string {
     const found = this.#tree.look(ignoreFileName);

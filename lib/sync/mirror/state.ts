@@ -69,6 +69,8 @@ type FactName =
   | "rules"
   /** The lines of `.ringignore`: see `mirrored_names.ts`. */
   | "ignored"
+  /** The lines of `.ringignore` that have left out no unsent file: see `unsent_files.ts`. */
+  | "checked"
   /** The ring: see `known_servers.ts`. */
   | "servers"
   /** When a missing file counts as deleted: see `doubted_files.ts`. */

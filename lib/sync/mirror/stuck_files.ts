@@ -8,6 +8,7 @@ import { exclusionSentence, ignoreFileName } from "../folder/excluded_files.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { obstacles, ownFolder } from "./local_tree.ts";
 import { choiceFor } from "./notes.ts";
+import type { UnsentFiles } from "./unsent_files.ts";
 
 /** After this time, a file that keeps changing is stuck, and so is a download that has stopped, in milliseconds. */
 const stuckMs = 10_000;
@@ -19,14 +20,16 @@ type Verdict = { readonly reason: string } | "free" | "undecided";
 export class StuckFiles {
   /** The reasons by the names, as {@linkcode refresh} has found them. The name of a folder may end in a slash. */
   reasons: ReadonlyMap<string, string> = new Map();
-  /** Whether a file may become stuck without any event. */
+  /** Whether a file may become stuck, or free, without any event. */
   hasUndecided = false;
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
+  readonly #unsent: UnsentFiles;
   /** The files of the folder that wait for their rest, and since when. */
   #waitingSince = new Map<string, number>();
 
-  constructor(parts: MirrorParts, books: Bookkeeping) {
+  constructor(parts: MirrorParts, { books, unsent }: { books: Bookkeeping; unsent: UnsentFiles }) {
+    this.#unsent = unsent;
     this.#parts = parts;
     this.#books = books;
   }
@@ -41,7 +44,10 @@ export class StuckFiles {
       if ((folder.changed.get(name) ?? -Infinity) - since < stuckMs) continue;
       found.set(name, `${name} is not sent yet, as a program keeps writing it: it goes at the next pause`);
     }
-    this.hasUndecided = false;
+    const { reason: unsent } = this.#unsent;
+    if (unsent !== undefined) found.set(ignoreFileName, unsent);
+    // Ignored folders are not watched.
+    this.hasUndecided = unsent !== undefined;
     for (const name of folder.passedOver.union(tree.twins)) {
       const verdict = this.#judge(name);
       if (verdict === "free") folder.passedOver.delete(name);
