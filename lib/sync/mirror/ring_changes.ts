@@ -16,7 +16,7 @@ import { reportPrivate } from "../report.ts";
 import { closeFolders, planPrivate } from "../send/private_places.ts";
 import { type Changed, type Result, send, type SendOptions } from "../send/send.ts";
 import type { Step } from "../send/step.ts";
-import { numberText, sizeText } from "../words.ts";
+import { countText, numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { filesOfDatabase, isLog, rewritesOfDatabases } from "./database_logs.ts";
@@ -38,6 +38,8 @@ const tailBytes = 4096;
 interface Command {
   readonly remote: Remote;
   readonly contents: Contents;
+  /** How many new files all its batches have. Its undo would delete them, also in this folder. */
+  readonly addedCount: number;
 }
 
 /** Changes the ring as the folder has changed. */
@@ -88,7 +90,9 @@ export class RingChanges {
     const { remote, path } = this.#parts;
     const conflicts = steps.filter((step) => step.type === "put" && step.loser !== undefined);
     const names = conflicts.map(({ name }) => name).join(", ");
-    return { remote: remote.another(`mirror ${path}${names && conflictText}${names}`), contents };
+    const addedCount =
+      steps.filter((step) => step.type === "put" && step.replaces === "" && step.from === undefined).length;
+    return { remote: remote.another(`mirror ${path}${names && conflictText}${names}`), contents, addedCount };
   }
 
   /**
@@ -171,7 +175,7 @@ export class RingChanges {
   /** Carries out one batch. Only renamed files go `alone`. */
   async #carryOut(
     planned: readonly RingStep[],
-    { remote, contents, mode }: Command & Pick<SendOptions, "mode">,
+    { remote, contents, addedCount, mode }: Command & Pick<SendOptions, "mode">,
   ): Promise<void> {
     const { path, report, place: { prefix, isPrivate } } = this.#parts;
     const unkept = await this.#keepLosers(planned);
@@ -200,7 +204,7 @@ export class RingChanges {
     const sent = await stepsToSend(steps, { ...this.#parts, remote, contents, kept: this.#books.contents });
     const options: SendOptions = areRenamed ? { mode, report } : { mode, report, privateParts };
     const failed = new Map<string, unknown>();
-    const count = { put: 0, remove: 0 };
+    const done: RingStep[] = [];
     for await (const result of withRefusals([...sent.keys()], { remote, options })) {
       // The next plan has these steps again.
       if (result.type === "left") continue;
@@ -210,7 +214,7 @@ export class RingChanges {
           // Somebody else has put the same content meanwhile. The record is no write of this folder.
           failed.set(step.name, new RingError("conflict", `${step.name} was changed in the ring`));
         } else {
-          count[step.type]++;
+          done.push(step);
           this.#noteChanged(step, { answer: result.answer, contents });
         }
         if (areRenamed && step.type === "put") this.#finishRenamed(step, failed);
@@ -218,11 +222,14 @@ export class RingChanges {
     }
     reportPrivate(remote, report);
     this.#noteDeletion(steps, remote.commandId);
-    if (count.put + count.remove > 1) {
-      report.print(
-        `${path}: ${numberText(count.put)} put, ${numberText(count.remove)} deleted in the ring; ` +
-          `to take this back: ring undo ${remote.commandId}`,
-      );
+    if (done.length > 1) {
+      const putCount = done.filter(({ type }) => type === "put").length;
+      const counts = `${numberText(putCount)} put, ${numberText(done.length - putCount)} deleted in the ring`;
+      const also = addedCount === 0
+        ? ""
+        : `, and delete ${countText(addedCount, ["new file", "new files"])} everywhere`;
+      const undo = done.some(isWorthUndo) ? `; to take this back${also}: ring undo ${remote.commandId}` : "";
+      report.print(`${path}: ${counts}${undo}`);
     }
     await this.#reconsider(steps, failed);
   }
@@ -302,6 +309,11 @@ export class RingChanges {
       if (isAsExpected) this.#books.postpone(name, failed.get(name));
     }
   }
+}
+
+/** Whether a step deletes a file, or replaces a content that no conflict copy keeps. */
+function isWorthUndo(step: RingStep): boolean {
+  return step.type === "remove" || (step.replaces !== "" && step.from !== step.name && step.loser === undefined);
 }
 
 /** The bytes that travel for a step. */

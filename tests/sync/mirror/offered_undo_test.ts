@@ -1,0 +1,30 @@
+/** A mirror offers an undo only for what has deleted or replaced something. */
+import { assertEquals } from "@std/assert";
+import { testAsOwner } from "../../cli/owner.ts";
+import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
+
+testAsOwner("new files get no undo, and an undo that would delete some says so", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const summaryOf = async (texts: Readonly<Record<string, string | undefined>>) => {
+    owner.save(texts);
+    await mirrors.pass(5000);
+    return mirrors.a.takeLines().flatMap((line) => /\d+ put, .*?(?= \w{10}$|$)/.exec(line) ?? []);
+  };
+  assertEquals(await summaryOf(manyTexts("a", 3)), ["3 put, 0 deleted in the ring"]);
+  assertEquals(await summaryOf({ "a/0.txt": "a", "a/1.txt": "b" }), [
+    "2 put, 0 deleted in the ring; to take this back: ring undo",
+  ]);
+  assertEquals(await summaryOf({ "a/0.txt": "c", ...manyTexts("a/new", 9) }), [
+    "10 put, 0 deleted in the ring; to take this back, and delete 9 new files everywhere: ring undo",
+  ]);
+});
+
+testAsOwner("a first upload gets no undo, also if it wins a conflict", async (owner) => {
+  await owner.send({ method: "PUT", target: "/0.txt", body: "theirs" });
+  owner.save(manyTexts("a", 3));
+  for (const name of Object.keys(manyTexts("a", 3))) {
+    Deno.utimeSync(owner.path(name), new Date(), Date.now() / 1000 + 60);
+  }
+  const output = await owner.mirrorOnce("~/a");
+  assertEquals(output.match(/Conflict|\d put, .*/g), ["Conflict", "3 put, 0 deleted in the ring"]);
+});
