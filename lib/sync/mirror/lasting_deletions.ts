@@ -1,6 +1,6 @@
 /**
- * Holds back the deletions that `ring undo` could not take back, as the servers lack the room for their versions. Nobody
- * watches a mirror, so it cannot ask: the files stay in the ring until a person deletes them there.
+ * Holds back the deletions that a server of release 0.9.0 or older could not undo, as it lacks the room for their versions.
+ * Nobody watches a mirror, so it cannot ask. Later servers keep whatever is deleted, so nothing is held back there.
  */
 import type { FileRecord } from "../../ring/file_record.ts";
 import { LocalError } from "../local_error.ts";
@@ -28,9 +28,13 @@ export class LastingDeletions {
     for (const name of this.#held.keys()) if (!folder.changed.has(name)) this.#held.delete(name);
     const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
     const deleted = new Set(steps.flatMap(({ type, name }) => type === "remove" ? name : [])).difference(moved);
+    if (deleted.size === 0) return steps;
+    const status = await remote.status();
+    // The server may have been updated meanwhile.
+    if (status.undoBytes === Number.MAX_SAFE_INTEGER) this.#held.clear();
     const fresh = deleted.difference(this.#held);
     const records = entries.flatMap(({ name, remote }) => fresh.has(name) ? remote ?? [] : []);
-    if (records.length > 0 && !canUndo(await remote.status(), records)) {
+    if (records.length > 0 && !canUndo(status, records)) {
       const error = new LocalError(heldText(records));
       for (const name of fresh) this.#held.set(name, error);
     }
@@ -44,6 +48,6 @@ function heldText(records: readonly FileRecord[]): string {
   const bytes = records.reduce((sum, { size }) => sum + size, 0);
   const place = shellWord(commonName(records.map(({ name }) => name)) || "/");
   return `Left ${countText(records.length, ["deleted file", "deleted files"])} of ${sizeText(bytes)} ` +
-    `in the ring, at ${place}: the servers have no room to take that back. ` +
-    "To delete anyway, use ring delete, or start the mirror with --yes; to get a file back, use ring get";
+    `in the ring, at ${place}: the server runs an older release, and has no room to take that back. ` +
+    "Update it; to delete anyway, use ring delete, or start the mirror with --yes; to get a file back, use ring get";
 }
