@@ -1,8 +1,12 @@
 /** `ring purge`: deletes a file, or the files of a folder, with all versions (`lib/sync/purge.ts`). */
-import { isFolderName } from "../../protocol/records/name.ts";
+import type { ListedMirror } from "../../protocol/own_files/mirror_list.ts";
+import { isFolderName, isWithin } from "../../protocol/records/name.ts";
+import { nameMirror } from "../../reports/mirrors.ts";
 import { isLive } from "../../ring/membership/member.ts";
+import { asideDays, asideFolder } from "../../sync/mirror/aside_files.ts";
+import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { countVersions, listPurged, purgeFolder } from "../../sync/purge.ts";
-import { countText, namesText, sizeText } from "../../sync/words.ts";
+import { countText, namesText, shellWord, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
@@ -10,7 +14,7 @@ import { confirmDeletion } from "./delete.ts";
 
 /** Names the copies that a purge does not reach. */
 const copiesElsewhere =
-  "This does not delete copies outside the ring: downloads, caches, backups, and files with the name " +
+  `Copies outside the ring remain: downloads, caches, backups, ${asideFolder}/ in mirrors, and files with the name ` +
   "ring.db.damaged-… in the servers' folders. If a file was renamed or copied, purge its other " +
   "names, too. If it had a password or a key, change that";
 
@@ -22,8 +26,16 @@ export async function purge(
   context.beginCommand(`purge ${name}`);
   const isFolder = isFolderName(name);
   const names = isFolder ? await context.askPast((client) => listPurged(client, name)) : [name];
-  if (dryRun) return await showPurged(context, { name, names });
+  const mirrors = await findMirrors(context, names);
+  const noteMirrors = () => mirrorLines(mirrors, name).forEach((line) => context.note(line));
+  const mirrored = { mirrors: mirrors.map(({ machine, path, folder }) => ({ machine, path, folder })) };
+  if (dryRun) {
+    const outcome = await showPurged(context, { name, names });
+    noteMirrors();
+    return { ...outcome, json: { ...outcome.json, ...mirrored } };
+  }
   if (isFolder && !yes) {
+    noteMirrors();
     const files = `${countText(names.length, ["file", "files"])}${namesText(names)}`;
     confirmDeletion(`${files} with all older versions, for good`, "deleted");
   }
@@ -41,9 +53,33 @@ export async function purge(
     const what = isFolder ? "files" : "file";
     context.note(`These servers are not running, and will delete the ${what} when they return: ${away.join(", ")}`);
   }
+  noteMirrors();
   context.note(copiesElsewhere);
-  const json = { command: "purge", name, ...(isFolder ? { files } : files[0]), away };
+  const json = { command: "purge", name, ...(isFolder ? { files } : files[0]), away, ...mirrored };
   return { exitCode: exitCode.done, json };
+}
+
+/** The mirrors, running or not, whose folders have one of these names. */
+async function findMirrors(context: ClientContext, names: readonly string[]): Promise<readonly ListedMirror[]> {
+  const { mirrors } = await context.ask(async (client) => readMirrorList(client, await client.status()));
+  const composed = names.map((name) => name.normalize());
+  return mirrors.filter(({ folder }) => composed.some((name) => isWithin(name, folder.normalize())));
+}
+
+/** Says what the purge of a file or a folder does in these mirrors, and how to remove their copies. */
+function mirrorLines(mirrors: readonly ListedMirror[], place: string): readonly string[] {
+  if (mirrors.length === 0) return [];
+  const commands = mirrors.map((mirror) => {
+    const [purged, folder] = [place.normalize(), mirror.folder.normalize()];
+    const inner = place !== "/" && purged.startsWith(folder) ? purged.slice(folder.length) : "";
+    const copies = `${shellWord(`${mirror.path}/${asideFolder}`)}/*${inner && `/${shellWord(inner)}`}`;
+    return `  on ${nameMirror(mirror)}: rm -r ${copies}`;
+  });
+  return [
+    `These mirrors take what is purged out of their folders, and keep a copy in ${asideFolder}/ for ${asideDays} days ` +
+    "(releases up to 0.9.0 keep none). To remove it, once a mirror has caught up:",
+    ...commands,
+  ];
 }
 
 /** `--dry-run`: prints each file with the number and the size of its versions. */
