@@ -99,6 +99,9 @@ export class MirrorDice extends Dice {
     if (folder?.ignored[0] !== undefined && this.chance(0.4)) {
       return folder.typeOf(folder.ignored[0]) === undefined ? "ignore" : "unlink";
     }
+    // The ring loses a content before a mirror has followed, which may be off.
+    if (this.#last?.do === "stop" && !this.lacks("purge") && this.chance(0.2)) return "purge";
+    if (["put", "delete"].includes(this.#last?.do ?? "") && !this.lacks("wait") && this.chance(0.2)) return "wait";
     const weights = [
       ...Object.entries(ringWeights).map(([name, weight]) => ({ name, weight })),
       ...[...machineKinds].map(([name, { weight }]) => ({ name, weight })),
@@ -113,7 +116,9 @@ export class MirrorDice extends Dice {
       const at = this.setup.servers > 1 && this.chance(0.5) && { at: 1 };
       // Nobody tries the doors in these histories, also not at a server that catches up.
       const { isSlow: _, ...fields } = { isSlow: true, ...kinds.get(name)?.choose(this) };
-      return { ...step, ...at, ...fields };
+      const isMirrored = name === "purge" && this.chance(0.6);
+      const place = isMirrored && { name: this.machines.prefix + this.localPlace(this.pick(this.machines.all)) };
+      return { ...step, ...at, ...fields, ...place };
     }
     const { all } = this.machines;
     const same = all.find(({ name }) => name === this.#last?.on);

@@ -13,6 +13,12 @@ interface Copied {
 /** A copy of a folder, by the paths of the files in it. */
 export type Copy = ReadonlyMap<string, Copied>;
 
+/** A file that a mirror has set aside, with the name that it had. */
+export interface Replaced {
+  readonly name: string;
+  readonly content: Content;
+}
+
 /** The folder with the state of the mirror. */
 export const stateFolder = ".ring/";
 
@@ -50,6 +56,19 @@ export class Folder {
   get filesByPath(): ReadonlyMap<string, Content> {
     const paths = this.#paths("").filter((path) => path !== ignoreFile);
     return new Map(paths.map((path) => [path, contentIn(Deno.readFileSync(this.#at(path)))]));
+  }
+
+  /** The files in `.ring/replaced/`, in the order of its folders. */
+  get replaced(): readonly Replaced[] {
+    const aside = `${stateFolder}replaced/`;
+    if (this.typeOf(aside) === undefined) return [];
+    const days = Array.from(Deno.readDirSync(this.#at(aside)), ({ name }) => name).sort();
+    return days.map((day) => `${aside}${day}/`).flatMap((day) =>
+      this.#paths(day).map((path) => ({
+        name: path.slice(day.length),
+        content: contentIn(Deno.readFileSync(this.#at(path))),
+      }))
+    );
   }
 
   /** The lines of `.ringignore`: folders, and files at the top. */

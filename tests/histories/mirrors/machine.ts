@@ -4,7 +4,7 @@ import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts"
 import type { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ClientRequest } from "../../../lib/ring/request.ts";
 import type { Content } from "../names.ts";
-import { Folder, stateFolder, twinOf } from "./folder.ts";
+import { Folder, ignoreFile, stateFolder, twinOf } from "./folder.ts";
 import { type Host, MirrorProcess } from "./mirror_process.ts";
 import { type Fate, WatchedDisk } from "./watched_disk.ts";
 
@@ -220,6 +220,14 @@ export class Machine implements Host {
     // After a backup, a mirror asks about a file that may have been purged or deleted.
     if (this.output.includes(`${name} is not sent, as it was `)) return true;
     const here = [...this.folder.files.keys()];
+    // The situations `database` and `makeRoom` check when these two are reported, and when not.
+    const database = name.replace(/-wal$/, "");
+    if (here.includes(database) && here.includes(`${database}-wal`) && this.reportsStuck(database)) return true;
+    if (name === ignoreFile) {
+      return [...this.folder.files].some(([name, content]) =>
+        this.folder.isIgnored(name) && this.#ring.files.get(name)?.content !== content
+      );
+    }
     // A file and a folder of the same name stay apart.
     const clashes = (name: string) =>
       this.folder.typeOf(name) === "folder" || this.#ring.hasMarker?.(name) === true ||

@@ -7,6 +7,7 @@
  *    unless its person has changed the folder: so no deleted or purged file comes back.
  * 2. A mirror says that it is equal with the ring, and is not. After a rest, that also holds for what it has said earlier,
  *    and its report names exactly the files that stay behind.
+ * 3. A mirror destroys the last copy of a content, even of a purged or deleted one (`destroyed_contents.ts`).
  *
  * One mirror runs at a time, in virtual time (`mirror_process.ts`), with the events that the history chooses
  * (`watched_disk.ts`).
@@ -19,6 +20,7 @@ import { type Content, contentOf, isWithin } from "../names.ts";
 import type { Setup } from "../script.ts";
 import type { Ring } from "../servers.ts";
 import { changedNames, type View } from "../view.ts";
+import { DestroyedContents } from "./destroyed_contents.ts";
 import { EmptyFolders } from "./empty_folders.ts";
 import { type Copy, type Folder, twinOf } from "./folder.ts";
 import { Machine, type MirroredRing, type RingFiles, type Stretch } from "./machine.ts";
@@ -59,6 +61,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
   /** The stamps of the writes of each command. A mirror sends many files in several batches. */
   readonly stampsOfCommands = new Map<string, Set<string>>();
   readonly emptyFolders: EmptyFolders;
+  readonly destroyed: DestroyedContents;
   readonly #ring: Ring;
   readonly #transcript: string[];
   readonly #intercepted = new DisposableStack();
@@ -68,7 +71,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
   readonly #released = new Set<Content>();
   /** The content and the name of each file and older version that the ring has had. */
   readonly #everInRing = new Set<string>();
-  readonly #unasked: string[] = [];
+  readonly #lost: string[] = [];
   readonly #unequal: string[] = [];
   readonly #crashes: string[] = [];
 
@@ -81,6 +84,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
     this.emptyFolders = new EmptyFolders(ring, this.prefix);
     this.flags = ["--from", this.prefix || "/", ...mirrors === "private" ? ["--private"] : []];
     this.all = machineNames.map((name) => new Machine(name, this));
+    this.destroyed = new DestroyedContents(ring, this.all);
     this.#intercepted.use(MirrorProcess.intercept());
     for (const name of ["statSync", "lstatSync"] as const) {
       this.#intercepted.use(replaceMethod(Deno, name, (stat) => (path) => {
@@ -123,7 +127,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
   ): void {
     const before = machine.folder.files;
     const lacked = [...machine.lacking];
+    this.#checkDisk(machine);
     this.emptyFolders.change(machine, () => machine.change(act, events));
+    this.destroyed.accept(machine);
     const after = machine.folder.files;
     const isOld = (name: string, content: Content) =>
       isRestore && before.get(name) !== content && this.#everInRing.has(`${content} ${name}`);
@@ -177,24 +183,31 @@ export class Machines implements MirroredRing, AsyncDisposable {
   async start(machine: Machine): Promise<void> {
     this.#transcript.push(`ring mirror ${machine.name} ${this.flags.join(" ")} &`);
     await machine.start(this.all.indexOf(machine));
+    this.#checkDisk(machine);
     this.#takeLines(machine);
   }
 
   /** Lets time pass on one machine. Yields whenever its mirror has changed the ring, so that the model can follow. */
   async *run(machine: Machine, stretch: Stretch): AsyncGenerator<void, void, void> {
     for await (const _ of machine.run(stretch)) {
+      this.#checkDisk(machine);
       const files = this.#readRing();
       const changed = [...files.keys(), ...this.files.keys()].filter((name) =>
         files.get(name)?.stamp !== this.files.get(name)?.stamp
       );
       for (const name of machine.isUntouched ? changed : []) {
-        this.#unasked.push(`${machine.name} has changed ${name} in the ring, and its person has not`);
+        this.#lost.push(`${machine.name} has changed ${name} in the ring, and its person has not`);
       }
       const hasChanged = this.emptyFolders.follow({ isByMirror: true }) || changed.length > 0;
       if (hasChanged) this.files = files;
       this.#takeLines(machine);
       if (hasChanged) yield;
     }
+    this.#checkDisk(machine);
+  }
+
+  #checkDisk(machine: Machine): void {
+    this.#lost.push(...this.destroyed.check(machine));
   }
 
   /** Lets the mirrors run until none of them has anything to do. Yields as {@linkcode run} does. */
@@ -264,7 +277,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
       }
     }
     const lost = [...missing].map(([content, place]) => `${content}, which was saved as ${place}, is no file any more`);
-    lost.push(...this.#unasked.splice(0));
+    lost.push(...this.#lost.splice(0));
     return { lost, unequal: this.#unequal.splice(0), crashes: this.#crashes.splice(0) };
   }
 

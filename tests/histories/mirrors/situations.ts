@@ -1,9 +1,11 @@
 /** Steps that play a whole situation. Each begins when all mirrors are equal with the ring, and so knows what has to follow. */
 import { cpSync } from "node:fs";
-import { type Content, encodePath, textOf } from "../names.ts";
+import { replaceMethod } from "../../server/double.ts";
+import { type Content, encodePath, hashOf, textOf } from "../names.ts";
 import type { Step } from "../script.ts";
 import type { Server } from "../servers.ts";
 import { NoChoice } from "../steps/step.ts";
+import { ignoreFile } from "./folder.ts";
 import { type MachineName, machineNames } from "./machines.ts";
 import { inTurns, type MachineKind, type MachineScene, type OnMachine, restAll, singleKinds } from "./single_steps.ts";
 
@@ -197,6 +199,7 @@ const renameFolder: MachineKind<{ readonly contents: readonly Content[]; readonl
       }
       // Later steps know no files that stay behind.
       for (const folder of [from, to]) other.folder.remove(`${folder}.DS_Store`);
+      machines.destroyed.accept(other);
       await act({ id, on, do: "unlink", place: `${to}.hidden` }, scene);
       yield* restAll(scene);
     }
@@ -204,13 +207,22 @@ const renameFolder: MachineKind<{ readonly contents: readonly Content[]; readonl
   },
 };
 
-/** Writes the log of a database on one machine, and the database on another. The log must never meet the other database. */
-const database: MachineKind<{ readonly contents: readonly Content[]; readonly isDeaf: boolean }> = {
-  weight: 3,
-  choose: (dice) => ({ contents: [dice.content(), dice.content(), dice.content()], isDeaf: dice.chance(0.5) }),
+/**
+ * Opens a database on one machine, which writes a log, and changes it on another. The log must never meet the other
+ * database, and the open one must stay as it is. The fourth content is a later log from elsewhere. With a fifth, the program closes it at the end.
+ */
+const database: MachineKind<
+  { readonly contents: readonly Content[]; readonly isDeaf: boolean; readonly restarts?: true }
+> = {
+  weight: 4,
+  choose: (dice) => ({
+    contents: Array.from({ length: dice.pick([4, 5]) }, () => dice.content()),
+    isDeaf: dice.chance(0.5),
+    ...(dice.chance(0.3) && { restarts: true }),
+  }),
   plan(step, scene) {
-    const { id, on, contents: [first = "", log = "", second = ""], isDeaf } = step;
-    const { machines } = scene;
+    const { id, on, contents: [first = "", log = "", second = "", laterLog, last], isDeaf, restarts } = step;
+    const { machines, machine: opener } = scene;
     const name = `notes${id}.db`;
     async function* turns() {
       await act({ id, on, do: "save", name, content: first }, scene);
@@ -220,6 +232,7 @@ const database: MachineKind<{ readonly contents: readonly Content[]; readonly is
       for (const machine of id % 2 ? machines.all : machines.all.toReversed()) {
         yield* machines.run(machine, { ms: 3000, ...isDeaf && { isDeaf } });
       }
+      if (restarts) await act({ id, on, do: "stop" }, scene);
       yield* restAll(scene);
       for (const { name: machine, folder: { files } } of machines.all) {
         for (const [path, content] of files) {
@@ -227,6 +240,102 @@ const database: MachineKind<{ readonly contents: readonly Content[]; readonly is
           machines.noteUnequal(`${machine} has ${path} beside another database`);
         }
       }
+      if (laterLog === undefined) return;
+      // The ring gets the log only if no other change came first. The others have downloaded it then.
+      const isSent = machines.files.get(`${name}-wal`)?.content === log;
+      if (isSent) {
+        await putInRing(scene, { name: `${name}-wal`, content: laterLog });
+        yield;
+        yield* restAll(scene);
+      }
+      if (!machines.all.every(({ isWorking }) => isWorking)) return;
+      const { files } = opener.folder;
+      if (files.get(name) !== first || files.get(`${name}-wal`) !== log) {
+        machines.noteUnequal(`${on} has changed the open database ${name}`);
+      }
+      const waiting = machines.all.filter(({ stuckNames }) => stuckNames.includes(name)).map(({ name }) => name);
+      if (waiting.join() !== on) machines.noteUnequal(`${name} is open on ${on}, but waits on [${waiting}]`);
+      if (last === undefined) return;
+      await act({ id, on, do: "save", name, content: last }, scene);
+      await act({ id, on, do: "unlink", place: `${name}-wal` }, scene);
+      yield* restAll(scene);
+      if (opener.stuckNames.includes(name)) machines.noteUnequal(`${name} is closed on ${on}, and still waits`);
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Replaces a file in the ring, whose servers cannot read its older version while the mirrors follow. */
+const loseVersion: MachineKind<{ readonly name: string; readonly content: Content }> = {
+  weight: 2,
+  choose: (dice, { folder }) => ({ name: dice.pick(folder.files.keys()), content: dice.content() }),
+  plan({ name, content }, scene) {
+    const { actor, machines, ring } = scene;
+    async function* turns() {
+      if (!(yield* comeToRest(scene))) return;
+      const old = machines.files.get(name)?.content;
+      if (old === undefined) return;
+      await putInRing(scene, { name, content });
+      yield;
+      actor.say(`# the servers cannot read ${old} for a while`);
+      using stack = new DisposableStack();
+      for (const { store } of ring.live) {
+        stack.use(
+          replaceMethod(
+            store,
+            "openBody",
+            (open) => (sha256) => sha256 === hashOf(old) ? undefined : open.call(store, sha256),
+          ),
+        );
+      }
+      for (const on of machineNames) await pass(scene, { on, ms: 3000 });
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+interface MakeRoom {
+  readonly contents: readonly Content[];
+  /** The file that is saved last: a new one, or the one that the ring has. Without it, the ring has everything. */
+  readonly unsent?: "new" | "old";
+  /** The step that comes before that save. */
+  readonly before?: "stop" | "offline";
+  /** Whether the person deletes the folder in the end, instead of taking the line out. */
+  readonly deletes: boolean;
+}
+
+/** Ignores a folder to make room. The mirror has to say whether the ring has its files, also after a restart. */
+const makeRoom: MachineKind<MakeRoom> = {
+  weight: 3,
+  choose: (dice) => ({
+    contents: [dice.content(), dice.content()],
+    ...(dice.chance(0.75) && { unsent: dice.oneOf("new", "old") }),
+    ...(dice.chance(0.5) && { before: dice.oneOf("stop", "offline") }),
+    deletes: dice.chance(0.5),
+  }),
+  plan(step, scene) {
+    const { id, on, contents: [sent = "", content = ""], unsent, before, deletes } = step;
+    const { machines, machine } = scene;
+    const place = `films${id}/`;
+    const expect = (isReported: boolean) => {
+      if (!machine.isWorking || machine.stuckNames.includes(ignoreFile) === isReported) return;
+      machines.noteUnequal(`${on} ${isReported ? "does not report" : "reports"} unsent files in the ignored ${place}`);
+    };
+    async function* turns() {
+      await act({ id, on, do: "save", name: `${place}old.mp4`, content: sent }, scene);
+      if (!(yield* comeToRest(scene))) return;
+      const { ignored } = machine.folder;
+      if (before !== undefined) await act({ id, on, do: before }, scene);
+      if (unsent !== undefined) await act({ id, on, do: "save", name: `${place}${unsent}.mp4`, content }, scene);
+      await act({ id, on, do: "ignore", places: [...ignored, place] }, scene);
+      yield* restAll(scene);
+      expect(unsent !== undefined);
+      await act({ id, on, do: "stop", isKilled: true }, scene);
+      yield* restAll(scene);
+      expect(unsent !== undefined);
+      await act(deletes ? { id, on, do: "unlink", place } : { id, on, do: "ignore", places: ignored }, scene);
+      yield* restAll(scene);
+      expect(false);
     }
     return inTurns(turns(), scene);
   },
@@ -293,6 +402,8 @@ export const situations: Readonly<Record<string, MachineKind>> = {
   restoreServer,
   renameFolder,
   database,
+  loseVersion,
+  makeRoom,
   photos,
   movePlace,
 };
