@@ -222,7 +222,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
   },
   {
     name: "a mirror leaves out the hidden files of a renamed folder",
-    rule: "saves",
+    rule: "equal",
     file: "lib/sync/mirror/mirrored_folder.ts",
     find: "if (unknown.length === 0) return;",
     replace: "return;",
