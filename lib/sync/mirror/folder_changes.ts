@@ -84,7 +84,7 @@ export class FolderChanges {
   }
 
   async #carryOut(steps: readonly FolderStep[], contents: Contents): Promise<void> {
-    const { report, path, tree } = this.#parts;
+    const { remote, report, path, tree } = this.#parts;
     const gets = steps.filter((step) => step.type === "get");
     const erasures = steps.filter((step) => step.type === "erase");
     const sources = new Set(gets.map(({ from }) => from));
@@ -96,6 +96,7 @@ export class FolderChanges {
         this.#books.postpone(step.name, error);
       }
     };
+    using _ = remote.keepConnection();
     const prove = (steps: readonly FolderStep[]) => {
       const names = steps.map(({ name }) => name).filter((name) => contents.has(name) && tree.findFacts(name));
       return findProven(names, { contents, parts: this.#parts });
@@ -103,8 +104,10 @@ export class FolderChanges {
     const erase = async (steps: readonly Erase[], { isAlone }: { isAlone: boolean }) => {
       for (let start = 0; start < steps.length; start += provenAtOnceMax) {
         const some = steps.slice(start, start + provenAtOnceMax);
-        const proven = await prove(some);
-        for (const step of some) await attempt(step, () => this.#erase(step, { contents, proven, isAlone }));
+        const proving = prove(some);
+        for (const step of some) {
+          await attempt(step, async () => this.#erase(step, { contents, proven: await proving, isAlone }));
+        }
       }
     };
     // Deleted files go first, as a new folder may need the name of one. The sources of moves go last.
@@ -114,8 +117,8 @@ export class FolderChanges {
     const replaced = gets.filter(({ keep, sha256, record }) => !keep && sha256 !== record.sha256);
     let proving: Promise<ReadonlySet<string>> | undefined;
     const replacing = { contents, findProven: () => proving ??= prove(replaced) };
-    // Small files get their proofs during their download, large ones after it. The steps that need them report a failure.
-    const early = gets.every(({ record }) => record.size <= batchBytesMax) && replacing.findProven().catch(() => {});
+    // Small files get their proofs before their download, large ones after it. The steps that need them report a failure.
+    if (gets.every(({ record }) => record.size <= batchBytesMax)) await replacing.findProven().catch(() => {});
     const wanted: Get[] = [];
     const queue = new TaskQueue(copiesAtOnceMax);
     await Promise.all(gets.map((step) =>
@@ -136,7 +139,7 @@ export class FolderChanges {
         // If the ring has a newer version by now, the next plan gets that.
         if (answer.sha256 !== step.record.sha256) return false;
         return this.#place(step, { path, contents, replaces: await findLeaving(step, replacing) });
-      })).finally(() => early);
+      }));
     await erase(last, { isAlone: false });
     if (done.get + done.erase > 1) {
       report.print(`${path}: ${numberText(done.get)} got, ${numberText(done.erase)} deleted`);

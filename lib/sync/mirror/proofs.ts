@@ -24,15 +24,19 @@ export async function findProven(
     return content ? [{ name, item: ring.nameInRing(name), sha256: content.sha256, size: content.facts.size }] : [];
   });
   if (files.length === 0) return new Set();
-  const answers = await remote.ask(async (client) => {
+  return await remote.ask(async (client) => {
+    const isListed = async ({ item, sha256, size }: Content) =>
+      size === 0 || await findVersion(client, item, (one) => !one.deleted && one.sha256 === sha256) !== undefined;
+    const [listed, canRead] = await Promise.all([select(files, isListed), client.knowsPieces()]);
     // Servers of early releases cannot send a part of a content. Their list of versions has to do.
-    const canRead = await client.knowsPieces();
-    const isInRing = async (file: Content) =>
-      await findVersion(client, file.item, ({ deleted, sha256 }) => !deleted && sha256 === file.sha256) !== undefined &&
-      (!canRead || await isReadable(client, file));
-    return await Array.fromAsync(askEach(files, async (file) => file.size === 0 || await isInRing(file)));
+    const proven = canRead ? await select(listed, (file) => isReadable(client, file)) : listed;
+    return new Set(proven.map(({ name }) => name));
   });
-  return new Set(answers.flatMap(([{ name }, isProven]) => isProven ? [name] : []));
+}
+
+/** The items that pass a test, for which several requests are under way at a time. */
+async function select<Item>(items: readonly Item[], passes: (item: Item) => Promise<boolean>): Promise<Item[]> {
+  return (await Array.fromAsync(askEach(items, passes))).flatMap(([item, hasPassed]) => hasPassed ? [item] : []);
 }
 
 /**
@@ -41,6 +45,7 @@ export async function findProven(
  * @throws {RingError} if it finds damage while it answers. It repairs or removes the body then, so the next try decides.
  */
 async function isReadable(client: RingClient, content: Content): Promise<boolean> {
+  if (content.size === 0) return true;
   try {
     for await (const _ of client.read(content, samplesOf(content.size)));
     return true;

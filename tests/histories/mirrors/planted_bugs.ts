@@ -91,8 +91,8 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror destroys a file whose version the ring lists, and cannot read",
     rule: "saves",
     file: "lib/sync/mirror/proofs.ts",
-    find: "!canRead ||",
-    replace: "true ||",
+    find: "proven = canRead ?",
+    replace: "proven = false ?",
   },
   {
     name: "a mirror destroys the files in .ring/replaced after a week",

@@ -306,6 +306,7 @@ function distort(change: (step: Step) => Step | undefined): Planner {
     const { ring, folder, notes, held } = planMirror(entries, left);
     const steps = [...ring, ...folder, ...notes].flatMap((step) => change(step) ?? []);
     return {
+      open: new Set(),
       ring: steps.filter((step) => step.type === "put" || step.type === "remove"),
       folder: steps.filter((step) => step.type === "get" || step.type === "erase"),
       notes: steps.filter((step) => step.type === "note"),
