@@ -77,7 +77,7 @@ function mirrorLines(mirrors: readonly ListedMirror[], place: string): readonly 
   });
   return [
     `These mirrors take what is purged out of their folders, and keep a copy in ${asideFolder}/ for ${asideDays} days ` +
-    "(releases up to 0.9.0 keep none). To remove it, once a mirror has caught up:",
+    "(those of older releases keep none). To remove it, once a mirror has caught up:",
     ...commands,
   ];
 }

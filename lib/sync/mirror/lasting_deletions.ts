@@ -1,5 +1,5 @@
 /**
- * Holds back the deletions that a server of release 0.9.0 or older could not undo, as it lacks the room for their versions.
+ * Holds back the deletions that a server of an older release could not undo, as it lacks the room for their versions.
  * Nobody watches a mirror, so it cannot ask. Later servers keep whatever is deleted, so nothing is held back there.
  */
 import type { FileRecord } from "../../ring/file_record.ts";
