@@ -4,6 +4,28 @@ import type { PlantedBug } from "./planted_bugs.ts";
 /** The bugs about room and damage. */
 export const storageBugs: readonly PlantedBug[] = [
   {
+    name: "a deletion drops versions as if it had stored the deleted file",
+    rule: "kept",
+    file: "lib/storage/record_writer.ts",
+    find: "if (isNewContent) progress.storedBytes += bytesOfVersion(record);",
+    replace:
+      "if (isNewContent || record.deleted) progress.storedBytes += bytesOfVersion(isNewContent ? record : previous);",
+  },
+  {
+    name: "a copy or an undo drops versions as if its content were new",
+    rule: "kept",
+    file: "lib/storage/record_writer.ts",
+    find: "keptBody(record) !== undefined && !versions.isUsed(record.sha256);",
+    replace: "keptBody(record) !== undefined;",
+  },
+  {
+    name: "a change is refused on a disk that is almost full",
+    rule: "effect",
+    file: "lib/storage/database_store.ts",
+    find: "const bytes = bytesOfRows(records);",
+    replace: "const bytes = bytesOfRows(records) + 2_000_000;",
+  },
+  {
     name: "an upload that can never fit drops the versions before it is refused",
     rule: "kept",
     file: "lib/storage/room.ts",
