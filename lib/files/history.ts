@@ -45,7 +45,7 @@ type MountedFiles = Parameters<typeof findRecord>[0];
 export type HistoryStore = Pick<
   Store,
   | ("look" | "scan" | "versions" | "recordsOf" | "history" | "endOf" | "mayLack")
-  | ("versionsFrom" | "versionsExpired" | "versionBytesMax" | "droppedStamp")
+  | ("versionsFrom" | "versionsExpired" | "keepsVersions" | "droppedStamp")
 >;
 
 /** How many records are read at a time, before other requests may run: each may have 100 versions. */
@@ -287,7 +287,7 @@ export class History {
     if (lastSave !== undefined) {
       return refused(409, `${mirrorSaveText(lastSave.id)}; \`ring log\` shows the others`);
     }
-    const keepsNone = this.#read((store) => store.versionBytesMax) === 0;
+    const keepsNone = !this.#read((store) => store.keepsVersions);
     return refused(
       404,
       keepsNone

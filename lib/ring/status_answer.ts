@@ -61,8 +61,9 @@ export interface StatusAnswer extends Privacy {
   /** Whether the server knows that it has everything. Absent if it is of an older version, and for keys and visitors. */
   readonly completeness?: CompletenessReport;
   /**
-   * How many bytes of files can be deleted at once so that `ring undo` can bring all of them back. Absent if commands
-   * cannot be undone: this server keeps no versions, or a live server is of an older version.
+   * How many bytes of files can be deleted at once so that `ring undo` can bring all of them back. Only older releases have a
+   * limit; later ones send the greatest safe integer. Absent if commands cannot be undone: this server keeps no
+   * versions, or a live server is of an older version.
    */
   readonly undoBytes?: number;
   /** Present, and true, if the ring can change many files at one moment: no live server is of an older version. */

@@ -405,8 +405,8 @@ export class MemoryStore implements Store {
     return this.#versions.areKept ? versionRoom(this.#room, this.#versions.bytes) : 0;
   }
 
-  get undoBytesMax(): number {
-    return this.#versions.areKept ? Infinity : 0;
+  get keepsVersions(): boolean {
+    return this.#versions.areKept;
   }
 
   /** The room for files and versions together. */

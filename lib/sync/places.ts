@@ -5,8 +5,8 @@ import type { SiteAddress, StatusAnswer } from "../ring/request.ts";
 import { bytesOfVersion } from "../storage/version_rules.ts";
 
 /**
- * Whether deleted files can come back. They cannot in a bucket, or if the server keeps no versions. Only releases up to
- * 0.9.0 also limit their bytes.
+ * Whether deleted files can come back. They cannot in a bucket, or if the server keeps no versions. Only older releases
+ * also limit their bytes.
  */
 export function canUndo(
   { undoBytes = 0, mounts }: Pick<StatusAnswer, "undoBytes" | "mounts">,

@@ -29,14 +29,14 @@ testAsOwner("a deleted file does not return after ring gc, even without a versio
     await owner.send({ method: "DELETE", target: `/a/${name}` });
   }
   await owner.run("gc");
-  // Newer versions need the room.
+  // New files need the room.
   const versions = () => owner.context().ask((client) => Array.fromAsync(client.versions("a/deleted.txt")));
   for (let count = 0; (await versions()).length > 0; count++) {
     assert(count < 90);
     const body = new Uint8Array(1000).fill(count);
     await owner.context().another("put").ask((client) => client.put("other.txt", { size: body.length, body }));
+    await owner.send({ method: "DELETE", target: "/other.txt" });
   }
-  await owner.send({ method: "DELETE", target: "/other.txt" });
   owner.save({ "a/changed.txt": "changed" });
   await owner.mirrorOnce("~/a");
   assertEquals(await owner.names(), ["a/changed.txt", "a/same.txt"]);
