@@ -191,6 +191,13 @@ export class DiskSpace {
     this.#truncateLog();
   }
 
+  /** Notes that a write has found no room. The store is full until the next regular check. */
+  noteRefusal(): void {
+    if (!this.#hasReserve) return;
+    this.releaseReserve();
+    this.#isUnchecked = false;
+  }
+
   /** Releases the reserve for a write of so many bytes. Returns whether that leaves the part for purges. */
   borrow(bytes: number): boolean {
     const wasWhole = this.#hasReserve;

@@ -273,8 +273,8 @@ export class MemoryVersions {
     this.#bytes += change * bytesOfVersion(version.record);
     const sha256 = keptBody(version.record);
     if (sha256 === undefined) return;
-    const users = this.#byBody.getOrInsertComputed(sha256, () => new Set());
-    if (change > 0) return void users.add(version);
+    const users = this.#byBody.get(sha256) ?? new Set();
+    if (change > 0) return void this.#byBody.set(sha256, users.add(version));
     users.delete(version);
     if (users.size === 0) this.#byBody.delete(sha256);
     this.#dropped.add(sha256);

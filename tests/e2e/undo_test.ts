@@ -138,7 +138,7 @@ testOnMachine("a command says what an undo could not bring back", async (machine
   await Deno.mkdir(machine.path("site"));
   const write = async (text: string) => {
     for (let n = 0; n < 8; n++) {
-      await Deno.writeTextFile(machine.path(`site/${n}`), text.repeat(100_000));
+      await Deno.writeTextFile(machine.path(`site/${n}`), `${n}`.padEnd(100_000, text));
     }
   };
   await putText(server, "note", "one");
