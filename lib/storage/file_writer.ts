@@ -66,16 +66,6 @@ export class FileWriter implements BodyWriter {
     return (this.#options.size ?? Infinity) - this.#writtenBytes;
   }
 
-  /** See {@linkcode NewBody.following}. */
-  get following(): number {
-    return this.#options.following ?? 0;
-  }
-
-  /** See {@linkcode NewBody.isList}. */
-  get isList(): boolean {
-    return this.#options.isList === true;
-  }
-
   async write(bytes: Uint8Array): Promise<void> {
     const hasRoom = this.#isOpen && !this.#options.attempts(this).next().done;
     if (!hasRoom) throw this.#fail(fullError("write a body"));

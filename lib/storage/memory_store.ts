@@ -39,6 +39,7 @@ import {
   type QuotaOptions,
 } from "./store_rules.ts";
 import { bytesOf, chooseForFullDisk, type Droppable, type KeptVersions, takeCensusNow } from "./version_choice.ts";
+import { VersionGauge } from "./version_gauge.ts";
 import { bytesOfVersion, type StoreRoom, type VersionOptions, versionRoom } from "./version_rules.ts";
 import { VersionTrimmer } from "./version_trimmer.ts";
 
@@ -70,6 +71,7 @@ export class MemoryStore implements Store {
   readonly #quota: Quota;
   readonly #kept: KeptVersions;
   readonly #trimmer: VersionTrimmer;
+  readonly #gauge: VersionGauge;
   /** Whether the memory for bodies was used up when this was checked last. */
   #isFull = false;
   #saved: SavedRing = { incarnation: 0, members: [], stampCeiling: stampZero };
@@ -100,6 +102,7 @@ export class MemoryStore implements Store {
       isHeld: () => false,
       dependentsOf: () => [],
     };
+    this.#gauge = new VersionGauge({ kept: this.#kept, versionBytes: () => this.#versions.bytes, now });
     this.#trimmer = new VersionTrimmer({
       kept: this.#kept,
       measure: () => this.#room,
@@ -395,6 +398,10 @@ export class MemoryStore implements Store {
 
   get versionBytes(): number {
     return this.#versions.bytes;
+  }
+
+  get storedVersionBytes(): number {
+    return this.#gauge.bytes;
   }
 
   get logBytes(): number {

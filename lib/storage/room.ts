@@ -4,8 +4,8 @@
  * 1. A write that cannot fit is refused, and nothing is dropped for it.
  * 2. Leftovers go first: the parts of interrupted uploads, bodies whose records have not come, and small pictures.
  * 3. Versions go last: older ones beyond their share, then deleted files, then the rest. They go only for new content,
- *    and only if that is known to fit then. So an upload of unknown size drops none. They go in steps, while the upload
- *    needs them: it may still be cancelled.
+ *    and only if that is known to fit then. They go in steps, while the upload needs them: it may still be cancelled.
+ *    An upload of unknown size takes their room only while it is smaller than they are.
  * 4. A write without new content uses the reserve instead (`disk_space.ts`).
  *
  * A question whether there is room drops nothing, and neither does a disk that others have filled.
@@ -19,15 +19,15 @@ import type { PictureFiles } from "./picture_files.ts";
 import type { RecordTable } from "./record_table.ts";
 import type { NewBody } from "./store.ts";
 import type { RecordTotals } from "./store_rules.ts";
-import { bytesOf, type Census, chooseForFullDisk, type Droppable, takeCensusNow } from "./version_choice.ts";
+import { bytesIn, type Census, chooseForFullDisk, type Droppable, takeCensusNow } from "./version_choice.ts";
 import type { StoreRoom } from "./version_rules.ts";
 import type { VersionTable } from "./version_table.ts";
 
 /** The least room that a write needs, in bytes: the pages of one transaction, in the log and in the database. */
 const writeBytesMin = 32 * 1024;
 
-/** One step drops this share of the versions that an upload needs, and at least so many bytes of them. */
-const stepShare = 1 / 4;
+/** One step drops versions for this share of a write, and for at least so many bytes of it. */
+const stepShare = 1 / 16;
 const stepBytesMin = 1024 * 1024;
 
 /** A body is a leftover if it has waited this long for its record, in milliseconds. A write takes less time. */
@@ -60,10 +60,15 @@ export interface RoomOptions {
   readonly now: () => number;
 }
 
+/** The room that a write needs, in bytes. */
+export interface Need {
+  readonly bytes: number;
+  /** Versions make room only if they have so many more: for the rest of a deploy, or to keep them. */
+  readonly besides?: number;
+}
+
 /** A census, and the store that it describes. */
 interface KnownCensus extends Census {
-  /** It has enough candidates for so many bytes, unless there are no more. */
-  wantedBytes: number;
   readonly fileBytes: number;
   versionBytes: number;
   /** Until this time of the monotonic clock, it stands for a store that has changed a little. */
@@ -77,6 +82,8 @@ export class Room {
   #census: KnownCensus | undefined;
   /** The last measure of the disk, as a cache: each write needs one. */
   #disk = { at: -Infinity, usedBytes: 0, free: 0, inAll: 0 };
+  /** How often versions were dropped. */
+  #drops = 0;
   /** The bytes of the rows of unfinished uploads, as a cache; `undefined` if they may have changed. */
   #unfinished: { readonly staged: number; readonly parts: number } | undefined;
 
@@ -90,26 +97,29 @@ export class Room {
   }
 
   /** Whether a body can fit, if need be in the place of leftovers and versions. One of unknown size may, until the disk is full. */
-  canHold({ size, following = 0, isList }: NewBody): boolean {
+  canHold(body: NewBody): boolean {
     const { space } = this.#options;
-    if (isList) return true;
+    if (body.isList) return true;
     const free = space.isFull ? -space.missingBytes : space.bytesLeft ?? Infinity;
-    const lacking = Math.max(size ?? 0, writeBytesMin) - free;
+    const lacking = Math.max(body.size ?? 0, writeBytesMin) - free;
     if (!space.isFull && lacking <= 0) return true;
-    const beyondLeftovers = lacking - this.#leftoverBytes;
-    return beyondLeftovers <= 0 || (size !== undefined && this.#choose(beyondLeftovers + following).length > 0);
+    const bytes = lacking - this.#leftoverBytes;
+    return bytes <= 0 || this.#choose({ ...this.#needOf(body), bytes }).length > 0;
   }
 
   /**
    * Yields each time that a write should be tried: at once if the disk has room, and again after each thing that was
-   * dropped for it. If the write succeeds, the caller ends the loop. `lacking` says how many bytes the write needs.
+   * dropped for it. If the write succeeds, the caller ends the loop.
    */
-  *attempts(lacking: () => number): Generator<void> {
+  *attempts(needOf: () => Need): Generator<void> {
     const { space } = this.#options;
+    let drops = this.#drops;
     yield* this.#attemptsWithLeftovers();
     // The log may have taken the room, or an earlier write the reserve.
     if (space.shrinkLog() && !space.isFull) yield;
-    while (this.#dropVersions(Math.max(lacking(), writeBytesMin) + space.missingBytes)) {
+    // Another upload may have made room since the last attempt began.
+    while (drops !== this.#drops || this.#dropVersions(needOf())) {
+      drops = this.#drops;
       if (!space.isFull) yield;
     }
   }
@@ -126,16 +136,24 @@ export class Room {
     if (this.#dropLeftovers() && !space.isFull) yield;
   }
 
-  /** The attempts of a large body. Versions make room for it only if the other uploads fit, too: those might take the room. */
-  attemptsOf(writer: FileWriter): Generator<void> {
-    if (writer.isList) return this.attemptsInReserve(() => writer.missingBytes);
-    return this.attempts(() => {
-      const others = [...this.#options.bodies.writers].filter((other) =>
-        other !== writer && !other.isInterrupted && other.missingBytes < Infinity
-      );
-      const missing = [writer, ...others].map(({ missingBytes }) => missingBytes);
-      return sumOf(missing) + writer.following + writeBytesMin;
-    });
+  /** The attempts of a large body; with a `writer`, of its next bytes. */
+  attemptsOf(body: NewBody, writer?: FileWriter): Generator<void> {
+    if (body.isList) return this.attemptsInReserve(() => writer?.missingBytes ?? body.size ?? 0);
+    return this.attempts(() => this.#needOf(body, writer));
+  }
+
+  #needOf({ size, following = 0, isPart }: NewBody, writer?: FileWriter): Need {
+    const { bodies, records } = this.#options;
+    const writers = [...bodies.writers].filter(({ isInterrupted }) => !isInterrupted);
+    const bytes = size === undefined ? writeBytesMin : writer?.missingBytes ?? size;
+    if (size === undefined || isPart) {
+      const sent = sumOf(writers.map(({ writtenBytes }) => writtenBytes)) + records.count(ownNames.parts).bytes;
+      return { bytes, besides: sent + bytes };
+    }
+    if (writer === undefined) return { bytes, besides: following };
+    // The other uploads have to fit, too: they might take the room.
+    const others = writers.filter((other) => other !== writer && other.missingBytes < Infinity);
+    return { bytes, besides: Math.max(following, sumOf(others.map(({ missingBytes }) => missingBytes))) };
   }
 
   /**
@@ -183,43 +201,39 @@ export class Room {
     return true;
   }
 
-  /** Drops the first of the versions that together free so many bytes. Returns whether it has dropped anything. */
-  #dropVersions(bytes: number): boolean {
-    const { drop, totals } = this.#options;
-    const step = new Set<Droppable>();
-    let left = Math.max(stepBytesMin, stepShare * bytes);
-    for (const one of this.#choose(bytes)) {
-      step.add(one);
-      if ((left -= one.bytes) <= 0) break;
-    }
+  /** Drops the versions for the next part of a write. Returns whether it has dropped anything. */
+  #dropVersions({ bytes: own, besides = 0 }: Need): boolean {
+    const { drop, totals, space } = this.#options;
+    const all = Math.max(own, writeBytesMin) + space.missingBytes;
+    const bytes = Math.min(all, Math.max(stepBytesMin, stepShare * all));
+    const chosen = this.#choose({ bytes, besides: all - bytes + besides });
     const before = totals().versionBytes;
-    const hasDropped = drop([...step]);
+    const hasDropped = drop(chosen);
     const census = this.#census;
-    if (census === undefined) return hasDropped;
-    for (const ranking of [census.older, census.deleted]) ranking.remove(step);
-    census.wantedBytes -= bytesOf([...step]);
+    if (census === undefined || chosen.length === 0) return hasDropped;
+    this.#drops++;
+    for (const ranking of [census.older, census.deleted, census.rows]) ranking.remove(new Set(chosen));
     census.versionBytes -= before - totals().versionBytes;
     return hasDropped;
   }
 
-  /** Returns versions that free so many bytes; none if all together free less. */
-  #choose(bytes: number): readonly Droppable[] {
+  /** Returns versions that free the bytes of a need; none if all together are too few. */
+  #choose({ bytes, besides = 0 }: Need): readonly Droppable[] {
     const { versions, totals, now } = this.#options;
-    if (bytes > versions.bytesOf(totals())) return [];
+    const wantedBytes = bytes + besides;
+    if (wantedBytes > versions.bytesOf(totals())) return [];
     const { bytes: fileBytes, versionBytes } = totals();
     const known = this.#census;
     if (known !== undefined && Math.abs(versionBytes - known.versionBytes) <= staleShare * versionBytes) {
-      const chosen = this.#chooseFrom(known, bytes);
+      const isEnough = bytesIn(known) >= wantedBytes;
+      const chosen = isEnough ? this.#chooseFrom(known, bytes) : [];
       const isSame = (known.versionBytes === versionBytes && known.fileBytes === fileBytes) || now() < known.until;
-      if (
-        chosen.length > 0 || (isSame && (bytes <= known.wantedBytes || bytes > known.older.bytes + known.deleted.bytes))
-      ) return chosen;
+      if (chosen.length > 0 || (isSame && !isEnough)) return chosen;
     }
     const beganAt = now();
-    const census = takeCensusNow(versions, { wantedBytes: bytes });
-    const until = now() + censusPause * (now() - beganAt);
-    this.#census = { ...census, wantedBytes: bytes, fileBytes, versionBytes, until };
-    return this.#chooseFrom(this.#census, bytes);
+    const census = takeCensusNow(versions, { wantedBytes });
+    this.#census = { ...census, fileBytes, versionBytes, until: now() + censusPause * (now() - beganAt) };
+    return bytesIn(census) >= wantedBytes ? this.#chooseFrom(census, bytes) : [];
   }
 
   #chooseFrom(census: Census, bytes: number): readonly Droppable[] {

@@ -3,10 +3,12 @@
  * (`version_trimmer.ts`).
  *
  * The size of a version does not say what it frees: the versions that a renamed folder leaves share their bodies with the
- * files. So a **census** reads all versions, counts each body once, and sorts them into two kinds:
+ * files. So a **census** reads all versions, counts each body once, and sorts them into three kinds:
  *
  * - **Deleted files**: the versions of a name that has no file, and those that a deletion has ended. The oldest go first.
- * - **Older versions** of existing files: all others. Files that have many lose theirs first.
+ * - **Older versions** of existing files. Files that have many lose theirs first.
+ * - **Rows**: tombstones, empty files, and versions whose body a file has. They free next to nothing, and an undo needs
+ *   them. So they count for no limit, and go last on a full disk.
  */
 import type { FileRecord } from "../ring/file_record.ts";
 import type { EndedVersion } from "./store.ts";
@@ -63,6 +65,7 @@ export interface Droppable {
 export interface Census {
   readonly older: Ranking;
   readonly deleted: Ranking;
+  readonly rows: Ranking;
 }
 
 /** Options of {@linkcode takeCensus}. */
@@ -77,6 +80,7 @@ export interface CensusOptions {
 export function* takeCensus(kept: KeptVersions, { wantedBytes, unsized }: CensusOptions): Generator<void, Census> {
   const older = new Ranking((a, b) => b.depth - a.depth || a.ended - b.ended, wantedBytes + spareBytes);
   const deleted = new Ranking((a, b) => a.ended - b.ended, wantedBytes + spareBytes);
+  const rows = new Ranking((a, b) => a.ended - b.ended, Math.min(wantedBytes, spareBytes) + spareBytes / 16);
   const rank = (one: Droppable) => (one.isDeleted ? deleted : older).add(one);
   /** The bodies of several versions. The version that has the best reason to stay decides. */
   const shared = new Map<string, { readonly use: BodyUse; best?: Droppable }>();
@@ -88,14 +92,14 @@ export function* takeCensus(kept: KeptVersions, { wantedBytes, unsized }: Census
     const { record, record: { sha256 } } = version;
     const body = keptBody(record) === undefined ? undefined : shared.get(sha256) ?? { use: kept.useOf(record) };
     if (body !== undefined && body.use.versions > 1) shared.set(sha256, body);
-    if (body === undefined || body.use.user === "file") rank(version);
+    if (body === undefined || body.use.user === "file") rows.add(version);
     else if (body.use.user === "versions" && !unsized?.has(sha256)) {
       body.best = merge(version, body.best ?? { ...version, hasBody: true, bytes: body.use.bytes });
       if (body.use.versions <= 1) rank(body.best);
     }
   }
   for (const { best } of shared.values()) if (best !== undefined) rank(best);
-  return { older, deleted };
+  return { older, deleted, rows };
 }
 
 /** Takes a census without a pause. */
@@ -111,7 +115,7 @@ function* versionsOf(kept: KeptVersions): Generator<Droppable | undefined> {
     for (const [name, versions] of Map.groupBy(page, ({ record }) => record.name)) {
       const hasFile = kept.hasFile(name);
       for (const [depth, { record, ended }] of versions.entries()) {
-        const isDeleted = !hasFile || record.deleted === true || versions[depth - 1]?.record.deleted === true;
+        const isDeleted = !hasFile || versions[depth - 1]?.record.deleted === true;
         yield { record, hasBody: false, bytes: bytesOfVersion(record) - record.size, isDeleted, depth, ended };
       }
       after = name;
@@ -213,16 +217,22 @@ export function chooseVersions(
 
 /**
  * Returns the versions that free `bytes` on a full disk; none if all together free less. Older versions beyond their share
- * go first, then deleted files, then the rest.
+ * go first, then deleted files, then the rest, and rows last.
  */
 export function chooseForFullDisk(
   bytes: number,
-  { census: { older, deleted }, kept, room }: { census: Census; kept: KeptVersions; room: StoreRoom },
+  { census: { older, deleted, rows }, kept, room }: { census: Census; kept: KeptVersions; room: StoreRoom },
 ): readonly Droppable[] {
   const excess = excessOf({ ...room, freeBytes: 0 }, { olderBytes: older.bytes, deletedBytes: deleted.bytes });
   const beyond = chooseVersions(Math.min(bytes, excess.older), { candidates: older.first, kept });
-  const chosen = chooseVersions(bytes, { candidates: [...beyond, ...deleted.first, ...older.first], kept });
+  const candidates = beyond.concat(deleted.first, older.first, rows.first);
+  const chosen = chooseVersions(bytes, { candidates, kept });
   return bytesOf(chosen) >= bytes ? chosen : [];
+}
+
+/** The bytes that dropping all versions frees. */
+export function bytesIn({ older, deleted, rows }: Census): number {
+  return older.bytes + deleted.bytes + rows.bytes;
 }
 
 /** The bytes that dropping these frees. */

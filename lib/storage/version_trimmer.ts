@@ -4,7 +4,7 @@
  * Only new content pays for that: a write that stores some bytes may drop as many, in whole versions. If these free more,
  * the next writes drop nothing. So a deletion, an undo or a move drops nothing, however far the versions are over a limit.
  */
-import { bytesOf, chooseVersions, type Droppable, type KeptVersions, takeCensus } from "./version_choice.ts";
+import { bytesIn, bytesOf, chooseVersions, type Droppable, type KeptVersions, takeCensus } from "./version_choice.ts";
 import { excessOf, type StoreRoom } from "./version_rules.ts";
 
 /**
@@ -25,6 +25,8 @@ export interface VersionTrimmerOptions {
   /** The bytes of all versions, with a shared body once for each. */
   readonly versionBytes: () => number;
   readonly drop: (chosen: readonly Droppable[]) => void;
+  /** Gives some of the freed room back to the disk. Returns whether there is more. */
+  readonly shrink?: () => boolean;
   /** The bodies of new versions that may become differences in a moment. */
   readonly unsized?: ReadonlyMap<string, unknown>;
 }
@@ -77,11 +79,12 @@ export class VersionTrimmer {
   }
 
   *#trim(): Generator<void> {
-    const { kept, measure, drop, unsized } = this.#options;
+    const { kept, measure, drop, shrink, unsized } = this.#options;
     const owed = this.#owedBytes;
     this.#isDue = false;
-    const { older, deleted } = yield* takeCensus(kept, { wantedBytes: owed, unsized });
-    this.#dueBytes = Math.min(waitBytes * (older.count + deleted.count), waitShare * (older.bytes + deleted.bytes));
+    const census = yield* takeCensus(kept, { wantedBytes: owed, unsized });
+    const { older, deleted, rows } = census;
+    this.#dueBytes = Math.min(waitBytes * (older.count + deleted.count + rows.count), waitShare * bytesIn(census));
     const excess = excessOf(measure({ exactly: true }), { olderBytes: older.bytes, deletedBytes: deleted.bytes });
     const first = chooseVersions(Math.min(owed, excess.older), { candidates: older.first, kept });
     const lacking = Math.max(excess.quota, excess.disk - bytesOf(first));
@@ -94,5 +97,6 @@ export class VersionTrimmer {
       if (start > 0) yield;
       drop(chosen.slice(start, start + dropsAtOnce));
     }
+    while (shrink?.()) yield;
   }
 }

@@ -29,15 +29,15 @@ export const storageBugs: readonly PlantedBug[] = [
     name: "an upload that can never fit drops the versions before it is refused",
     rule: "kept",
     file: "lib/storage/room.ts",
-    find: "return sumOf(missing) + writer.following + writeBytesMin;",
-    replace: "return 0;",
+    find: "const chosen = this.#choose({ bytes, besides: all - bytes + besides });",
+    replace: "const chosen = this.#choose({ bytes: writeBytesMin });",
   },
   {
     name: "versions make room before the part of a cancelled upload does",
     rule: "kept",
     file: "lib/storage/room.ts",
     find: "    if (this.#dropLeftovers() && !space.isFull) yield;",
-    replace: "while (this.#dropVersions(writeBytesMin)) yield; if (this.#dropLeftovers()) yield;",
+    replace: "while (this.#dropVersions({ bytes: 0 })) yield; if (this.#dropLeftovers()) yield;",
   },
   {
     name: "a new server trims the versions that it fetches before it makes differences",

@@ -7,7 +7,7 @@ import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
 import { type NewBody, StoreFullError } from "../../lib/storage/store.ts";
 import { nextStamp, put, remove } from "./differences/large_versions.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
-import { inline, stampAt } from "./sample.ts";
+import { inline, recordOf, stampAt } from "./sample.ts";
 import { SmallDisk } from "./small_disk.ts";
 
 const kB = 1000;
@@ -42,7 +42,6 @@ async function send(store: DiskStore, bytes: number, body: NewBody = { size: byt
 
 const refused: Record<string, (store: DiskStore) => Promise<unknown>> = {
   "is larger than the disk": (store) => send(store, 3000 * kB),
-  "has no known size": (store) => send(store, 3000 * kB, {}),
   "belongs to a deploy that is larger than the disk": (store) =>
     send(store, 600 * kB, { size: 600 * kB, following: 2000 * kB }),
   "would fit only if a renamed file had left a second copy": async (store) => {
@@ -72,6 +71,60 @@ for (const isReported of [true, false]) {
     );
   }
 }
+
+const openEnded: Record<string, (store: DiskStore, bytes: number) => Promise<unknown>> = {
+  "without a size": (store, bytes) => send(store, bytes, {}),
+  async "in parts"(store, bytes) {
+    for (let n = 0; n < bytes / (100 * kB); n++) {
+      const body = await send(store, 100 * kB, { size: 100 * kB, isPart: true });
+      store.write([{ record: recordOf(`${ownNames.parts}1/${n}`, { stamp: nextStamp(), body }) }]);
+    }
+  },
+};
+
+for (const [how, upload] of Object.entries(openEnded)) {
+  for (
+    const [freeBytes, bytes, fits, kept] of [[300, 600, true, 3], [300, 3000, false, 2], [
+      1700,
+      4000,
+      false,
+      4,
+    ]] as const
+  ) {
+    testInDirectory(
+      `an upload ${how} of ${bytes} kB, with ${freeBytes} kB free, takes deleted files only while it is smaller than they`,
+      (directory) =>
+        visit(directory, async (store) => {
+          await makeHistory(store);
+          using _ = new SmallDisk(directory, { freeBytes: freeBytes * kB, isReported: true });
+          if (fits) await upload(store, bytes * kB);
+          else await assertRejects(() => upload(store, bytes * kB), StoreFullError);
+          assertEquals(keptIn(store).filter((name) => name !== "thesis").length, kept);
+        }),
+    );
+  }
+}
+
+testInDirectory(
+  "a write on a disk that is 96 % full takes one deleted file, and a rename none",
+  (directory) =>
+    visit(directory, async (store) => {
+      await put(store, "old name", randomBytes(400 * kB));
+      const [film] = store.scan({ limit: 1, tombstones: false });
+      assert(film !== undefined);
+      using _ = new SmallDisk(directory, { freeBytes: 4000 * kB, bytesInAll: 100_000 * kB, isReported: true });
+      store.write([{ record: { ...film, name: "new name", stamp: stampAt(nextStamp()) } }]);
+      await remove(store, film.name);
+      for (const name of ["photo1", "photo2", "photo3"]) await put(store, name, randomBytes(400 * kB));
+      for (const name of ["photo1", "photo2", "photo3"]) await remove(store, name);
+      assertEquals(keptIn(store), ["old name", "photo1", "photo2", "photo3"]);
+      assert(store.storedVersionBytes < 1210 * kB && store.versionBytes > 1600 * kB);
+      for (let n = 0; n < 30; n++) {
+        store.write([inline(`note ${n}`, { stamp: nextStamp(), body: randomBytes(9 * kB) })]);
+      }
+      assertEquals(keptIn(store), ["old name", "photo2", "photo3"]);
+    }),
+);
 
 testInDirectory(
   "an upload drops only as many versions as it needs, and spares a tiny older one",

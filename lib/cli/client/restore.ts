@@ -214,7 +214,7 @@ function stepOf({ item: name, replaces, to, more }: PlannedStep): Step {
     : { type: "restore", name, replaces, version: to };
 }
 
-const fullText = "Nothing was changed, and the older versions stay: delete other files, " +
+const fullText = "Nothing was changed, and the older versions stay: delete or purge other files, " +
   "or give the server more room (--max-bytes, or a larger disk), and run this again";
 
 /** Carries out the steps of a plan. Files that others have changed since then stay, and are named. */

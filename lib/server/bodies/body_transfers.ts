@@ -67,6 +67,7 @@ export interface Upload {
   readonly size: number;
   /** See `NewBody.following`. Only the first server knows it: the others have to store what that one has accepted. */
   readonly following?: number | undefined;
+  readonly isPart?: boolean | undefined;
   /** The servers that have the body or are receiving it; none, if it comes from a client. */
   readonly visited: readonly MemberId[];
   /** The connection on which another server sends it, or a client that can go on after a break. */
@@ -137,14 +138,14 @@ export class BodyTransfers {
     const { self, boot, store } = this.#options;
     const upload = `${self}-${boot}-${++this.#count}`;
     // A part of an upload of S3 or tus does not say how many will follow.
-    const following = name.startsWith(ownNames.parts) ? Infinity : file.following;
+    const [{ following }, isPart] = [file, name.startsWith(ownNames.parts)];
     // The other servers fetch a list when its record arrives: only then do they know that no version may go for it.
     const isList = isBeside(name);
     if (size !== undefined && !isList) {
       // Refuses before a byte is read, or sent to the next server.
       const rest = size - (transfer?.offset ?? 0);
-      if (!store.canHold({ size: rest, following })) throw fullError("write a body");
-      const fresh = { name: upload, size, following };
+      if (!store.canHold({ size: rest, following, isPart })) throw fullError("write a body");
+      const fresh = { name: upload, size, following, isPart };
       if (transfer) return await this.#receiveTransfer(chunks, { ...fresh, transfer });
       return { ...await this.receive(chunks, { ...fresh, visited: [] }), upload };
     }
@@ -182,7 +183,7 @@ export class BodyTransfers {
   /** @throws {PatchError} If the kept part has another size than the client expects, or the body another hash. */
   async #receiveTransfer(
     chunks: AsyncIterable<Uint8Array>,
-    { transfer, ...fresh }: Pick<Upload, "name" | "size" | "following"> & { transfer: Transfer },
+    { transfer, ...fresh }: Pick<Upload, "name" | "size" | "following" | "isPart"> & { transfer: Transfer },
   ): Promise<ReceivedBody> {
     const { label, offset, sha256, connection: source } = transfer;
     const part = offset === 0 ? undefined : this.#partialBodies.find(label);
@@ -200,7 +201,7 @@ export class BodyTransfers {
    * store fails.
    */
   receive(chunks: AsyncIterable<Uint8Array>, upload: Upload, part?: GrowingBody): Promise<StoredBody> {
-    const { name, size, following } = upload;
+    const { name, size, following, isPart } = upload;
     if (size === 0) {
       this.#partialBodies.abandon(name);
       this.#sendNothing(upload);
@@ -208,7 +209,7 @@ export class BodyTransfers {
     }
     if (upload.label !== undefined) this.#partialBodies.dropFile(upload.label);
     const isRead = this.#receivers(upload).length > 0;
-    const body = part ?? new GrowingBody(this.#options.store, { isRead, size, following });
+    const body = part ?? new GrowingBody(this.#options.store, { isRead, size, following, isPart });
     const received = this.#receive(chunks, body, upload);
     const arrival = { upload, body, received, isAwaited: false };
     this.#arrivals.set(name, arrival);

@@ -12,11 +12,13 @@ async function lastCommand(owner: Owner): Promise<string> {
 }
 
 testAsOwner("a restore keeps the new name of a file if the old one cannot come back", async (owner) => {
-  owner.save({ a: "the only copy".repeat(100), b: "b".repeat(19_000) });
+  owner.save({ a: "the only copy".repeat(100), b: "b".repeat(20_000) });
   await owner.run("put ~/a --to d/old/");
-  await owner.send({ method: "MOVE", target: "/d/old/", headers: { Destination: "/d/new/" } });
+  // As if it was edited and renamed in a mirror.
+  await owner.run("delete d/old/");
   const at = await lastCommand(owner);
-  // The old name is the only deleted file that can make room.
+  await owner.send({ method: "PUT", target: "/d/new/a", body: "edited" });
+  // Only the content of the old name can make room.
   await owner.run("put ~/b");
   const { output, exitCode, json } = await owner.run(`restore d/ --at ${at}`);
   assertStringIncludes(output, '"d/new/a" stays as it is: it may be the only copy');

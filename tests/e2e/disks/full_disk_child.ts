@@ -16,18 +16,19 @@ const tombstonesDropped = 256;
 const looksMax = 100;
 
 let time = 0;
-const now = () => time;
+/** Without versions, nothing can give way to a write. */
+const options = { now: () => time, versions: { keepMs: 0 } };
 const [directory = ""] = Deno.args;
 const ballast = `${directory}/ballast`;
 const reserve = `${directory}/reserve`;
 Deno.writeFileSync(ballast, new Uint8Array(5 * chunkBytes));
-let store = openDiskStore(directory, { now });
+let store = openDiskStore(directory, options);
 assertEquals(Deno.statSync(reserve).size, reserveBytes);
 store.write(Array.from({ length: 8 * tombstonesDropped }, (_, n) => tombstone(`old/${n}`, 0)));
 
 // Tombstones can be dropped even if another program has filled the disk.
 store.close();
-store = openDiskStore(directory, { now });
+store = openDiskStore(directory, options);
 fillDisk(`${directory}/others`);
 assertEquals(store.isFull, false);
 const collection = { upTo: stampAt(0), limit: tombstonesDropped };
@@ -63,7 +64,7 @@ checkFull("when a record was refused");
 // All that was acknowledged is there after a restart, and a full disk does not prevent that.
 for (let restart = 0; restart < 3; restart++) {
   store.close();
-  store = openDiskStore(directory, { now });
+  store = openDiskStore(directory, options);
   assertEquals(store.summary().files, stored + 1);
   for (let n = 0; n < stored; n++) assert(store.look(`small/${n}`) !== undefined);
   fill();
@@ -73,10 +74,10 @@ for (let restart = 0; restart < 3; restart++) {
 // The store can also be opened if another program has filled the disk to the last byte.
 store.close();
 Deno.removeSync(ballast);
-store = openDiskStore(directory, { now });
+store = openDiskStore(directory, options);
 store.close();
 fillDisk(ballast);
-store = openDiskStore(directory, { now });
+store = openDiskStore(directory, options);
 assertEquals(store.write([tombstone("deleted/again", 1)])[0]?.outcome, "stored");
 
 // When there is room again, the store accepts writes, and restores its reserve.

@@ -1,6 +1,8 @@
 /** A deleted or purged file does not return from a mirror. */
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import { findPurge } from "../../../lib/sync/mirror/ring_versions.ts";
+import { MemoryStore } from "../../../lib/storage/memory_store.ts";
+import { replaceMethod } from "../../server/double.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 
 for (const who of ["the secret", "a key"]) {
@@ -29,16 +31,13 @@ testAsOwner("a deleted file does not return after ring gc, even without a versio
     await owner.send({ method: "DELETE", target: `/a/${name}` });
   }
   await owner.run("gc");
-  // New files need the room.
-  const versions = () => owner.context().ask((client) => Array.fromAsync(client.versions("a/deleted.txt")));
-  for (let count = 0; (await versions()).length > 0; count++) {
-    assert(count < 90);
-    const body = new Uint8Array(1000).fill(count);
-    await owner.context().another("put").ask((client) => client.put("other.txt", { size: body.length, body }));
-    await owner.send({ method: "DELETE", target: "/other.txt" });
-  }
+  // The versions of the deleted file have ended.
+  using _ = replaceMethod(MemoryStore.prototype, "recordsOf", (read) =>
+    function (this: MemoryStore, names) {
+      return read.call(this, names.filter((name) => name !== "a/deleted.txt"));
+    });
   owner.save({ "a/changed.txt": "changed" });
   await owner.mirrorOnce("~/a");
   assertEquals(await owner.names(), ["a/changed.txt", "a/same.txt"]);
   await assertRejects(() => Deno.stat(owner.path("a/deleted.txt")), Deno.errors.NotFound);
-}, { server: { bytesMax: 20_000 } });
+});
