@@ -7,7 +7,8 @@
  * 2. A deleted log does not wait like other deletions if its database has changed. Mirrors delete files before they get
  *    others, so the log is gone when the database arrives.
  * 3. The ring accepts a log only together with its database, and only if nobody else has changed either.
- * 4. If both sides have changed some of these files, all files of the folder become one conflict copy.
+ * 4. If both sides have changed some of these files, all files of the folder become one conflict copy. Dates do not decide:
+ *    closing a database gives it a new one without any commit.
  * 5. If `.ringignore` leaves out a database, its logs take no part either (`mirrored_names.ts`).
  * 6. A database is open while it has a log that a program on this machine has made. The mirror then changes none of its
  *    files (`plan.ts`): the program would write its later commits into files that have no name any more.
@@ -26,6 +27,9 @@ const logEnding = /-(wal|shm|journal)$/;
 
 /** The first bytes of a rollback journal: zeros, until a commit syncs it. Source: SQLite, "Database File Format", section 3. */
 const journalStarts = ["d9d505f920a163d7", "0000000000000000"];
+
+/** The first bytes of a database that is not encrypted: "SQLite f". */
+const databaseStart = "53514c6974652066";
 
 /** The entries that are due, and the deleted files that wait. */
 interface Entries {
@@ -76,19 +80,19 @@ export function findOpenLogs(name: string, { tree, state }: Pick<MirrorParts, "t
   if (tree.findFacts(databaseOf(name)) === undefined) return [];
   return filesOfDatabase(name).filter(isLog).filter((log) => {
     const facts = tree.findFacts(log);
+    // Some programs leave an empty journal, and people have files such as `travel-journal`.
     return facts !== undefined && isOwnLog(log, { facts, synced: state.findFile(log) }) &&
-      (!log.endsWith("-journal") || isJournal(tree.pathOf(log)));
+      (!log.endsWith("-journal") || mayStartWith(tree.pathOf(log), journalStarts));
   });
 }
 
-/** Whether a file is a rollback journal. Some programs leave an empty one, and people have files such as `travel-journal`. */
-function isJournal(path: string): boolean {
+/** Whether the first eight bytes of a file are among `starts`, in hex. True for a file that exists, and cannot be read. */
+function mayStartWith(path: string, starts: readonly string[]): boolean {
   try {
     using file = Deno.openSync(path);
     const start = new Uint8Array(8);
-    return file.readSync(start) === start.length && journalStarts.includes(start.toHex());
+    return file.readSync(start) === start.length && starts.includes(start.toHex());
   } catch (error) {
-    // A journal that cannot be read may be in use.
     return !isMissing(error);
   }
 }
@@ -108,23 +112,25 @@ function changesRows(step: RingStep | FolderStep): boolean {
   return !isLog(step.name) || sha256 !== emptySha256;
 }
 
-/** The databases with logs that both sides have changed. */
+/** The databases that both sides have changed. A database is known by its first bytes, or by a present or last log. */
 export function findDatabaseConflicts(
   plan: Plan,
-  { tree, ring }: Pick<MirrorParts, "tree" | "ring">,
+  { tree, ring, state }: Pick<MirrorParts, "tree" | "ring" | "state">,
 ): readonly string[] {
   const isThere = (name: string) => {
     const record = ring.find(name);
     return tree.findFacts(name) !== undefined || (record !== undefined && !record.deleted);
   };
+  const isDatabase = (name: string) =>
+    [`${name}-wal`, `${name}-journal`].some((log) => isThere(log) || state.findFile(log) !== undefined) ||
+    (tree.findFacts(name) !== undefined && mayStartWith(tree.pathOf(name), [databaseStart]));
   const all = [...plan.ring, ...plan.folder].filter(changesRows);
   return [...Map.groupBy(all, ({ name }) => databaseOf(name))].filter(([database, steps]) => {
     const [sent, received] = [["put", "remove"], ["get", "erase"]].map((types) =>
       steps.some(({ type }) => types.includes(type))
     );
     const hasLoser = steps.some((step) => "keep" in step || "loser" in step);
-    return (hasLoser || (sent && received)) && isThere(database) &&
-      [`${database}-wal`, `${database}-journal`].some(isThere);
+    return (hasLoser || (sent && received)) && isThere(database) && isDatabase(database);
   }).map(([database]) => database);
 }
 

@@ -116,6 +116,13 @@ export const mirrorBugs: readonly PlantedBug[] = [
     replace: "true ||",
   },
   {
+    name: "a mirror lets a stale database win when its program closes it",
+    rule: "equal",
+    file: "lib/sync/mirror/database_logs.ts",
+    find: " || state.findFile(log) !== undefined",
+    replace: "",
+  },
+  {
     name: "a mirror is silent about unsent files that a new line ignores",
     rule: "equal",
     file: "lib/sync/mirror/stuck_files.ts",

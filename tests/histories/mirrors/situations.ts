@@ -256,14 +256,49 @@ const database: MachineKind<
       const waiting = machines.all.filter(({ stuckNames }) => stuckNames.includes(name)).map(({ name }) => name);
       if (waiting.join() !== on) machines.noteUnequal(`${name} is open on ${on}, but waits on [${waiting}]`);
       if (last === undefined) return;
-      await act({ id, on, do: "save", name, content: last }, scene);
-      await act({ id, on, do: "unlink", place: `${name}-wal` }, scene);
+      await closeDatabase(scene, { id, on, name, content: last });
       yield* restAll(scene);
       if (opener.stuckNames.includes(name)) machines.noteUnequal(`${name} is closed on ${on}, and still waits`);
     }
     return inTurns(turns(), scene);
   },
 };
+
+/**
+ * Changes a database that is open and mirrored on another machine. Its program then only closes it, which gives it the
+ * newest date. The change has to stay the database of all machines.
+ */
+const staleDatabase: MachineKind<{ readonly contents: readonly Content[]; readonly isOff: boolean }> = {
+  weight: 2,
+  choose: (dice) => ({ contents: Array.from({ length: 4 }, () => dice.content()), isOff: dice.chance(0.5) }),
+  plan(step, scene) {
+    const { id, on, contents: [first = "", log = "", changed = "", closed = ""], isOff } = step;
+    const { machines } = scene;
+    const name = `stale${id}.db`;
+    async function* turns() {
+      await act({ id, on, do: "save", name, content: first }, scene);
+      await act({ id, on, do: "save", name: `${name}-wal`, content: log }, scene);
+      if (!(yield* comeToRest(scene)) || machines.files.get(`${name}-wal`)?.content !== log) return;
+      await closeDatabase(scene, { id, on: otherThan(on), name, content: changed });
+      yield* restAll(scene);
+      if (machines.files.get(name)?.content !== changed) return;
+      if (isOff) await act({ id, on, do: "stop" }, scene);
+      await closeDatabase(scene, { id, on, name, content: closed });
+      yield* restAll(scene);
+      if (machines.files.get(name)?.content !== changed) machines.noteUnequal(`the stale ${name} of ${on} has won`);
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Closes a database as SQLite does: the file gets a new content, and the log is deleted. */
+async function closeDatabase(
+  scene: MachineScene,
+  { id, on, name, content }: { id: number; on: MachineName; name: string; content: Content },
+): Promise<void> {
+  await act({ id, on, do: "save", name, content }, scene);
+  await act({ id, on, do: "unlink", place: `${name}-wal` }, scene);
+}
 
 /** Replaces a file in the ring, whose servers cannot read its older version while the mirrors follow. */
 const loseVersion: MachineKind<{ readonly name: string; readonly content: Content }> = {
@@ -402,6 +437,7 @@ export const situations: Readonly<Record<string, MachineKind>> = {
   restoreServer,
   renameFolder,
   database,
+  staleDatabase,
   loseVersion,
   makeRoom,
   photos,

@@ -12,13 +12,14 @@ function openAndAdd(owner: Owner, folder: string, { row, mode = "WAL" }: { row: 
   return database;
 }
 
-/** The rows of each database in a copy of a folder. */
+/** The rows of each database in a copy of a folder, by name. */
 function rowsIn(owner: Owner, folder: string): string[] {
   const copy = Deno.makeTempDirSync({ dir: owner.home });
   cpSync(owner.path(folder), copy, { recursive: true });
   return [...Deno.readDirSync(copy)].filter(({ name }) => name.endsWith(".db")).map(({ name }) => {
     using database = new DatabaseSync(`${copy}/${name}`);
-    return database.prepare("SELECT row FROM t").all().map(({ row }) => row).join(" ");
+    const rows = database.prepare("SELECT row FROM t").all().map(({ row }) => row).join(" ");
+    return `${name.replace(/conflict [^)]*/, "conflict")}: ${rows}`;
   }).sort();
 }
 
@@ -56,8 +57,31 @@ for (const [interlude, play] of Object.entries(interludes)) {
       database.exec("INSERT INTO t VALUES ('wednesday')");
     }
     await mirrors.pass(4000);
-    assertEquals(rowsIn(owner, "a"), ["monday tuesday", "monday wednesday"]);
+    assertEquals(rowsIn(owner, "a"), ["x (conflict).db: monday wednesday", "x.db: monday tuesday"]);
     assert(a.isCurrent);
+  });
+}
+
+for (const how of ["its mirror runs", "its mirror is off", "its logs are ignored"]) {
+  testAsOwner(`a stale database does not win by being closed, if ${how}`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    const { a } = mirrors;
+    if (how.endsWith("ignored")) owner.save({ "a/.ringignore": "*-wal\n*-shm\n" });
+    openAndAdd(owner, "a", { row: "sunday" }).close();
+    {
+      using _ = openAndAdd(owner, "a", { row: "monday" });
+      await mirrors.pass(12_000);
+      openAndAdd(owner, "b", { row: "tuesday" }).close();
+      await mirrors.pass(30_000);
+      if (how.endsWith("off")) await a.stop();
+    }
+    Deno.utimeSync(owner.path("a/x.db"), new Date(), Date.now() / 1000 + 60);
+    if (!a.isRunning) await a.start(0);
+    await mirrors.pass(30_000);
+    const shared = `x.db: sunday ${how.endsWith("ignored") ? "" : "monday "}tuesday`;
+    assertEquals(rowsIn(owner, "a"), ["x (conflict).db: sunday monday", shared]);
+    assertEquals(rowsIn(owner, "b"), [shared]);
+    assertMatch(a.output, /Conflict in the database x\.db: that of the ring stays/);
   });
 }
 
@@ -70,13 +94,13 @@ testAsOwner("logs that the mirror has downloaded hold nothing back, until a prog
   first.exec("INSERT INTO t VALUES ('2')");
   await b.start(0);
   await mirrors.pass(12_000);
-  assertEquals([rowsIn(owner, "b"), b.stuckNames], [["1 2"], []]);
+  assertEquals([rowsIn(owner, "b"), b.stuckNames], [["x.db: 1 2"], []]);
   using second = new DatabaseSync(owner.path("b/x.db"));
   second.exec("SELECT * FROM t");
   await mirrors.pass(12_000);
   assertEquals((await owner.run("delete x.db")).exitCode, 0);
   await mirrors.pass(30_000);
-  assertEquals([rowsIn(owner, "b"), b.stuckNames], [["1 2"], ["x.db"]]);
+  assertEquals([rowsIn(owner, "b"), b.stuckNames], [["x.db: 1 2"], ["x.db"]]);
 });
 
 testAsOwner("the log that a crash has left is cleared as the mirror says", async (owner) => {
@@ -95,7 +119,8 @@ testAsOwner("the log that a crash has left is cleared as the mirror says", async
     database.exec("SELECT * FROM sqlite_schema");
   }
   await mirrors.pass(4000);
-  assertEquals([rowsIn(owner, "a"), mirrors.a.stuckNames], [["monday", "monday tuesday"], []]);
+  assertEquals(rowsIn(owner, "a"), ["x (conflict).db: monday", "x.db: monday tuesday"]);
+  assertEquals(mirrors.a.stuckNames, []);
 });
 
 testAsOwner("a database that is opened during its download is not replaced", async (owner) => {
@@ -114,7 +139,7 @@ testAsOwner("a database that is opened during its download is not replaced", asy
     database?.exec("INSERT INTO t VALUES ('thursday')");
   }
   await mirrors.pass(4000);
-  assertEquals(rowsIn(owner, "a"), ["monday tuesday", "monday wednesday thursday"]);
+  assertEquals(rowsIn(owner, "a"), ["x (conflict).db: monday wednesday thursday", "x.db: monday tuesday"]);
 });
 
 for (const begin of ["BEGIN", "PRAGMA locking_mode = EXCLUSIVE"]) {
@@ -130,7 +155,7 @@ for (const begin of ["BEGIN", "PRAGMA locking_mode = EXCLUSIVE"]) {
       database.exec(`INSERT INTO t VALUES ('wednesday'); ${begin === "BEGIN" ? "COMMIT" : ""}`);
     }
     await mirrors.pass(4000);
-    assert(rowsIn(owner, "a").includes("monday then wednesday"));
+    assert(rowsIn(owner, "a").includes("x (conflict).db: monday then wednesday"));
   });
 }
 
@@ -142,6 +167,6 @@ testAsOwner("an empty journal, and a person's file with such a name, hold nothin
   openAndAdd(owner, "b", { row: "tuesday", mode: "TRUNCATE" }).close();
   owner.save({ "b/travel": "new" });
   await mirrors.pass(12_000);
-  assertEquals(rowsIn(owner, "a"), ["monday tuesday"]);
+  assertEquals(rowsIn(owner, "a"), ["x.db: monday tuesday"]);
   mirrors.assertTexts({ "a/travel": "new" });
 });
