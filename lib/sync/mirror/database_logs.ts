@@ -8,7 +8,7 @@
  *    others, so the log is gone when the database arrives.
  * 3. The ring accepts a log only together with its database, and only if nobody else has changed either.
  * 4. If both sides have changed some of these files, all files of the folder become one conflict copy. Dates do not decide:
- *    closing a database gives it a new one without any commit.
+ *    closing a database gives it a new one without any commit. For the same reason, a change does not win over a deletion.
  * 5. If `.ringignore` leaves out a database, its logs take no part either (`mirrored_names.ts`).
  * 6. A database is open while it has a log that a program on this machine has made. The mirror then changes none of its
  *    files (`plan.ts`): the program would write its later commits into files that have no name any more.
@@ -17,7 +17,7 @@ import { emptySha256 } from "../../ring/file_record.ts";
 import { isMissing } from "../local_error.ts";
 import { shellWord } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
-import type { Entry, FolderStep, Plan, Put, RingStep } from "./plan.ts";
+import type { Entry, FolderStep, Plan, Put, RingStep, Step } from "./plan.ts";
 import { type FileFacts, sizeAndDate, type SyncedFile } from "./state.ts";
 
 /** The endings of the files of a database, the logs first. The index `-shm` has no rows. */
@@ -112,6 +112,11 @@ function changesRows(step: RingStep | FolderStep): boolean {
   return !isLog(step.name) || sha256 !== emptySha256;
 }
 
+/** Whether both sides have changed the file of a step. A log that the ring has deleted does not count. */
+export function isConflict(step: Step): boolean {
+  return "keep" in step || "loser" in step || ("undeletes" in step && !isLog(step.name));
+}
+
 /** The databases that both sides have changed. A database is known by its first bytes, or by a present or last log. */
 export function findDatabaseConflicts(
   plan: Plan,
@@ -129,8 +134,7 @@ export function findDatabaseConflicts(
     const [sent, received] = [["put", "remove"], ["get", "erase"]].map((types) =>
       steps.some(({ type }) => types.includes(type))
     );
-    const hasLoser = steps.some((step) => "keep" in step || "loser" in step);
-    return (hasLoser || (sent && received)) && isThere(database) && isDatabase(database);
+    return (steps.some(isConflict) || (sent && received)) && isThere(database) && isDatabase(database);
   }).map(([database]) => database);
 }
 

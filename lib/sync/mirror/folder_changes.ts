@@ -15,7 +15,7 @@ import { sendAll } from "../send/send.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
-import { filesOfDatabase, findOpenLogs } from "./database_logs.ts";
+import { filesOfDatabase, findOpenLogs, isOwnLog } from "./database_logs.ts";
 import { removeEmptied, renameFolders } from "./empty_folders.ts";
 import type { Leaving } from "./folder_writer.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
@@ -40,6 +40,13 @@ interface Replacing {
   readonly contents: Contents;
   /** The names whose contents the ring has. */
   findProven(): Promise<ReadonlySet<string>>;
+}
+
+/** A file that has the content of the ring. */
+interface Placed {
+  readonly facts: FileFacts;
+  /** Whether it is the log of an open database, in a folder that was renamed. */
+  readonly isOwn?: boolean;
 }
 
 /** Changes the folder as the ring has changed. */
@@ -74,10 +81,12 @@ export class FolderChanges {
 
   /** Makes a database of the folder a conflict copy, with its logs. */
   async keepDatabase(name: string): Promise<void> {
+    const { ring, report } = this.#parts;
     try {
       const copy = await this.#copies.keepDatabase(name);
       if (copy === undefined) return;
-      this.#parts.report.note(`Conflict in the database ${name}: that of the ring stays. Yours is kept: ${copy}`);
+      const what = ring.find(name)?.deleted ? "it was deleted or renamed in the ring" : "that of the ring stays";
+      report.note(`Conflict in the database ${name}: ${what}. Yours is kept: ${copy}`);
     } catch (error) {
       this.#books.postpone(name, error);
     }
@@ -124,8 +133,8 @@ export class FolderChanges {
     await Promise.all(gets.map((step) =>
       queue.run(() =>
         attempt(step, async () => {
-          const facts = renamed.get(step.name);
-          if (facts !== undefined) return this.#changeMode(step, facts);
+          const file = renamed.get(step.name);
+          if (file !== undefined) return this.#changeMode(step, file);
           const result = await this.#getHere(step, replacing);
           if (result === "wanted") wanted.push(step);
           return result === true;
@@ -146,17 +155,19 @@ export class FolderChanges {
     }
   }
 
-  /** Renames the folders whose files are all moved. Returns the facts of these files by their new names. */
-  async #renameFolders(steps: readonly FolderStep[], contents: Contents): Promise<ReadonlyMap<string, FileFacts>> {
+  /** Renames the folders whose files are all moved. Returns these files by their new names. */
+  async #renameFolders(steps: readonly FolderStep[], contents: Contents): Promise<ReadonlyMap<string, Placed>> {
     const { writer, folder, state, notes } = this.#parts;
-    const renamed = new Map<string, FileFacts>();
+    const renamed = new Map<string, Placed>();
     try {
       for (const { from, to } of findRenamedFolders(steps, { contents, parts: this.#parts })) {
         if (writer.makeFolders(to) !== undefined) continue;
         writer.rename(from, to);
         for (const name of state.names(from)) {
           const facts = contents.get(name)?.facts;
-          if (facts !== undefined) renamed.set(to + name.slice(from.length), facts);
+          if (facts === undefined) continue;
+          const isOwn = isOwnLog(name, { facts, synced: state.findFile(name) });
+          renamed.set(to + name.slice(from.length), { facts, isOwn });
         }
         // New files that still wait have moved, too.
         const waiting = [...folder.changed.keys()].filter((name) =>
@@ -180,7 +191,7 @@ export class FolderChanges {
     const { name, record, keep, from = "" } = step;
     const here = contents.get(name);
     if (keep) await this.#keepLoser(step, contents);
-    if (here?.sha256 === record.sha256) return this.#changeMode(step, here.facts);
+    if (here?.sha256 === record.sha256) return this.#changeMode(step, { facts: here.facts });
     const source = contents.get(from);
     // Nothing may be awaited while a file is taken away.
     const leaving = source && await findLeaving(step, replacing);
@@ -200,10 +211,10 @@ export class FolderChanges {
     }
   }
 
-  /** Finishes a step whose content is at its name already, with these facts. */
-  #changeMode(step: Get, before: FileFacts): boolean {
-    const facts = this.#parts.writer.changeMode(step.record, { name: step.name, facts: before });
-    return facts !== undefined && this.#noteGot(step, facts);
+  /** Finishes a step whose content is at its name already. */
+  #changeMode(step: Get, file: Placed): boolean {
+    const facts = this.#parts.writer.changeMode(step.record, { name: step.name, facts: file.facts });
+    return facts !== undefined && this.#noteGot(step, { ...file, facts });
   }
 
   /** Downloads files, and calls `use` for each. After a failure, waits for all connections: the next plan must not overlap with them. */
@@ -253,7 +264,7 @@ export class FolderChanges {
     const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, { name, path, replaces });
     // Somebody has changed the file meanwhile. The ring still has the other content.
     if (facts === undefined) throw new FileChangedError(name);
-    return this.#noteGot(step, facts);
+    return this.#noteGot(step, { facts });
   }
 
   /** Ends a step if the folder has gone since the plan, or if a program has opened the database of this name. */
@@ -269,11 +280,11 @@ export class FolderChanges {
   }
 
   /** Notes that the folder has the file of the ring, and prints it. */
-  #noteGot(step: Get, facts: FileFacts): true {
+  #noteGot(step: Get, { facts, isOwn = false }: Placed): true {
     const { report, state } = this.#parts;
     const { name, record, keep } = step;
     const wasOwn = state.findFile(name)?.isOwn === true;
-    const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), isOwn: false };
+    const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), isOwn };
     this.#books.noteEqual(name, record, file);
     report.printFile(`got ${name} ${sizeText(record.size)}`);
     const { what = "" } = wasOwn && !keep ? originOf(record) : {};

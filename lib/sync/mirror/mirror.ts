@@ -308,13 +308,15 @@ export class Mirror {
         this.#settle(name, { content: contents.get(name), stamp: remote?.stamp });
       }
     }
-    for (const name of plan.open) {
-      this.#books.postpone(name, new LocalError(openText(name, findOpenLogs(name, this.#parts))));
-    }
     if (plan.held.length > 0) this.#bringBack(plan.held);
     await this.#exposed.noteSteps(plan.ring);
     await prepareFolders(plan.ring, this.#parts);
     await this.#folderChanges.begin(plan.folder, contents);
+    for (const name of plan.open) {
+      // The database may have moved with its folder. If not, the next plan downloads the file of its new name.
+      const logs = findOpenLogs(name, this.#parts);
+      if (logs.length > 0) this.#books.postpone(name, new LocalError(openText(name, logs)));
+    }
     if (!folder.isThere || !ring.isReady) return;
     this.#ringChanges.begin(await this.#lasting.holdBack(plan.ring, entries), contents);
   }

@@ -12,7 +12,8 @@
  * 5. The side that has changed the executable bit decides about it, also if the other side has changed the content.
  * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names its
  *    `Series`. If the ring's record was written without knowing this folder's last write, that write counts as a change again.
- * 7. The files of an open database get no steps if one of them would be replaced, deleted, or in a conflict.
+ * 7. The files of an open database get no steps if one of them would be replaced, deleted, or in a conflict. Only their
+ *    moves stay: these succeed if the whole folder is renamed (`renamed_folders.ts`), which keeps the files open.
  *
  * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does nothing,
  * and the name is planned again. The three trees are from Dropbox's Nucleus, and so are the random histories that test them.
@@ -22,7 +23,7 @@ import { isMirrorCommand, originOf } from "../../protocol/records/origin.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Replaceable, Series } from "../../ring/request.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
-import { databaseOf } from "./database_logs.ts";
+import { databaseOf, isConflict } from "./database_logs.ts";
 
 /** One name in the three trees. */
 export interface Entry {
@@ -62,6 +63,8 @@ export type RingStep =
     readonly oldName?: string;
     /** The file of the ring that loses a conflict. */
     readonly loser?: FileRecord;
+    /** Present, and true, if the file was changed here, and deleted in the ring. For a database, that is a conflict. */
+    readonly undeletes?: true;
   }
   /** Deletes the file of the ring, if it still has the version `replaces`, with the content `sha256`. */
   | {
@@ -129,11 +132,12 @@ export function planMirror(
 ): Plan {
   const all = [...entries];
   const open = new Set<string>();
+  const waits = ({ name }: Step) => open.has(databaseOf(name));
   const steps = all.flatMap((entry) => {
     const step = decideStep(entry, copied);
     if (entry.isOpen && step !== undefined && needsClosed(step)) open.add(databaseOf(entry.name));
     return step ?? [];
-  }).filter(({ name }) => !open.has(databaseOf(name)));
+  }).filter((step) => step.type === "erase" || !waits(step));
   const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(steps, ({ type }) => type) as {
     [Type in Step["type"]]?: Extract<Step, { type: Type }>[];
   };
@@ -142,12 +146,14 @@ export function planMirror(
   const gone = remove.filter(({ sha256 }) => !contents.has(sha256));
   const held = gone.length >= heldMin && leftCount === 0 ? gone : gone.filter(({ name }) => doubted?.has(name));
   const isHeld = new Set<Step>(held);
+  const gets = withMoves(get, erase);
+  const sources = new Set(gets.map(({ from }) => from));
   return {
     ring: [
       ...withOldNames(withMoves(put, remove), [...waiting, ...all]),
       ...remove.filter((step) => !isHeld.has(step)),
     ],
-    folder: [...withMoves(get, erase), ...erase],
+    folder: [...gets, ...erase.filter((step) => !waits(step) || sources.has(step.name))],
     notes: note,
     held: held.map(({ name }) => name),
     open,
@@ -156,7 +162,7 @@ export function planMirror(
 
 /** Whether a step must wait for an open database. In a conflict, the folder's database would be renamed. */
 function needsClosed(step: Step): boolean {
-  return step.type === "get" || step.type === "erase" || (step.type === "put" && step.loser !== undefined);
+  return step.type === "get" || step.type === "erase" || isConflict(step);
 }
 
 /** Decides about one name; `undefined` if there is nothing to do. */
@@ -201,7 +207,8 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
       ? { type: "get", name, record: there }
       : { type: "remove", name, sha256: there.sha256, replaces: there.stamp, series };
   }
-  if (there === undefined || !hasChangedThere) return put;
+  if (!hasChangedThere) return put;
+  if (there === undefined) return synced?.sha256 === undefined ? put : { ...put, undeletes: true };
   const hasOnlyNewBit = there.sha256 === synced?.sha256 && isExecutable(there) !== wasExecutable;
   if (hasOnlyNewBit) return { ...put, isExecutable: isExecutable(there) };
   const isNewer = here !== emptySha256 && (local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));

@@ -19,7 +19,7 @@ import type { Step } from "../send/step.ts";
 import { countText, numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
-import { filesOfDatabase, isLog, rewritesOfDatabases } from "./database_logs.ts";
+import { filesOfDatabase, isLog, isOwnLog, rewritesOfDatabases } from "./database_logs.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { Put, RingStep } from "./plan.ts";
 import { closeRenamed } from "./private_folders.ts";
@@ -259,7 +259,7 @@ export class RingChanges {
 
   /** Notes a step that the ring has carried out, and prints it. */
   #noteChanged(step: RingStep, { answer: { stamp = "" }, contents }: { answer: Changed; contents: Contents }): void {
-    const { report, writer, ring } = this.#parts;
+    const { report, writer, ring, state } = this.#parts;
     const { name } = step;
     ring.noteOwnChange();
     this.#moves.delete(name);
@@ -269,15 +269,17 @@ export class RingChanges {
     }
     const content = contents.get(name);
     if (content === undefined) return;
-    const { isExecutable, series } = step;
+    const { isExecutable, series, from } = step;
     // Somebody else may have changed the executable bit.
     const more = withFacts(undefined, { executable: isExecutable || undefined });
     const facts = isExecutable === content.isExecutable
       ? content.facts
       : writer.changeMode({ more }, { name, facts: content.facts }) ?? content.facts;
-    this.#books.noteEqual(name, { stamp }, { ...content, facts, isExecutable, isOwn: true, series });
+    // A rename does not turn a downloaded log into that of an open database.
+    const isOwn = from === undefined || !isLog(from) || isOwnLog(from, { facts, synced: state.findFile(from) });
+    this.#books.noteEqual(name, { stamp }, { ...content, facts, isExecutable, isOwn, series });
     this.#printPut(name, content.facts.size);
-    if (step.from === undefined) this.#books.shareBlocks(name, content);
+    if (from === undefined) this.#books.shareBlocks(name, content);
   }
 
   /** Prints an upload, unless the file is the mirror's own output: the line would change it, and so on for ever. */

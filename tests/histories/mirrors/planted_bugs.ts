@@ -123,6 +123,13 @@ export const mirrorBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
+    name: "a mirror leaves an open database behind when its folder is renamed",
+    rule: "equal",
+    file: "lib/sync/mirror/plan.ts",
+    find: " || sources.has(step.name)",
+    replace: "",
+  },
+  {
     name: "a mirror is silent about unsent files that a new line ignores",
     rule: "equal",
     file: "lib/sync/mirror/stuck_files.ts",

@@ -1,5 +1,6 @@
 /** Steps that play a whole situation. Each begins when all mirrors are equal with the ring, and so knows what has to follow. */
 import { cpSync } from "node:fs";
+import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { type Content, encodePath, hashOf, textOf } from "../names.ts";
 import type { Step } from "../script.ts";
@@ -291,6 +292,42 @@ const staleDatabase: MachineKind<{ readonly contents: readonly Content[]; readon
   },
 };
 
+/**
+ * Renames a database that is open and mirrored on another machine: with its folder, or alone. Its program then closes it.
+ * The last content has to be at the new name, or in a conflict copy if the open file could not follow.
+ */
+const renameDatabase: MachineKind<{ readonly contents: readonly Content[]; readonly isAlone: boolean }> = {
+  weight: 2,
+  choose: (dice) => ({ contents: Array.from({ length: 3 }, () => dice.content()), isAlone: dice.chance(0.4) }),
+  plan(step, scene) {
+    const { id, on, contents: [first = "", log = "", closed = ""], isAlone } = step;
+    const { machines, machine: { folder } } = scene;
+    const [from, to] = [`shelf${id}/`, `rack${id}/`];
+    const [name, renamed] = [`${from}old.db`, isAlone ? `${from}new.db` : `${to}old.db`];
+    const moves = isAlone ? [[name, renamed], [`${name}-wal`, `${renamed}-wal`]] as const : [[from, to]] as const;
+    async function* turns() {
+      await act({ id, on, do: "save", name, content: first }, scene);
+      await act({ id, on, do: "save", name: `${name}-wal`, content: log }, scene);
+      if (!(yield* comeToRest(scene)) || machines.files.get(`${name}-wal`)?.content !== log) return;
+      for (const [place, to] of moves) await act({ id, on: otherThan(on), do: "rename", place, to }, scene);
+      yield* restAll(scene);
+      if (!machines.all.every(({ isWorking }) => isWorking)) return;
+      const open = isAlone ? name : renamed;
+      if (folder.files.has(name) !== isAlone) machines.noteUnequal(`the open database of ${on} is not ${open}`);
+      await closeDatabase(scene, { id, on, name: open, content: closed });
+      yield* restAll(scene);
+      const [kept = ""] = [...folder.files].find(([, content]) => content === closed) ?? [];
+      if (isAlone ? !isConflictCopy(kept) : kept !== renamed) {
+        machines.noteUnequal(`${on} has the last rows of ${renamed} in ${kept}, and no conflict`);
+      }
+      for (const { name: machine, stuckNames } of machines.all) {
+        if (stuckNames.includes(renamed)) machines.noteUnequal(`${renamed} is closed, and waits on ${machine}`);
+      }
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
 /** Closes a database as SQLite does: the file gets a new content, and the log is deleted. */
 async function closeDatabase(
   scene: MachineScene,
@@ -438,6 +475,7 @@ export const situations: Readonly<Record<string, MachineKind>> = {
   renameFolder,
   database,
   staleDatabase,
+  renameDatabase,
   loseVersion,
   makeRoom,
   photos,

@@ -85,6 +85,49 @@ for (const how of ["its mirror runs", "its mirror is off", "its logs are ignored
   });
 }
 
+for (const others of [{}, { "a/d/other.txt": "other" }]) {
+  const what = `a folder with an open database and ${Object.keys(others).length} other files`;
+  testAsOwner(`${what} is renamed as a whole, and the database stays open`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    const { a, b } = mirrors;
+    Deno.mkdirSync(owner.path("a/d"));
+    owner.save(others);
+    using database = openAndAdd(owner, "a/d", { row: "monday" });
+    await mirrors.pass(12_000);
+    Deno.renameSync(owner.path("b/d"), owner.path("b/e"));
+    await mirrors.pass(30_000);
+    assertEquals([a.folder.typeOf("d"), a.stuckNames, /waits until/.test(a.output)], [undefined, [], false]);
+    assertEquals((await owner.run("delete e/x.db")).exitCode, 0);
+    await mirrors.pass(30_000);
+    assertEquals(a.stuckNames, ["e/x.db"]);
+    assertEquals((await owner.run("undo")).exitCode, 0);
+    await mirrors.pass(200_000);
+    database.exec("INSERT INTO t VALUES ('tuesday')");
+    await mirrors.pass(30_000);
+    assertEquals([rowsIn(owner, "b/e"), b.folder.typeOf("d")], [["x.db: monday tuesday"], undefined]);
+  });
+}
+
+testAsOwner("an open database that is renamed elsewhere keeps its later rows in a conflict copy", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const { a } = mirrors;
+  {
+    using database = openAndAdd(owner, "a", { row: "monday" });
+    await mirrors.pass(12_000);
+    for (const end of ["", "-wal", "-shm"]) Deno.renameSync(owner.path(`b/x.db${end}`), owner.path(`b/y.db${end}`));
+    await mirrors.pass(30_000);
+    assertEquals([rowsIn(owner, "a"), a.stuckNames], [["x.db: monday", "y.db: monday"], ["x.db"]]);
+    database.exec("INSERT INTO t VALUES ('tuesday'); PRAGMA wal_checkpoint");
+    await mirrors.pass(200_000);
+    assertEquals(a.stuckNames, ["x.db"]);
+    database.exec("INSERT INTO t VALUES ('wednesday')");
+  }
+  await mirrors.pass(30_000);
+  assertEquals(rowsIn(owner, "a"), ["x (conflict).db: monday tuesday wednesday", "y.db: monday"]);
+  assertMatch(a.output, /Conflict in the database x\.db: it was deleted or renamed in the ring\. Yours is kept/);
+  assert(a.isCurrent);
+});
+
 testAsOwner("logs that the mirror has downloaded hold nothing back, until a program opens them", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { b } = mirrors;
