@@ -83,27 +83,24 @@ for (const [place, to] of [["/", "/"], ["/", "docs/"], ["docs/", "docs/"], ["doc
 }
 
 testAsOwner("files whose versions have ended are set aside, and become no copies", async (owner) => {
-  owner.save({ "a/deleted.txt": "1", "a/sub/changed.txt": "2", "a/purged.txt": "3" });
+  const texts = { "deleted.txt": "1".repeat(5000), "purged.txt": "3", "sub/changed.txt": "2".repeat(5000) };
+  for (const [name, text] of Object.entries(texts)) owner.save({ [`a/${name}`]: text });
   await owner.mirrorOnce("~/a --to a/");
   await owner.send({ method: "DELETE", target: "/a/deleted.txt" });
   await owner.send({ method: "PUT", target: "/a/sub/changed.txt", body: "new" });
   await owner.run("purge a/purged.txt");
-  // Newer versions need the room.
-  const versions = () => owner.context().ask((client) => Array.fromAsync(client.versions("a/sub/changed.txt")));
-  for (let count = 0; (await versions()).length > 1; count++) {
+  // New files need the room.
+  const versions = (name: string) => owner.context().ask((client) => Array.fromAsync(client.versions(name)));
+  for (let count = 0; (await versions("a/deleted.txt")).some(({ deleted }) => !deleted); count++) {
     assert(count < 90);
     const body = new Uint8Array(1000).fill(count);
-    await owner.context().another("put").ask((client) => client.put("x", { size: 1000, body }));
+    await owner.context().another("put").ask((client) => client.put(`x${count}`, { size: 1000, body }));
   }
   const output = await owner.mirrorOnce("~/a");
   assertEquals(output.match(/.*for 30 days/g)?.length, 1, output);
   assertEquals(folderTexts(owner, "a"), { "sub/changed.txt": "new" });
   const [day] = Deno.readDirSync(owner.path("a/.ring/replaced"));
-  assertEquals(folderTexts(owner, `a/.ring/replaced/${day?.name}`), {
-    "deleted.txt": "1",
-    "purged.txt": "3",
-    "sub/changed.txt": "2",
-  });
+  assertEquals(folderTexts(owner, `a/.ring/replaced/${day?.name}`), texts);
 }, { server: { bytesMax: 20_000 } });
 
 testAsOwner("running mirrors keep what is purged, and nothing that the ring still has", async (owner) => {
