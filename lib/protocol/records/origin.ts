@@ -99,8 +99,9 @@ export function factsBesideOrigin(record: Pick<FileRecord, "more">): string | un
   return facts === "{}" ? undefined : facts;
 }
 
-/** The error for an undo without an ID, if the last command is this one of a mirror. */
+/** The error for an undo without an ID, if the last command is this one of a mirror. That may be a first upload. */
 export function mirrorSaveText(id: string): string {
   return "The last change from this machine is a mirror's, so the undo needs an ID. " +
-    `To take that change back in the ring and in every mirrored folder, type \`ring undo ${id}\``;
+    "Taking it back would delete the files that it has added, in every mirrored folder, also the originals. " +
+    `If you want that, or it has only changed or deleted files, type \`ring undo ${id}\``;
 }

@@ -1,5 +1,6 @@
 /** A mirror offers an undo only for what has deleted or replaced something. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { RingError } from "../../../lib/client/ring_error.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
@@ -27,4 +28,13 @@ testAsOwner("a first upload gets no undo, also if it wins a conflict", async (ow
   }
   const output = await owner.mirrorOnce("~/a");
   assertEquals(output.match(/Conflict|\d put, .*/g), ["Conflict", "3 put, 0 deleted in the ring"]);
+});
+
+testAsOwner("an undo without an ID says that the undo of a first upload would delete the originals", async (owner) => {
+  owner.save({ "a/photo.jpg": "original" });
+  await owner.mirrorOnce("~/a");
+  const { message } = await assertRejects(() => owner.run("undo"), RingError);
+  assertMatch(message, /would delete the files that it has added, in every mirrored folder, also the originals/);
+  const [, id] = /`ring undo (\w+)`/.exec(message) ?? [];
+  assertEquals([(await owner.run(`undo ${id}`)).exitCode, await owner.names()], [0, []]);
 });
