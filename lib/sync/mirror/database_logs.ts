@@ -97,10 +97,17 @@ function mayStartWith(path: string, starts: readonly string[]): boolean {
   }
 }
 
-/** Why an open database with these logs waits, and what to do about it. */
-export function openText(database: string, logs: readonly string[]): string {
-  return `${database} has changed in the ring, and waits until the program that has it open here closes it. ` +
-    `If none has, as after a crash, open it once: sqlite3 ${shellWord(database)} .tables; ` +
+/** Why a database waits, and what to do about it; `undefined` if it is not open. */
+export function findOpenText(
+  database: string,
+  parts: Pick<MirrorParts, "tree" | "state" | "ring">,
+): string | undefined {
+  const logs = findOpenLogs(database, parts);
+  if (logs.length === 0) return undefined;
+  const what = parts.ring.find(database)?.deleted ? "was deleted or renamed" : "has changed";
+  // With a relative name, sqlite3 would succeed in any folder, and leave the rows in the log.
+  return `${database} ${what} in the ring, and waits until the program that has it open here closes it. ` +
+    `If none has, as after a crash, open it once: sqlite3 ${shellWord(parts.tree.pathOf(database))} .tables; ` +
     `then delete what is left of ${logs.join(" and ")}`;
 }
 

@@ -17,7 +17,7 @@ import { LocalError } from "../local_error.ts";
 import { countText, namesText } from "../words.ts";
 import { withAncestry } from "./ancestry.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
-import { databaseOf, findDatabaseConflicts, findOpenLogs, isOwnLog, openText } from "./database_logs.ts";
+import { databaseOf, findDatabaseConflicts, findOpenLogs, findOpenText, isOwnLog } from "./database_logs.ts";
 import { DoubtedFiles } from "./doubted_files.ts";
 import { type Due, DueNames, togetherMin } from "./due_names.ts";
 import { doubtFolders, prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
@@ -314,8 +314,8 @@ export class Mirror {
     await this.#folderChanges.begin(plan.folder, contents);
     for (const name of plan.open) {
       // The database may have moved with its folder. If not, the next plan downloads the file of its new name.
-      const logs = findOpenLogs(name, this.#parts);
-      if (logs.length > 0) this.#books.postpone(name, new LocalError(openText(name, logs)));
+      const text = findOpenText(name, this.#parts);
+      if (text !== undefined) this.#books.postpone(name, new LocalError(text));
     }
     if (!folder.isThere || !ring.isReady) return;
     this.#ringChanges.begin(await this.#lasting.holdBack(plan.ring, entries), contents);

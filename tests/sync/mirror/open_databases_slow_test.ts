@@ -50,7 +50,7 @@ for (const [interlude, play] of Object.entries(interludes)) {
       owner.save({ "b/other.txt": "goes on" });
       Deno.mkdirSync(owner.path("a/empty"));
       await mirrors.pass(300_000);
-      assertMatch(a.output, /^.*x\.db has changed in the ring, and waits .* sqlite3 x\.db \.tables/m);
+      assertMatch(a.output, /^.*x\.db has changed in the ring, and waits .* sqlite3 \/\S+\/a\/x\.db \.tables/m);
       assertEquals(a.stuckNames, ["x.db"]);
       mirrors.assertTexts({ "a/other.txt": "goes on" });
       assertEquals(mirrors.b.folder.typeOf("empty"), "folder");
@@ -117,6 +117,7 @@ testAsOwner("an open database that is renamed elsewhere keeps its later rows in 
     for (const end of ["", "-wal", "-shm"]) Deno.renameSync(owner.path(`b/x.db${end}`), owner.path(`b/y.db${end}`));
     await mirrors.pass(30_000);
     assertEquals([rowsIn(owner, "a"), a.stuckNames], [["x.db: monday", "y.db: monday"], ["x.db"]]);
+    assertMatch(a.output, /x\.db was deleted or renamed in the ring, and waits/);
     database.exec("INSERT INTO t VALUES ('tuesday'); PRAGMA wal_checkpoint");
     await mirrors.pass(200_000);
     assertEquals(a.stuckNames, ["x.db"]);
