@@ -19,7 +19,7 @@ import type { Step } from "../send/step.ts";
 import { countText, numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
-import { filesOfDatabase, isLog, isOwnLog, rewritesOfDatabases } from "./database_logs.ts";
+import { databaseOf, filesOfDatabase, isLog, isOwnLog, rewritesOfDatabases } from "./database_logs.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { Put, RingStep } from "./plan.ts";
 import { closeRenamed } from "./private_folders.ts";
@@ -177,7 +177,7 @@ export class RingChanges {
     planned: readonly RingStep[],
     { remote, contents, addedCount, mode }: Command & Pick<SendOptions, "mode">,
   ): Promise<void> {
-    const { path, report, place: { prefix, isPrivate } } = this.#parts;
+    const { path, report, tree, place: { prefix, isPrivate } } = this.#parts;
     const unkept = await this.#keepLosers(planned);
     const steps = planned.filter(({ name }) => !unkept.has(name));
     if (steps.length === 0) return;
@@ -205,6 +205,8 @@ export class RingChanges {
     const options: SendOptions = areRenamed ? { mode, report } : { mode, report, privateParts };
     const failed = new Map<string, unknown>();
     const done: RingStep[] = [];
+    // Closing a database deletes its logs. The summary does not count that as a deletion.
+    const isBesideDatabase = ({ name }: RingStep) => isLog(name) && tree.findFacts(databaseOf(name)) !== undefined;
     for await (const result of withRefusals([...sent.keys()], { remote, options })) {
       // The next plan has these steps again.
       if (result.type === "left") continue;
@@ -214,7 +216,7 @@ export class RingChanges {
           // Somebody else has put the same content meanwhile. The record is no write of this folder.
           failed.set(step.name, new RingError("conflict", `${step.name} was changed in the ring`));
         } else {
-          done.push(step);
+          if (step.type === "put" || !isBesideDatabase(step)) done.push(step);
           this.#noteChanged(step, { answer: result.answer, contents });
         }
         if (areRenamed && step.type === "put") this.#finishRenamed(step, failed);

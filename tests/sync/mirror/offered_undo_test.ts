@@ -38,3 +38,12 @@ testAsOwner("an undo without an ID says that the undo of a first upload would de
   const [, id] = /`ring undo (\w+)`/.exec(message) ?? [];
   assertEquals([(await owner.run(`undo ${id}`)).exitCode, await owner.names()], [0, []]);
 });
+
+testAsOwner("the logs that go when a database is closed get no undo", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "a/x.db": "old", "a/x.db-wal": "log", "a/x.db-shm": "index" });
+  await mirrors.pass(5000);
+  owner.save({ "a/x.db": "closed", "a/x.db-wal": undefined, "a/x.db-shm": undefined });
+  await mirrors.pass(30_000);
+  assertEquals([await owner.names(), mirrors.a.output.match(/.*ring undo.*/g)], [["x.db"], null]);
+});
