@@ -117,7 +117,7 @@ export class MirrorDice extends Dice {
       // Nobody tries the doors in these histories, also not at a server that catches up.
       const { isSlow: _, ...fields } = { isSlow: true, ...kinds.get(name)?.choose(this) };
       const isMirrored = name === "purge" && this.chance(0.6);
-      const place = isMirrored && { name: this.machines.prefix + this.localPlace(this.pick(this.machines.all)) };
+      const place = isMirrored && { name: this.#placeInRing(this.localPlace(this.pick(this.machines.all))) };
       return { ...step, ...at, ...fields, ...place };
     }
     const { all } = this.machines;
@@ -127,6 +127,12 @@ export class MirrorDice extends Dice {
     const events = hasFate && { events: this.oneOf("late", "twice", "never", "open") };
     const onMachine = { ...step, on: machine.name };
     return { ...onMachine, ...kind.choose(this, machine), ...events };
+  }
+
+  /** The name of a local place in the ring. A command accepts both encodings of an accent, but the model only the ring's. */
+  #placeInRing(local: string): string {
+    const place = this.machines.prefix + local;
+    return this.model.files.keys().find((name) => name.normalize() === place.normalize()) ?? place;
   }
 
   override lacks(word: string): boolean {
