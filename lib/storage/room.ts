@@ -73,6 +73,8 @@ interface KnownCensus extends Census {
   versionBytes: number;
   /** Until this time of the monotonic clock, it stands for a store that has changed a little. */
   readonly until: number;
+  /** It has had too few candidates for so many bytes, as others were about to be restored. */
+  readonly refusedBytes: number;
 }
 
 /** The room on the disk of one store. */
@@ -228,12 +230,16 @@ export class Room {
       const isEnough = bytesIn(known) >= wantedBytes;
       const chosen = isEnough ? this.#chooseFrom(known, bytes) : [];
       const isSame = (known.versionBytes === versionBytes && known.fileBytes === fileBytes) || now() < known.until;
-      if (chosen.length > 0 || (isSame && !isEnough)) return chosen;
+      if (chosen.length > 0 || (isSame && (!isEnough || bytes >= known.refusedBytes))) return chosen;
     }
     const beganAt = now();
     const census = takeCensusNow(versions, { wantedBytes });
-    this.#census = { ...census, fileBytes, versionBytes, until: now() + censusPause * (now() - beganAt) };
-    return bytesIn(census) >= wantedBytes ? this.#chooseFrom(census, bytes) : [];
+    const until = now() + censusPause * (now() - beganAt);
+    const isEnough = bytesIn(census) >= wantedBytes;
+    const chosen = isEnough ? this.#chooseFrom(census, bytes) : [];
+    const refusedBytes = isEnough && chosen.length === 0 ? bytes : Infinity;
+    this.#census = { ...census, fileBytes, versionBytes, until, refusedBytes };
+    return chosen;
   }
 
   #chooseFrom(census: Census, bytes: number): readonly Droppable[] {

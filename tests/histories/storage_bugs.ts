@@ -21,7 +21,7 @@ export const storageBugs: readonly PlantedBug[] = [
   {
     name: "a change is refused on a disk that is almost full",
     rule: "effect",
-    file: "lib/storage/database_store.ts",
+    file: "lib/storage/batch_writer.ts",
     find: "const bytes = bytesOfRows(records);",
     replace: "const bytes = bytesOfRows(records) + 2_000_000;",
   },

@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import { DiskStore, loggedBytesMax } from "../../lib/storage/database_store.ts";
+import { loggedBytesMax } from "../../lib/storage/batch_writer.ts";
+import { DiskStore } from "../../lib/storage/database_store.ts";
 import { openDatabase } from "../../lib/storage/schema.ts";
 import { SyncPace } from "../../lib/storage/write_ahead_log.ts";
 import { needs } from "../permission.ts";
