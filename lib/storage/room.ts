@@ -155,7 +155,9 @@ export class Room {
     if (writer === undefined) return { bytes, besides: following };
     // The other uploads have to fit, too: they might take the room.
     const others = writers.filter((other) => other !== writer && other.missingBytes < Infinity);
-    return { bytes, besides: Math.max(following, sumOf(others.map(({ missingBytes }) => missingBytes))) };
+    const rest = Math.max(following, sumOf(others.map(({ missingBytes }) => missingBytes)));
+    // Its record needs room, too.
+    return { bytes: bytes + writeBytesMin, besides: rest };
   }
 
   /**
