@@ -373,6 +373,7 @@ class History implements AsyncDisposable {
       viewBefore: before,
       do: isByMirror ? "mirror" : step.do,
       by: person.name,
+      isOk: result.isOk,
       command: isOneCommand ? [...commands][0] : undefined,
     });
     const hasNewRule = (done.privacy ?? done.opens ?? done.closes ?? done.purges) !== undefined ||

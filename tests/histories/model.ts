@@ -110,6 +110,7 @@ export interface Past {
   readonly by: string;
   /** Its kind. */
   readonly do: string;
+  readonly isOk: boolean;
   /** The ID of its command in the log, if it has changed files in one command. */
   readonly command: string | undefined;
 }

@@ -25,7 +25,10 @@ export function areUnhindered(
 
 /** Whether the ring still knows the state of these files since a time, in milliseconds since 1970. */
 export function isPastKnown(names: readonly string[], { scene, time }: { scene: Scene; time: number }): boolean {
-  const { model, view } = scene;
+  const { model, view, setup } = scene;
+  // A server that has had no room for another one's write is `joining` until that write has timed out.
+  const mayCatchUp = setup.hasLittleRoom && scene.ring.live.length > 1;
+  if (mayCatchUp && model.steps.values().some(({ isOk, time }) => !isOk && Date.now() - time < 60_000)) return false;
   const isStored = (stamp: string, name: string) => view.stored.some((one) => one.stamp === stamp && one.name === name);
   return Date.now() - time < keptMs && model.ended.every(({ name, stamp, isPurged, endedAt = 0, isFromBucket }) => {
     // A file that has come out of a bucket may be the only copy.
@@ -60,8 +63,10 @@ function hasTakenName(scene: Scene, writes: readonly Write[]): boolean {
 function fitsQuota({ setup, files }: Scene, writes: readonly Write[]): boolean {
   if (!setup.hasLittleRoom) return true;
   const after = new Map<string, string | undefined>(files.values().map(({ name, content }) => [name, content]));
+  // A deploy uploads its files while those that it deletes are still there.
+  const uploads = writes.some(({ content, source }) => content !== undefined && source === undefined);
   for (const { name, content, isOptional } of writes) {
-    if (!isOptional || content !== undefined) after.set(name, content);
+    if (content !== undefined || !(isOptional || uploads)) after.set(name, content);
   }
   const bytes = after.values().reduce((sum, content) => sum + (content === undefined ? 0 : textOf(content).length), 0);
   return bytes + ownBytes <= littleRoomBytes;

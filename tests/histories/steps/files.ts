@@ -243,7 +243,10 @@ export const copy: StepKind<Route & ByGuest & { readonly via: "dav" | "page" | "
     const copies = copiesOf(files, { place, to });
     if (copies.length === 0) return undefined;
     const writes = [...via === "dav" ? overwritten(files, to) : [], ...copies];
-    const mustSucceed = areUnhindered(writes, { scene, places: [place, to] }) && (via !== "page" || !exists(scene, to));
+    // The part of an upload counts as a file until the upload is complete.
+    const parts = via === "parts" ? copies.map((copy) => ({ ...copy, name: `${to}.part` })) : [];
+    const mustSucceed = areUnhindered([...writes, ...parts], { scene, places: [place, to] }) &&
+      (via !== "page" || !exists(scene, to));
     if (via === "dav" || via === "page") {
       return {
         writes,
