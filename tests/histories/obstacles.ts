@@ -62,12 +62,13 @@ function hasTakenName(scene: Scene, writes: readonly Write[]): boolean {
 /** Whether the files stay within `--max-bytes`. */
 function fitsQuota({ setup, files }: Scene, writes: readonly Write[]): boolean {
   if (!setup.hasLittleRoom) return true;
-  const after = new Map<string, string | undefined>(files.values().map(({ name, content }) => [name, content]));
-  // A deploy uploads its files while those that it deletes are still there.
+  const sizeOf = (content?: string) => content === undefined ? 0 : textOf(content).length;
+  const sizes = new Map(files.values().map(({ name, content }) => [name, sizeOf(content)]));
+  // A deploy uploads its files while those that it deletes, or makes smaller, are still there.
   const uploads = writes.some(({ content, source }) => content !== undefined && source === undefined);
   for (const { name, content, isOptional } of writes) {
-    if (content !== undefined || !(isOptional || uploads)) after.set(name, content);
+    sizes.set(name, Math.max(sizeOf(content), isOptional || uploads ? sizes.get(name) ?? 0 : 0));
   }
-  const bytes = after.values().reduce((sum, content) => sum + (content === undefined ? 0 : textOf(content).length), 0);
+  const bytes = sizes.values().reduce((sum, size) => sum + size, 0);
   return bytes + ownBytes <= littleRoomBytes;
 }

@@ -83,7 +83,12 @@ export const undo: StepKind<Undo> = {
       actor.say(`# ${server.name} has joined with --max-bytes 1`);
       return send(actor.with({ server }));
     };
-    const isUnchanged = changed.every((name) => files.get(name)?.content === after.get(name)?.content);
+    // A file that was stored again since stays, and the undo says so, even if its content is the same.
+    const laterSteps = [...model.steps].flatMap(([id, later]) => id > step && later.do !== "undo" ? later : []);
+    const isUnchanged = changed.every((name) =>
+      files.get(name)?.content === after.get(name)?.content &&
+      laterSteps.every((later) => later.before.get(name) === later.after.get(name))
+    );
     return {
       writes,
       mustSucceed: isUnchanged && areUnhindered(writes, { scene, places: changed }) &&
