@@ -218,8 +218,11 @@ export class Bookkeeping {
 
   /** Whether a file has to wait at this time. Logs wait with their database. A change of one of them in the folder ends the wait. */
   isPostponed(name: string, now: number): boolean {
-    const wait = this.#postponed.get(name) ?? this.#postponed.get(databaseOf(name));
-    return wait !== undefined && now < wait.at + wait.ms &&
-      filesOfDatabase(name).every((file) => (this.#parts.folder.changed.get(file) ?? -Infinity) <= wait.at);
+    if (this.#postponed.size === 0) return false;
+    return [name, databaseOf(name)].some((waiting) => {
+      const wait = this.#postponed.get(waiting);
+      return wait !== undefined && now < wait.at + wait.ms &&
+        filesOfDatabase(name).every((file) => (this.#parts.folder.changed.get(file) ?? -Infinity) <= wait.at);
+    });
   }
 }
