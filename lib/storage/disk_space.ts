@@ -10,6 +10,8 @@
  *    members, and for writes that give room back.
  * 2. Once a second the store tries to write the file again. If it fits, the disk has room again. This is more reliable
  *    than what a file system, a quota or a container reports.
+ * 3. Another program may take all that was freed. So a small second file, `reserve.spare`, is removed only for the moment
+ *    of a write that has no other room, and for a start.
  *
  * The log of the database is on the same disk. When the log is copied into the database file, that file grows, and the
  * reserve must have room for this. So the growth is limited: the log is copied early, and transactions are small.
@@ -30,6 +32,12 @@ export const reserveBytes = 8 * 1024 * 1024;
 
 /** The part of the reserve that stays for purges, in bytes. */
 const purgeBytes = 2 * 1024 * 1024;
+
+/** The size of the spare, in bytes: a start, or a few commits. */
+const spareBytes = reserveBytes / 16;
+
+const reserveName = "reserve";
+const spareName = "reserve.spare";
 
 /** On a full disk, the log is emptied when it has this many bytes: it shares the reserve with the growth of the database. */
 const fullLogBytes = 256 * 1024;
@@ -105,7 +113,8 @@ export class DiskSpace {
     this.#log = log;
     this.#pagesMax = this.#read("max_page_count");
     this.#checkedAt = now();
-    this.#hasReserve = isReserveWhole(directory) || this.#writeReserve();
+    this.#keepSpare();
+    this.#hasReserve = isWhole(`${directory}/${reserveName}`, reserveBytes) || this.#writeReserve();
   }
 
   /** Whether the disk is full. Checks it again after `checkIntervalMs`. */
@@ -152,11 +161,13 @@ export class DiskSpace {
   shrinkSome(): boolean {
     const unused = this.#read("freelist_count");
     if (unused === 0) return false;
-    if (!this.#hasReserve) this.#removeReserve();
+    const hadReserve = this.#hasReserve;
+    if (!hadReserve) this.#removeReserve();
     const isDone = ifRoom("shrink the database", () => this.#vacuumMany.all()) !== undefined;
     if (!isDone || !this.#log.copyNow()) this.releaseReserve();
     const left = this.#read("freelist_count");
-    return left > 0 && left < unused;
+    // Moving pages needs room: the next call has that of the reserve.
+    return left > 0 && (left < unused || (hadReserve && !isDone));
   }
 
   /** The bytes in the unused pages of the database. These pages still have the bytes that were deleted. */
@@ -207,18 +218,17 @@ export class DiskSpace {
     return left - bytes >= purgeBytes;
   }
 
-  /** Takes a little of a released reserve back at once. If another program took all of it, the store could not even start. */
-  keepRest(): void {
-    if (this.#hasReserve || ifFound(() => Deno.statSync(reserveIn(this.directory))) !== undefined) return;
-    ifRoom("keep space in reserve", () => writeReserve(this.directory, randomBytesMax));
-  }
-
-  /** Runs a write that must not fail. If the disk is full, it uses the space of the reserve. */
+  /** Runs a write that must not fail. If the disk is full, it uses the space of the reserve, and then that of the spare. */
   withReserve<Result>(action: string, write: () => Result): Result {
-    const done = ifRoom(action, () => ({ result: write() }));
+    const tryWrite = () => ifRoom(action, () => ({ result: write() }));
+    const done = tryWrite() ?? (this.releaseReserve(), tryWrite());
     if (done !== undefined) return done.result;
-    this.releaseReserve();
-    return attempt(action, write);
+    ifRoom("release the reserve", () => removeFiles(this.directory, [spareName]));
+    try {
+      return attempt(action, write);
+    } finally {
+      this.#keepSpare();
+    }
   }
 
   /**
@@ -237,16 +247,22 @@ export class DiskSpace {
     const pagesLeft = this.#pagesMax - this.#checkedPages + this.#read("freelist_count");
     this.#missingBytes = Math.max(0, databasePagesMin - pagesLeft) * pageBytes;
     if (this.#missingBytes > 0 || !this.#isLogCopied()) return false;
-    if (ifRoom("keep space in reserve", () => writeReserve(this.directory))) return true;
-    const { size = 0 } = ifFound(() => Deno.statSync(reserveIn(this.directory))) ?? {};
-    this.#missingBytes = reserveBytes - size;
+    this.#keepSpare();
+    const path = `${this.directory}/${reserveName}`;
+    if (ifRoom("keep space in reserve", () => writeRandom(path, reserveBytes))) return true;
+    this.#missingBytes = reserveBytes - (ifFound(() => Deno.statSync(path))?.size ?? 0);
     return false;
+  }
+
+  #keepSpare(): void {
+    const path = `${this.directory}/${spareName}`;
+    if (!isWhole(path, spareBytes)) ifRoom("keep space in reserve", () => writeRandom(path, spareBytes));
   }
 
   /** Copies a log that has outgrown the reserve. Returns `false` if the database file cannot grow by that much. */
   #isLogCopied(): boolean {
     if (this.#log.growth <= growthBytes) return true;
-    ifRoom("release the reserve", () => removeReserve(this.directory));
+    ifRoom("release the reserve", () => removeFiles(this.directory, [reserveName]));
     return this.#log.truncate();
   }
 
@@ -272,7 +288,7 @@ export class DiskSpace {
 
   #removeReserve(): void {
     this.#limitPages(this.#pagesMax + databasePagesMin);
-    ifRoom("release the reserve", () => removeReserve(this.directory));
+    ifRoom("release the reserve", () => removeFiles(this.directory, [reserveName]));
   }
 
   #read(pragma: string): number {
@@ -294,35 +310,35 @@ function sizesOf(directory: string): { readonly free: number; readonly inAll: nu
   return blocks === 0 ? undefined : { free: bavail * bsize, inAll: blocks * bsize };
 }
 
-/**
- * Removes the reserve of a store, and waits until its space is free. Returns whether there was one. Emptying the
- * file instead would need space on a file system with copy-on-write.
- */
+/** Removes the reserve and the spare of a store that cannot be opened otherwise. Returns whether it had either. */
 export function removeReserve(directory: string): boolean {
-  const isRemoved = ifFound(() => (Deno.removeSync(reserveIn(directory)), true)) ?? false;
-  if (isRemoved) syncDirectory(directory);
-  return isRemoved;
+  return removeFiles(directory, [reserveName, spareName]);
 }
 
-/** Whether the reserve exists, and really occupies all its space on the disk. */
-function isReserveWhole(directory: string): boolean {
-  const { size, blocks = null } = ifFound(() => Deno.statSync(reserveIn(directory))) ?? {};
-  return size === reserveBytes && (blocks === null || blocks * blockBytes >= reserveBytes);
+/**
+ * Removes files, and waits until their space is free. Returns whether there was one. Emptying a file instead would need
+ * space on a file system with copy-on-write.
+ */
+function removeFiles(directory: string, names: readonly string[]): boolean {
+  const removed = names.filter((name) => ifFound(() => (Deno.removeSync(`${directory}/${name}`), true)));
+  if (removed.length > 0) syncDirectory(directory);
+  return removed.length > 0;
+}
+
+/** Whether a file has this size, and really occupies all that space on the disk. */
+function isWhole(path: string, bytes: number): boolean {
+  const { size, blocks = null } = ifFound(() => Deno.statSync(path)) ?? {};
+  return size === bytes && (blocks === null || blocks * blockBytes >= bytes);
 }
 
 /**
  * Writes random bytes, as a file system could compress zeros. They repeat, as making all of them takes 50 ms, and a full
  * disk is checked again and again.
  */
-function writeReserve(directory: string, size = reserveBytes): true {
-  const options = { create: true, write: true, truncate: true };
-  using file = Deno.openSync(reserveIn(directory), options);
+function writeRandom(path: string, size: number): true {
+  using file = Deno.openSync(path, { create: true, write: true, truncate: true });
   const bytes = randomBytes(randomBytesMax);
   for (let left = size; left > 0;) left -= file.writeSync(bytes.subarray(0, left));
   file.syncDataSync();
   return true;
-}
-
-function reserveIn(directory: string): string {
-  return `${directory}/reserve`;
 }

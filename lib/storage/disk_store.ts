@@ -8,7 +8,7 @@
  * bodies/differences/   older versions, without the bytes that newer ones have (`differences/body_files.ts`)
  * bodies/tmp/           large bodies that are being written
  * checksums/2c/2cf24d…  the CRCs of the blocks of large bodies (`block_checksums.ts`)
- * reserve               space for writes that must not fail on a full disk (`disk_space.ts`)
+ * reserve[.spare]       space for writes that must not fail on a full disk (`disk_space.ts`)
  * clock                 when the clock has jumped ahead, if it has (`expiry_clock.ts`)
  * ring.db.damaged-…     damaged databases (`salvage.ts`)
  * ```

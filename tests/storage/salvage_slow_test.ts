@@ -212,7 +212,7 @@ testInDirectory("DiskStore does not touch a ring.db of another program", (direct
 function copy(from: string, to: string): void {
   Deno.mkdirSync(to);
   for (const { name, isDirectory } of Deno.readDirSync(from)) {
-    if (name === "reserve") continue;
+    if (name.startsWith("reserve")) continue;
     if (isDirectory) copy(`${from}/${name}`, `${to}/${name}`);
     else Deno.copyFileSync(`${from}/${name}`, `${to}/${name}`);
   }

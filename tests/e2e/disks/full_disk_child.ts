@@ -38,7 +38,8 @@ Deno.removeSync(`${directory}/others`);
 time += checkIntervalMs;
 assertEquals(store.isFull, false);
 
-const large = bytesOf(chunkBytes);
+// Larger than what the database may take from the reserve: its deletion ends a full disk.
+const large = bytesOf(4 * chunkBytes);
 await upload(store, large);
 store.write([{ record: recordOf("large", { body: large }) }]);
 
@@ -90,6 +91,7 @@ assertEquals(store.write([inline("again", { body: bytesOf(10) })]), [{ outcome: 
 // Deleted files free their space: large bodies at once, small ones gradually.
 fill();
 assertEquals(store.write([tombstone("large", 2)])[0]?.outcome, "stored");
+await store.sync();
 assertEquals(store.isFull, false);
 fill();
 for (let n = 0; n < stored; n++) {

@@ -103,7 +103,7 @@ async function make(commit: string): Promise<void> {
   // A server without the file `reserve`, which has random bytes, writes a new one.
   await run(
     "tar",
-    ["--exclude=reserve", "-czf", archive, "ring.js", "ring-data", "household", "older"],
+    ["--exclude=reserve*", "-czf", archive, "ring.js", "ring-data", "household", "older"],
     machine.directory,
   );
   console.log(`Wrote ${archive}, ${(await Deno.stat(archive)).size} bytes.`);

@@ -78,7 +78,7 @@ class Crashes implements Disposable {
     if (state === this.#lastState) return;
     this.#lastState = state;
     const copy = `${data}-${this.copies.length}`;
-    for (const path of [...bodies, ...drafts, "reserve"]) {
+    for (const path of [...bodies, ...drafts, "reserve", "reserve.spare"]) {
       Deno.mkdirSync(dirname(`${copy}/${path}`), { recursive: true });
       Deno.linkSync(`${data}/${path}`, `${copy}/${path}`);
     }
