@@ -39,6 +39,7 @@ export class Viewer {
   /** Whether the browser's history has an entry for the open viewer: so Back closes it, and stays in the folder. */
   #hasEntry = false;
   #thumbnails;
+  #onClose;
   #zoom: Zoom | undefined;
   /** Resolves when the last picture that was asked for has arrived, or has failed. */
   #loading: Promise<unknown> = Promise.resolve();
@@ -49,28 +50,25 @@ export class Viewer {
     { onDetails, onClose }: { onDetails: (name: string) => void; onClose: (name: string) => void },
   ) {
     this.#thumbnails = thumbnails;
+    this.#onClose = onClose;
     const dialog = this.#dialog;
     this.#before.addEventListener("click", () => this.#move(-1));
     this.#after.addEventListener("click", () => this.#move(1));
-    find("viewer-close", HTMLButtonElement).addEventListener("click", () => dialog.close());
+    find("viewer-close", HTMLButtonElement).addEventListener("click", () => this.#close());
     find("viewer-details", HTMLButtonElement).addEventListener("click", () => {
       // The details take the place of the viewer in the history.
       this.#hasEntry = false;
-      dialog.close();
+      this.#close();
       onDetails(this.#file.name);
     });
+    // Esc. The event `close` comes a frame later, and keys that are pressed until then would be lost.
+    dialog.addEventListener("cancel", () => this.#close());
+    // A browser may leave out `cancel`. The stage is empty if the viewer has closed the dialog itself.
     dialog.addEventListener("close", () => {
-      // A new address has opened the viewer again.
-      if (dialog.open) return;
-      // Stops a film.
-      this.#put();
-      if (this.#hasEntry) history.back();
-      else if (readRoute().photo !== "") history.replaceState(null, "", photoRoute(""));
-      onClose(this.#file.name);
+      if (!dialog.open && this.#stage.hasChildNodes()) this.#close();
     });
     addEventListener("popstate", () => {
-      this.#hasEntry = false;
-      dialog.close();
+      if (dialog.open) this.#hide();
       setTimeout(() => history.scrollRestoration = "auto");
     });
     // Not on the dialog: it loses the focus when the button that has it is disabled.
@@ -103,12 +101,26 @@ export class Viewer {
 
   /** Follows a change of the folder. If the open file is gone, shows the one that has taken its place in the list. */
   update(files: readonly Photo[]): void {
-    if (files.length === 0) return this.#dialog.close();
+    if (files.length === 0) return this.#close();
     const { name, url } = this.#file;
     const index = files.findIndex((file) => file.name === name);
     [this.#files, this.#index] = [files, index < 0 ? Math.min(this.#index, files.length - 1) : index];
     if (this.#file.url === url) this.#showHeader();
     else this.#show();
+  }
+
+  /** Closes the viewer, and removes its photo from the address. */
+  #close(): void {
+    if (this.#hasEntry) history.back();
+    else if (readRoute().photo !== "") history.replaceState(null, "", photoRoute(""));
+    this.#hide();
+  }
+
+  /** Closes the dialog, stops a film, and gives the focus to the list. */
+  #hide(): void {
+    this.#dialog.close();
+    this.#put();
+    this.#onClose(this.#file.name);
   }
 
   get #file(): Photo {

@@ -48,10 +48,11 @@ Deno.test({
       await page.keyboard.press("ArrowRight");
       await watched.waitForText("#viewer-position", "4 of 4");
       await page.keyboard.press("ArrowLeft");
+      // The list has the focus before the next frame, so a fast next key reaches it.
+      await page.evaluate("viewer.addEventListener('cancel', () => focused = document.activeElement.title)");
       await page.keyboard.press("Escape");
       await page.waitForSelector("#viewer", { state: "hidden" });
-      const focused = () => page.evaluate("document.activeElement.title");
-      assertEquals(await focused(), "3.png");
+      assertEquals(await page.evaluate("[focused, document.activeElement.title]"), ["3.png", "3.png"]);
 
       // Back closes a photo, and stays in the folder.
       await eventually(() => page.evaluate("history.scrollRestoration === 'auto'"));
