@@ -178,6 +178,7 @@ export const quickFiles = {
   "ring/utc_text_test.ts": () => import("./ring/utc_text_test.ts"),
   "seen_keys_test.ts": () => import("./seen_keys_test.ts"),
   "server/access/lost_permissions_test.ts": () => import("./server/access/lost_permissions_test.ts"),
+  "server/access/site_folder_test.ts": () => import("./server/access/site_folder_test.ts"),
   "server/bad_input_test.ts": () => import("./server/bad_input_test.ts"),
   "server/bodies/body_connections_test.ts": () => import("./server/bodies/body_connections_test.ts"),
   "server/bodies/body_transfers_test.ts": () => import("./server/bodies/body_transfers_test.ts"),

@@ -37,9 +37,11 @@ import { nameForms } from "./file_request.ts";
 import { folderOf } from "./folder.ts";
 import { fileAt, haveSameContent, type PastFile, restoreStep, stepTo, undoStep } from "./past_steps.ts";
 import { PlanPage } from "./plan_page.ts";
+import type { Backend } from "./server_backend.ts";
+import { crossingError, findSiteMoment } from "./site_moment.ts";
 
-/** Finds files, also those in buckets. */
-type MountedFiles = Parameters<typeof findRecord>[0];
+/** Finds files, also those in buckets, and the site folder. */
+type MountedFiles = Parameters<typeof findRecord>[0] & Partial<Pick<Backend, "privacy">>;
 
 /** The methods of a store that are about the past. */
 export type HistoryStore = Pick<
@@ -339,9 +341,14 @@ export class History {
       return this.#answer(plan, { command: id, ...(undone && { undone }), ...(next && { next }) });
     };
     let count = 0;
+    const moment = lost ? undefined : findSiteMoment(this.#files);
     for await (const records of this.#writesOf(command)) {
       const past = this.#pastOf(records);
       for (const record of records) {
+        const { name, stamp } = record;
+        const crossing = moment && stamp <= moment.stamp &&
+          crossingError(moment, { name, records: past.get(name) ?? [] });
+        if (crossing) return refused(409, crossing);
         writes.add(record);
         const step = this.#read((store) => undoStep(store, record, { command: id, past }));
         if (step !== undefined && (!lost || step.lost)) plan.add(step, past.get(record.name));
@@ -441,11 +448,16 @@ export class History {
     const lack = await this.findLack();
     if (lack !== undefined) return refused(409, lack);
     const plan = new PlanPage();
+    const moment = findSiteMoment(this.#files);
+    const findCrossing = (name: string, records: readonly FileRecord[]) =>
+      moment && at < stampMillis(moment.stamp) ? crossingError(moment, { name, records }) : undefined;
     if (prefix !== "" && !prefix.endsWith("/")) {
       const then = this.fileAt(prefix, at);
       if (then === "forgotten") return refused(410, forgottenText(this.keptFrom));
       const records = this.versions(prefix);
       const step = stepTo(then === "missing" ? undefined : then, records[0]);
+      const crossing = step && findCrossing(prefix, records);
+      if (crossing !== undefined) return refused(409, crossing);
       if (step !== undefined) plan.add(step, records);
       return await this.#answer(plan);
     }
@@ -457,6 +469,8 @@ export class History {
       const { files, next } = this.#read((store) => readFiles(store, { prefix, after: start }));
       for (const [name, records] of files) {
         const step = this.#read((store) => restoreStep(store, records, at));
+        const crossing = step && findCrossing(name, records);
+        if (crossing !== undefined) return refused(409, crossing);
         if (step !== undefined) plan.add(step, records);
         if (plan.isFull) return await this.#answer(plan, { next: name });
         await turns.share();

@@ -29,6 +29,8 @@ export interface Privacy {
   readonly isPrivate?: true;
   /** The exceptions in a private ring: folders, with a slash at the end, and single files. */
   readonly published?: readonly string[];
+  /** The site's folder, with a slash at its end. A ring that has one is private, and publishes only top folders. */
+  readonly site?: string;
 }
 
 /** The older versions that a server has dropped before their time, to make room, since it was started. */
@@ -77,6 +79,8 @@ export interface StatusAnswer extends Privacy {
   readonly older?: readonly string[];
   /** Present, and true, if copies of private files stay private: the server is not of an older version. */
   readonly keepsPrivate?: true;
+  /** Present, and true, if the server knows rings with a site folder. */
+  readonly keepsSite?: true;
   /** Present, and true, if `files` and `bytes` are 0 because they would include files that the client may not read. */
   readonly hidesTotals?: true;
   /**

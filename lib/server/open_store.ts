@@ -1,5 +1,8 @@
 /** Opens the store of a server, and logs what was wrong with it. */
 import { logger } from "../log.ts";
+import { emptySha256 } from "../ring/file_record.ts";
+import type { ListedFile } from "../ring/request.ts";
+import { StampClock } from "../ring/stamp.ts";
 import { openDiskStore } from "../storage/disk_store.ts";
 import { MemoryStore } from "../storage/memory_store.ts";
 import type { Salvage } from "../storage/salvage.ts";
@@ -51,4 +54,18 @@ function reportSalvage({ keptAs, files, nameless }: Salvage): void {
     `ring.db was damaged, and is kept as ${keptAs}: ${files} files were saved from it${rest}; ` +
       "what is missing comes from the other servers, if there are any",
   );
+}
+
+/**
+ * Stores empty files of the ring's own, before the first server of a ring starts. A write through the ring could fail for
+ * long, as with `--min-copies`.
+ */
+export async function storeAtStart(store: Store, lines: readonly ListedFile[]): Promise<void> {
+  const [body, modified] = [new Uint8Array(), Date.now()];
+  const stamp = new StampClock(store.id, store.load().highestStamp).next(modified);
+  store.write(lines.map(({ name, contentType = "", more }) => ({
+    record: { name, stamp, modified, sha256: emptySha256, size: 0, contentType, ...(more && { more }) },
+    body,
+  })));
+  await store.sync();
 }

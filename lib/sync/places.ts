@@ -1,7 +1,8 @@
 /** Facts about places in the ring: their folder, their address, and whether they are in a bucket. */
+import { isPublished } from "../protocol/own_files/privacy.ts";
 import { encodeReference } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
-import type { SiteAddress, StatusAnswer } from "../ring/request.ts";
+import type { Privacy, SiteAddress, StatusAnswer } from "../ring/request.ts";
 import { bytesOfVersion } from "../storage/version_rules.ts";
 
 /**
@@ -33,16 +34,19 @@ export function commonName([first = "", ...others]: readonly string[]): string {
 /** The address of a file or a folder; `undefined` if the server does not show it. */
 export function urlOf(
   name: string,
-  { sites, outerSites, members, id }: Pick<StatusAnswer, "sites" | "outerSites" | "members" | "id">,
+  status: Pick<StatusAnswer, "sites" | "outerSites" | "members" | "id" | keyof Privacy>,
 ): string | undefined {
+  const { sites, outerSites, members, id } = status;
   // Older servers only tell where their page is, which usually is the same place.
   const web = members.find((member) => member.id === id)?.web;
   const known = outerSites ?? sites ?? (web === undefined ? [] : [{ url: web, folder: "" }]);
   const [site] = known.filter(({ folder }) => name.startsWith(folder)).toSorted((a, b) =>
     b.folder.length - a.folder.length
   );
-  if (site === undefined) return undefined;
-  return site.url + proxyPathOf(site) + encodeReference(name.slice(site.folder.length));
+  if (site !== undefined) return site.url + proxyPathOf(site) + encodeReference(name.slice(site.folder.length));
+  // The address of a site folder also shows the other published folders.
+  const main = isPublished(status, name) ? known.find(({ folder }) => folder === status.site) : undefined;
+  return main && main.url + proxyPathOf(main) + encodeReference(name);
 }
 
 /**

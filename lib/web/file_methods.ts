@@ -10,7 +10,7 @@ import { deleteFile, putFile } from "./files/writes.ts";
 import type { Handlers, HandlersByKey } from "./handlers.ts";
 import { preflightFields } from "./http/cors.ts";
 import { refuseMethod, type Reply, withFields } from "./http/reply.ts";
-import { allow, isJson, isRestic, type RootedTarget, targetName, type WebRequest } from "./http/request.ts";
+import { allow, isJson, isRestic, pathAt, type RootedTarget, targetName, type WebRequest } from "./http/request.ts";
 import { adaptToRestic, hasBlob, resticLock } from "./restic.ts";
 import { appendOnlyRefusal } from "./status/actions.ts";
 import type { Side, WebOptions } from "./web_options.ts";
@@ -134,7 +134,7 @@ export class FileMethods {
   /** The CORS fields that the `_headers` of a site sets for a path. */
   async #corsFieldsOf(target: RootedTarget): Promise<ReplyFields> {
     const { headers } = await this.#rules.rulesOf(target.root);
-    const fields = headers?.find(`/${targetName(target).slice(target.root.length)}`) ?? {};
+    const fields = headers?.find(`/${pathAt(target, targetName(target))}`) ?? {};
     return Object.fromEntries(Object.entries(fields).filter(([name]) => /^access-control-/i.test(name)));
   }
 }

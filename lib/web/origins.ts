@@ -10,10 +10,11 @@
  */
 import type { ReplyFields } from "../files/problem.ts";
 import type { Backend } from "../files/server_backend.ts";
+import { isPublished } from "../protocol/own_files/privacy.ts";
 import { encodeReference } from "../protocol/records/name.ts";
 import { sandboxFor } from "./files/guest_fields.ts";
 import { redirect, type Reply, withFields } from "./http/reply.ts";
-import { forwardedFields, originFor, type WebRequest } from "./http/request.ts";
+import { forwardedFields, originFor, pathAt, type WebRequest } from "./http/request.ts";
 import type { WebOptions } from "./web_options.ts";
 
 /** The addresses of the site and of the page, as the clients of one server reach them. */
@@ -40,7 +41,11 @@ export class Origins {
   /** The address of a file on the site; `undefined` if no host name of the site has its folder. */
   addressOf(request: WebRequest, name: string): string | undefined {
     const { domains = [] } = this.#options;
-    if (domains.length === 0) return this.siteFor(request) + encodeReference(name);
+    const privacy = this.#backend.privacy.now;
+    if (domains.length === 0) {
+      const isShown = privacy.site === undefined || isPublished(privacy, name);
+      return isShown ? this.siteFor(request) + encodeReference(pathAt({ root: privacy.site ?? "" }, name)) : undefined;
+    }
     const { sites = [] } = this.#backend.status();
     const site = sites.find(({ folder }) => name.startsWith(folder));
     return site && site.url + encodeReference(name.slice(site.folder.length));

@@ -45,6 +45,8 @@ export interface Route {
   readonly ports?: "site" | "all";
   /** Whether a ticket in the query replaces the login: browsers send no password with a stream of another origin. */
   readonly takesTicket?: true;
+  /** Whether it takes files. The site's address of a ring with a site folder does not. */
+  readonly isUpload?: true;
   /** Whether only a ring with a secret has it. */
   readonly needsSecret?: true;
   /** Whether a server answers it although it has not learned the permissions yet: to all, or to the ring's secret. */
@@ -67,6 +69,7 @@ const forTus: Omit<Route, "path"> = {
   methods: "any",
   right: "none",
   forKeys: true,
+  isUpload: true,
   handle: ({ uploads }, call) => uploads.resume(call),
 };
 const forPhotos: Access = { methods: get, right: "list", forKeys: true };
@@ -143,6 +146,7 @@ export const routes: readonly Route[] = [
     methods: "PUT",
     right: "write",
     forKeys: true,
+    isUpload: true,
     handle: ({ uploads }, call) => uploads.add(call),
   },
   { path: tusPath, isFolder: true, ...forTus },

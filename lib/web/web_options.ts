@@ -45,6 +45,8 @@ export interface WebOptions {
   readonly takesInvitations?: boolean;
   /** Whether the server makes the ring private when it starts. Only `Backend.privacy` says whether it is private now. */
   readonly isPrivate?: boolean;
+  /** The site folder that a ring without files gets when the server starts: a top folder, with a slash at its end. */
+  readonly site?: string;
   /** How many clients at one address may listen to events, 0 for any number; half of all listeners if absent. */
   readonly listenersPerAddressMax?: number;
   /** The largest file that is accepted, in bytes; {@linkcode fileBytesDefault} if absent. */

@@ -1,4 +1,5 @@
 /** `ring login`: prints a link that logs a browser in, lists and ends logins, and chooses the origin of the page. */
+import { LocalError } from "../../../sync/local_error.ts";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { currentLogins, decodeLogin, isLoginId, type StoredLogin } from "../../protocol/own_files/login_files.ts";
@@ -147,6 +148,11 @@ async function separatePage(client: RingClient, context: ClientContext): Promise
 }
 
 async function sharePage(client: RingClient, context: ClientContext): Promise<RingResult> {
+  if ((await client.status()).site !== undefined) {
+    throw new LocalError(
+      "A ring with a site folder always has its page at a port of its own; behind a proxy, use --page-url",
+    );
+  }
   await unlessMissing(client.delete(ownNames.separatePage));
   context.remark(
     "The page is served with the site, so every script of the site can use your login. " +

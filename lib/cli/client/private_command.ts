@@ -4,6 +4,7 @@ import type { ReaderMap } from "../../client/reader_map.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import { foldersOf, isFolderName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import type { Privacy } from "../../ring/request.ts";
 import { assertClosed, planAccess } from "../../sync/access/access_plan.ts";
 import { findMeant } from "../../sync/access/meant_place.ts";
 import { reportSecrets } from "../../sync/access/opened_files.ts";
@@ -33,6 +34,8 @@ Usage
   ring private /             the whole ring, at every server
   ring private               list what is private
   ring public photos/        let everybody read it again
+
+In a ring with a site folder (ring site), all other folders are private already.
 `,
   groups: flags,
 };
@@ -49,7 +52,8 @@ Usage
   ring public /          the whole ring; folders that were made private stay private
 
 This lists the files that it opens. Secrets that a deploy would leave out stay private,
-such as .env, *.kdbx and private keys.
+such as .env, *.kdbx and private keys. A ring with a site folder publishes only whole
+top folders, and none with such secrets.
 `,
   groups: flags,
 };
@@ -77,6 +81,7 @@ export function runPublic(args: readonly string[]): Promise<ExitCode> {
 
 async function listPrivate(client: RingClient, context: ClientContext): Promise<RingResult> {
   const status = await client.status();
+  if (status.site !== undefined) return listPublished(status, context);
   const folders = await listPrivateFolders(client);
   const isInPrivate = (name: string) => foldersOf(name).some((path) => folders.has(`${path}/`));
   const places = new Map([...folders].map((folder) => [folder, "private"]));
@@ -102,6 +107,15 @@ async function listPrivate(client: RingClient, context: ClientContext): Promise<
     isRingPrivate: status.isPrivate === true,
     places: names.map((name) => ({ name, isPrivate: places.get(name) === "private" })),
   };
+}
+
+/** Lists the places of a ring with a site folder, where marks play no part. */
+function listPublished({ site, published = [] }: Privacy, context: ClientContext): RingResult {
+  const names = published.toSorted();
+  context.print("private  /");
+  for (const name of names) context.print(`public   ${name}`);
+  context.note(`The site is the folder ${site}. Only what is listed as public can be read without the secret or a key`);
+  return { isRingPrivate: true, site, places: names.map((name) => ({ name, isPrivate: false })) };
 }
 
 /**

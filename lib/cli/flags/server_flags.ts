@@ -26,6 +26,7 @@ import {
   parseFlags,
   publicFlag,
 } from "./parse_flags.ts";
+import { readSiteFolder } from "./ring_names.ts";
 import { type Variables, withVariables } from "./variables.ts";
 
 /** The range of `--max-connections`: a ring needs at least 16, and no process can open more than a million. */
@@ -109,6 +110,12 @@ const siteFlags: readonly Flag<WebOptions>[] = [
     value: "URL",
     help: "address of the page's port behind a proxy",
     sets: (value) => ({ pageUrl: value.rootUrl() }),
+  },
+  {
+    name: "site",
+    value: "FOLDER/",
+    help: "start a ring in which visitors read this folder, and nothing else",
+    sets: (value) => ({ site: readSiteFolder(value) }),
   },
   { name: "private", help: "make the whole ring private, as `ring private /` does", sets: () => ({ isPrivate: true }) },
   {

@@ -165,6 +165,12 @@ async function startWith(
   if (joining !== undefined && !command.merges) await keepRingsApart(joining, options(ip ?? ipDefaults[0]));
   const server = await startAt(ip, options);
   for (const secret of made) output.printSecret(secret, server);
+  const { web } = command.options;
+  const isOpen = web !== undefined && web.site === undefined && !web.isPrivate;
+  // A ring that has had other members has got this sentence with its secret.
+  if (isOpen && made.some(({ others }) => others === undefined)) {
+    log.info("Everybody who reaches this server can read its files. With --site www/, visitors read only that folder");
+  }
   return server;
 }
 

@@ -28,6 +28,8 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   withPrivateFlag: true,
   older: true,
   keepsPrivate: true,
+  site: true,
+  keepsSite: true,
   hidesTotals: true,
   namesObjects: true,
   page: true,

@@ -11,6 +11,7 @@
  */
 import { listedFilesMax } from "../../protocol/change_list.ts";
 import { placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
+import { privacyAfter } from "../../protocol/own_files/privacy.ts";
 import { factsOf } from "../../protocol/records/facts.ts";
 import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
 import { changedNamesMax, emptySha256 } from "../../ring/file_record.ts";
@@ -18,7 +19,7 @@ import type { ListedFile } from "../../ring/request.ts";
 import type { FileRequest } from "../../ring/step.ts";
 import type { Answered } from "../../storage/store.ts";
 import { Turns } from "../../turn.ts";
-import type { NameOptions, Source } from "../backend.ts";
+import type { NameOptions } from "../backend.ts";
 import type { FileChange, Refused } from "../change.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
@@ -29,6 +30,8 @@ import { aclOf, deletedFoldersOf, withPrivate } from "./private_folders.ts";
 import { closeProgramData, mayBeProgramData } from "./program_data.ts";
 import { putByOfName, withPutBy } from "./put_by.ts";
 import { ReaderFinder } from "./readers.ts";
+import { planSiteChange } from "./site_folder.ts";
+import { decodeWrite } from "./write_intent.ts";
 
 /** The list of a change with its permissions. */
 export interface KeptChange {
@@ -70,7 +73,8 @@ export class KeptPermissions {
     this.#waiting.set(name, turn.promise);
     try {
       await before;
-      const write = isOfProgram ? await closeProgramData(this.#backend, { ask, options }) : { ask, options };
+      const closes = isOfProgram && this.#backend.privacy.now.site === undefined;
+      const write = closes ? await closeProgramData(this.#backend, { ask, options }) : { ask, options };
       if ("status" in write) return { answer: { type, item: name, ...write } };
       const line = { ...write.ask, name, ...(readers && { readers }) };
       const kept = await this.ofChange([line], write.options);
@@ -116,6 +120,13 @@ export class KeptPermissions {
     const backend = this.#backend;
     // A server that lacks files remembers the answers of the others for a moment. A write needs new ones.
     const finder = backend.isCurrent ? this.readers : new ReaderFinder(backend);
+    const problem = await backend.privacy.learn();
+    if (problem !== undefined && files.some(asksForReaders)) return { status: problem.status, error: problem.detail };
+    const privacy = privacyAfter(backend.privacy.now, files);
+    if (privacy.site !== undefined) {
+      const lines = await planSiteChange(backend, { files, privacy, single, finder });
+      return "status" in lines ? lines : { files: lines, madePrivate: [], closed: [] };
+    }
     const newest = await findNewest(backend, files);
     const list = new PermittedList(backend, { newest, isSingle: single !== undefined });
     const closed: string[] = [];
@@ -126,11 +137,10 @@ export class KeptPermissions {
       if (place?.endsWith("/")) await list.addMarker(line);
       else if (place === undefined && single === undefined) list.add(line);
       else {
-        const sources = single?.sources ?? sourcesOf(files, index);
         const here = newest(line.name);
-        const write = { line, here, sources, ...finder.findRestored(line, here) };
-        const { isRequest, ...permission } = permissionOfFile(backend, write, single);
-        const isLimited = !isRequest && line.sha256 !== undefined;
+        const write = { ...decodeWrite(files, { index, here, single }), ...finder.findRestored(line, here) };
+        const permission = permissionOfFile(backend, write);
+        const isLimited = write.intent.type !== "setAccess" && write.intent.type !== "delete";
         const limits = isLimited ? await finder.findLimits(write) : { readers: [] };
         const isSame = here !== undefined && here.sha256 === line.sha256;
         if (isSame && isDeclared(permission) && !isDeclared(factsOf(here))) closed.push(line.name);
@@ -174,13 +184,9 @@ export class KeptPermissions {
   }
 }
 
-/** The file that a line of a change copies. Clients move a file with two lines, of which the second one deletes it. */
-function sourcesOf(files: readonly FileChange[], index: number): readonly Source[] {
-  const { name = "", sha256, source } = files[index] ?? {};
-  if (source !== undefined) return [source];
-  // The line that deletes the same name in another form of Unicode may come in between.
-  const next = files[index + (files[index + 1]?.name.normalize() === name ? 2 : 1)];
-  return sha256 !== undefined && next?.moved === true ? [{ name: next.name }] : [];
+/** Whether a line names who may read it. A server must know the ring's privacy before it stores such a line. */
+function asksForReaders(line: ListedFile): boolean {
+  return line.readers !== undefined || aclOf(line) !== undefined;
 }
 
 /** A file in a bucket has no record, and so no permission of its own. */

@@ -13,15 +13,14 @@
  * the file or a folder above it since.
  */
 import { currentRequester } from "../../load/client_changes.ts";
-import { ownNames, placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
+import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, type Facts, factsBytesMax, withFacts } from "../../protocol/records/facts.ts";
 import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile } from "../../ring/request.ts";
-import type { NameOptions, Source } from "../backend.ts";
 import type { Backend } from "../server_backend.ts";
 import { aclOf, isUndoable } from "./private_folders.ts";
+import type { Write } from "./write_intent.ts";
 
 /** The facts that control read access to a file or a folder. */
 export type Permission = Pick<Facts, "acl" | "aclFrom" | "passwordFrom" | "staysPrivate" | "was">;
@@ -32,38 +31,24 @@ export interface Version {
   readonly end: FileRecord;
 }
 
-/** The write of a file, and the records that decide its permission. */
-export interface Write {
-  readonly line: ListedFile;
-  /** The record or the tombstone that it replaces. */
-  readonly here: FileRecord | undefined;
-  /** The files whose content it copies. */
-  readonly sources: readonly Source[];
+/** The write of a file, and the versions that decide its permission. */
+export interface MarkedWrite extends Write {
   /** The version of the same file that it restores; `"lost"` if this server does not have it. */
   readonly version?: Version | "lost";
   /** The latest other version with the restored content: that may have got a password meanwhile. */
   readonly latest?: Version;
 }
 
-/** The permission of a write. `isRequest` means that the client has set it explicitly, so the source cannot limit it. */
-export function permissionOfFile(
-  backend: Pick<Backend, "look" | "isCurrent">,
-  write: Write,
-  { setsAcl = false }: NameOptions = {},
-): Permission & { readonly isRequest?: true } {
-  const { line, here, sources, version, latest } = write;
+/** The permission of a write. */
+export function permissionOfFile(backend: Pick<Backend, "look" | "isCurrent">, write: MarkedWrite): Permission {
+  const { line, here, sources, intent, version, latest } = write;
   const name = permissionOfName(here);
-  if (line.sha256 === undefined) return name;
-  const acl = aclOf(line);
-  const isRewrite = line.sha256 === here?.sha256 && factOf(line, "restores") === undefined &&
-    sources.every((source) => source.name.normalize() === line.name.normalize());
-  // An object that an older server has hidden keeps its permission when it becomes a file.
-  const isUnhidden = sources.some((source) => subjectOf(source.name).type === "object");
-  const isRequest = setsAcl || isUnhidden || (isRewrite && factOf(line, "aclFrom") === undefined);
-  if (acl !== undefined && isRequest) {
-    const staysPrivate = isRewrite ? factOf(line, "staysPrivate") : isDeclared(name) || undefined;
-    return { acl, ...(acl === "public-read" && { staysPrivate }), isRequest: true };
+  if (intent.type === "delete") return name;
+  if (intent.type === "setAccess") {
+    const staysPrivate = intent.keepsContent ? factOf(line, "staysPrivate") : isDeclared(name) || undefined;
+    return { acl: intent.acl, ...(intent.acl === "public-read" && { staysPrivate }) };
   }
+  const acl = aclOf(line);
   if (typeof version === "object") return permissionOfVersion(backend, { here, version });
   if (name.acl !== undefined) return name;
   if (sources.length > 0) {

@@ -22,7 +22,7 @@ import { isInRing } from "../backend.ts";
 import type { FileChange, Refused } from "../change.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
-import { type Permission, withPermission, type Write } from "./permission.ts";
+import { type MarkedWrite, type Permission, withPermission } from "./permission.ts";
 import { aclOf, isUndoable, markerOf, PrivateFolders } from "./private_folders.ts";
 import { isCovered, type Limits, rulesAfter } from "./readers.ts";
 import type { SiteRules } from "./site_rules.ts";
@@ -98,7 +98,7 @@ export class PermittedList {
   }
 
   /** Adds a file with the permission of its name. `readers` limit who may read its content. */
-  addFile(line: ListedFile, { write, readers, passwordFrom }: Limits & { readonly write: Write }): void {
+  addFile(line: ListedFile, { write, readers, passwordFrom }: Limits & { readonly write: MarkedWrite }): void {
     const { name } = line;
     const { version, here, sources: [source] } = write;
     const index = this.lines.length;

@@ -12,7 +12,8 @@ import type { ListedFile } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import type { Source } from "../backend.ts";
 import type { Backend } from "../server_backend.ts";
-import { isTooLong, type Write } from "./permission.ts";
+import { isTooLong } from "./permission.ts";
+import type { Write } from "./write_intent.ts";
 
 /** How long a name may have no file while a program saves it, in milliseconds. Many rename the old file first. */
 const saveMsMax = 60_000;

@@ -25,7 +25,7 @@ import { Turns } from "../../turn.ts";
 import type { Source } from "../backend.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
-import type { Version, Write } from "./permission.ts";
+import type { MarkedWrite, Version } from "./permission.ts";
 import { previewedFiles } from "./previewed_files.ts";
 import { aclOf, deletedFoldersOf, isUndoable, markerOf, stillHolding } from "./private_folders.ts";
 import { type Guard, opens, readersAt, SiteRules, usersOf } from "./site_rules.ts";
@@ -101,7 +101,7 @@ export class ReaderFinder {
   }
 
   /** The versions that decide about a line of an undo, a restore or a backup. `here` is the newest record of the file. */
-  findRestored(line: ListedFile, here: FileRecord | undefined): Pick<Write, "version" | "latest"> {
+  findRestored(line: ListedFile, here: FileRecord | undefined): Pick<MarkedWrite, "version" | "latest"> {
     const restores = factOf(line, "restores");
     if (restores === undefined || line.sha256 === undefined) return {};
     const versions = this.#versionsOf(line.name, here).filter(({ record }) => record.sha256 === line.sha256);
@@ -114,7 +114,7 @@ export class ReaderFinder {
   }
 
   /** Finds the limits for a write. */
-  async findLimits({ line, here, sources, version, latest }: Write): Promise<Limits> {
+  async findLimits({ line, here, sources, version, latest }: MarkedWrite): Promise<Limits> {
     if (version === "lost") return { readers: [{ users: [], place: line.name, isPrivate: true }] };
     const found: Readers[] = [];
     let passwordFrom: PasswordFrom | undefined;
@@ -262,7 +262,7 @@ export class ReaderFinder {
       const { name, sha256 } = line;
       const isFile = sha256 !== undefined && !name.startsWith(ownNames.markers);
       const guard = isFile ? await rules.guardOf(name) : undefined;
-      const readers: Readers | undefined = isFile && aclOf(this.#backend.look(name)) === "private"
+      const readers: Readers | undefined = isFile && this.#rules.folders.findHere(name) === name
         ? { users: [], place: name, isPrivate: true }
         : guard && withoutPasswords(readersAt(guard));
       kept.push(readers === undefined || line.readers?.isPrivate ? line : { ...line, readers });

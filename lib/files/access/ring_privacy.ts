@@ -30,7 +30,7 @@ const unknown: Problem = {
 
 /** The privacy of the ring, as one server knows it. */
 export class RingPrivacy {
-  /** Whether `--private` is not stored in the ring yet. Until then, this server treats a public ring as private. */
+  /** Whether `--private` or `--site` is not stored in the ring yet. Until then, this server treats a public ring as private. */
   isRequested = false;
   readonly #backend: Backend;
   readonly #scan: (query: ScanOptions) => readonly FileRecord[];

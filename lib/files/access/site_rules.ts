@@ -7,6 +7,7 @@
  * it.
  */
 import { BoundedMap } from "../../bounded_map.ts";
+import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { factOf, type PasswordFrom } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import {
@@ -228,7 +229,9 @@ export class SiteRules {
 
   /** Whether a file is protected, or may be: a server that catches up can get a file before its permission. */
   isProtected(name: string): boolean {
-    return !this.#backend.isCurrent || this.hasPasswordHere(name) || this.folders.findHere(name) !== undefined;
+    const { isCurrent, privacy } = this.#backend;
+    return !isCurrent || !isPublished(privacy.now, name) || this.hasPasswordHere(name) ||
+      this.folders.findHere(name) !== undefined;
   }
 
   /** Whether a file needs a password, as far as this server has the files. */

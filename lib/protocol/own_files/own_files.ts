@@ -60,7 +60,7 @@ const table = {
   /** The ends of links (`link_note.ts`), and their extended times (`link_time.ts`). */
   linkNotes: { prefix: "_ring/notices/links/", about: "ring" },
   linkTimes: { prefix: "_ring/notices/link-times/", about: "ring" },
-  /** Whether the ring is private, and its public folders (`privacy.ts`). */
+  /** Whether the ring is private, its public folders, and its site folder (`privacy.ts`). */
   privacy: { prefix: "_ring/notices/private/", about: "ring" },
   /** A file for each login, named by its ID (`login_files.ts`). To end the login, delete the file. */
   logins: { prefix: "_ring/notices/logins/", about: "ring" },

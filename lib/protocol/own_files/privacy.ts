@@ -5,13 +5,18 @@
  *
  * - `all` exists while the ring is private.
  * - A publication, such as `folders/www`, exempts one place. It counts only if it is not older than `all`.
+ * - `site/www` gives the ring a site folder. Such a ring is private, and publishes only whole top folders. It has the
+ *   other two records as well, so an older server stays closed.
  *
- * This is a second lock, besides private folders and passwords (`lib/files/access/site_rules.ts`). A read needs both, and
- * neither replaces the other: so a folder that was made private stays private when the ring becomes public.
+ * With a site folder, {@linkcode isPublished} and the passwords of `_headers` are all that decides about visitors. Without
+ * one, this is a second lock, besides the marks on folders and files (`lib/files/access/marks/`). A read then needs both,
+ * and neither replaces the other: so a folder that was made private stays private when the ring becomes public.
  */
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile, Privacy } from "../../ring/request.ts";
+import { stampLast } from "../../ring/stamp.ts";
 import type { Acl } from "../records/facts.ts";
+import { quoteText } from "../records/name.ts";
 import { ownNames } from "./own_files.ts";
 
 /** The file that makes the ring private. */
@@ -19,6 +24,7 @@ export const privateRingName = `${ownNames.privacy}all`;
 
 const publishedFolders = `${ownNames.privacy}folders/`;
 const publishedFiles = `${ownNames.privacy}files/`;
+const siteFolders = `${ownNames.privacy}site/`;
 
 /** How many folders and files can be published one by one. */
 export const publishedMax = 200;
@@ -35,17 +41,55 @@ export function publishedPlaceOf(name: string): string | undefined {
   return name.startsWith(publishedFolders) ? `${name.slice(publishedFolders.length)}/` : undefined;
 }
 
+/** The name of the record that makes a folder the ring's site. */
+export function siteNameOf(folder: string): string {
+  return siteFolders + folder.normalize().slice(0, -1);
+}
+
+/** The folder that a record makes the ring's site; `undefined` for other names. */
+export function siteFolderOf(name: string): string | undefined {
+  return name.startsWith(siteFolders) ? `${name.slice(siteFolders.length)}/` : undefined;
+}
+
+/** Whether a place is a folder at the top of the ring. */
+export function isTopFolder(place: string): boolean {
+  return /^[^/]+\/$/.test(place);
+}
+
+/** The error for a request to open another place in a ring with a site folder. */
+export function onlyTopFolders(place: string): string {
+  return `${
+    quoteText(place || "/")
+  } stays private: in a ring with a site folder, only the secret publishes, and only ` +
+    "whole top folders. To show a file, copy it into the site's folder, or share it with a link";
+}
+
+/** The record of a privacy. */
+type PrivacyRecord = Pick<FileRecord, "name"> & Partial<Pick<FileRecord, "stamp" | "deleted">>;
+
 /** The privacy that these records state. Lines of a backup have no stamps, and all of them count. */
-export function privacyOf(
-  records: readonly (Pick<FileRecord, "name"> & Partial<Pick<FileRecord, "stamp" | "deleted">>)[],
-): Privacy {
+export function privacyOf(records: readonly PrivacyRecord[]): Privacy {
   const files = records.filter(({ deleted }) => !deleted);
   const all = files.find(({ name }) => name === privateRingName);
-  if (all === undefined) return {};
-  const published = files.filter(({ stamp = "" }) => stamp >= (all.stamp ?? "")).flatMap(({ name }) =>
-    publishedPlaceOf(name) ?? []
-  );
-  return { isPrivate: true, published: published.slice(0, publishedMax) };
+  const site = files.flatMap(({ name }) => siteFolderOf(name) ?? []).sort()[0];
+  if (all === undefined && site === undefined) return {};
+  const published = files.filter(({ stamp = "" }) => all !== undefined && stamp >= (all.stamp ?? ""))
+    .flatMap(({ name }) => publishedPlaceOf(name) ?? []);
+  if (site === undefined) return { isPrivate: true, published: published.slice(0, publishedMax) };
+  const folders = new Set([site, ...published.filter(isTopFolder)]);
+  return { isPrivate: true, published: [...folders].slice(0, publishedMax), site };
+}
+
+/** The privacy after a change with these lines. */
+export function privacyAfter(privacy: Privacy, lines: readonly ListedFile[]): Privacy {
+  const changed = lines.filter(isPrivacyLine);
+  if (changed.length === 0) return privacy;
+  const records = new Map<string, PrivacyRecord>(linesOfPrivacy(privacy).map(({ name }) => [name, { name }]));
+  for (const { name, sha256 } of changed) {
+    if (sha256 === undefined) records.delete(name);
+    else records.set(name, { name, stamp: stampLast });
+  }
+  return privacyOf([...records.values()]);
 }
 
 /**
@@ -89,13 +133,16 @@ export function endingLines({ published = [] }: Privacy, closed: readonly string
 }
 
 /** The lines that give a public ring this privacy. */
-export function linesOfPrivacy({ isPrivate, published = [] }: Privacy): readonly ListedFile[] {
-  return isPrivate ? [privateRingName, ...published.map(publicationOf)].map(emptyFile) : [];
+export function linesOfPrivacy({ isPrivate, published = [], site }: Privacy): readonly ListedFile[] {
+  if (!isPrivate) return [];
+  const ofSite = site === undefined ? [] : [publicationOf(site), siteNameOf(site)];
+  return [...new Set([privateRingName, ...published.map(publicationOf), ...ofSite])].map(emptyFile);
 }
 
 /** Whether a line of a change sets the ring's privacy. */
 export function isPrivacyLine({ name, sha256 = emptySha256 }: ListedFile): boolean {
-  return sha256 === emptySha256 && (name === privateRingName || publishedPlaceOf(name) !== undefined);
+  return name.startsWith(ownNames.privacy) && sha256 === emptySha256 &&
+    (name === privateRingName || (publishedPlaceOf(name) ?? siteFolderOf(name)) !== undefined);
 }
 
 function emptyFile(name: string): ListedFile {

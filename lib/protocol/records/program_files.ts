@@ -30,3 +30,12 @@ export function beginsAsState(body: Uint8Array): boolean {
   const start = String.fromCharCode(...body.subarray(0, 256));
   return /"serial":\s*\d/.test(start) && /"(?:terraform_version|lineage|outputs)":/.test(start);
 }
+
+/** Whether an upload begins a repository, or is a state. `program` is known from the request, and `body` if it is small. */
+export function isProgramFile(
+  { name, body }: { readonly name: string; readonly body?: Uint8Array | undefined },
+  { program }: { readonly program?: string } = {},
+): boolean {
+  return program !== undefined || repositoryOf(name) !== undefined || hasStateName(name) ||
+    (body !== undefined && beginsAsState(body));
+}

@@ -548,6 +548,8 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         withPrivateFlag: listOf(readAddress, membersMax),
         older: listOf(readAddress, membersMax),
         keepsPrivate: readTrue,
+        site: textUpTo(nameBytesMax),
+        keepsSite: readTrue,
         hidesTotals: readTrue,
         pastBytes: objectOf({ versions: readCount, log: readCount }),
         dropped: objectOf({ versions: readCount, bytes: readCount, lastAt: readCount }),

@@ -1,7 +1,7 @@
 /**
  * Keeps the privacy of the ring (`lib/protocol/own_files/privacy.ts`) for one server:
  *
- * 1. It stores `--private` in the ring, once for each start.
+ * 1. It stores `--private` or `--site` in the ring, once for each start.
  * 2. It tells the operator what the flags do not show: the ring is private, or a domain hides less than it seems to.
  * 3. It finds the servers that will not follow the ring: older ones, and those that have the flag.
  * 4. It refuses a change of the privacy that the ring could not enforce, and completes the others.
@@ -19,6 +19,7 @@ import {
   privateRingName,
   publishedMax,
   publishedPlaceOf,
+  siteFolderOf,
 } from "../../protocol/own_files/privacy.ts";
 import { factsOf } from "../../protocol/records/facts.ts";
 import type { Address } from "../../ring/address.ts";
@@ -27,6 +28,8 @@ import type { MemberId } from "../../ring/membership/member.ts";
 import type { ListedFile, StatusAnswer } from "../../ring/request.ts";
 import type { ServerBackendOptions } from "../backend.ts";
 import type { Job } from "../jobs.ts";
+import { ServerError } from "../options.ts";
+import { findSiteRefusal, linesOfSite } from "./site_setting.ts";
 
 /** How long to wait for the answer of another server, in milliseconds. */
 const answerMsMax = 3000;
@@ -36,7 +39,7 @@ const log = logger("server");
 /** The parts and settings of a server that {@linkcode PrivacyKeeper} uses. */
 type KeeperOptions = Pick<
   ServerBackendOptions,
-  "address" | "jobs" | "driver" | "dialler" | "secrets" | "hasPrivateFlag" | "domains"
+  "address" | "jobs" | "driver" | "dialler" | "secrets" | "hasPrivateFlag" | "siteFlag" | "onFatal" | "domains"
 >;
 
 /** How another server decides about privacy. */
@@ -46,6 +49,7 @@ interface Other {
   readonly hasFlag: boolean;
   /** Whether it knows only its flag. */
   readonly isOlder: boolean;
+  readonly keepsSite: boolean;
 }
 
 /** Keeps the privacy of one server's ring. */
@@ -59,15 +63,16 @@ export class PrivacyKeeper implements Job {
   /** Whether the other servers were asked since the circle has changed. That happens only in a private ring. */
   #hasAsked = false;
   #isDue = false;
+  #isStoringSite = false;
 
   constructor(backend: Backend, options: KeeperOptions) {
     this.#backend = backend;
     this.#options = options;
-    backend.privacy.isRequested = options.hasPrivateFlag;
+    backend.privacy.isRequested = options.hasPrivateFlag || options.siteFlag !== undefined;
   }
 
   /** The part of a STATUS about privacy. */
-  get status(): Pick<StatusAnswer, "isPrivate" | "published" | "withPrivateFlag" | "older"> {
+  get status(): Pick<StatusAnswer, "isPrivate" | "published" | "site" | "withPrivateFlag" | "older"> {
     const { address, driver, hasPrivateFlag } = this.#options;
     const privacy = this.#backend.privacy.now;
     const own = hasPrivateFlag ? [address] : [];
@@ -100,6 +105,11 @@ export class PrivacyKeeper implements Job {
     const { privacy } = this.#backend;
     this.#isDue = false;
     try {
+      const { siteFlag, onFatal } = this.#options;
+      if (privacy.isRequested && siteFlag !== undefined) {
+        const obstacle = await this.#storeSite(siteFlag);
+        if (obstacle !== undefined) return onFatal(new ServerError("usage", obstacle));
+      }
       if (privacy.isRequested && !privacy.stored.isPrivate) await this.#store();
       privacy.isRequested = false;
       if (!this.#hasReported) this.#report();
@@ -118,11 +128,13 @@ export class PrivacyKeeper implements Job {
    * get the privacy that the change sets.
    */
   async complete(lines: readonly ListedFile[]): Promise<readonly ListedFile[] | Refused> {
-    const unstored = this.#backend.privacy.isRequested && lines.some(isPrivacyLine) && await this.#awaitFlag();
+    const ofPrivacy = lines.filter(isPrivacyLine);
+    const waits = this.#backend.privacy.isRequested && !this.#isStoringSite && ofPrivacy.length > 0;
+    const unstored = waits && await this.#awaitFlag();
     if (unstored) return unstored;
-    const added = lines.filter((line) => line.sha256 !== undefined && isPrivacyLine(line));
+    const added = ofPrivacy.filter(({ sha256 }) => sha256 !== undefined);
     const closed = lines.flatMap((line) => closedBy(line) ?? []);
-    if (added.length + closed.length === 0) return lines;
+    if (ofPrivacy.length + closed.length === 0) return lines;
     const { privacy } = this.#backend;
     const problem = await privacy.learn();
     if (added.length > 0) {
@@ -132,14 +144,15 @@ export class PrivacyKeeper implements Job {
       if (refusal !== undefined) return refusal;
     }
     const ending = endingLines(privacy.now, closed).filter(({ name }) => !lines.some((line) => line.name === name));
-    return ending.length === 0 ? lines : [...lines, ...ending];
+    return findSiteRefusal(privacy.now, [...ofPrivacy, ...ending]) ??
+      (ending.length === 0 ? lines : [...lines, ...ending]);
   }
 
   /** Waits until `--private` is stored, which would take back an earlier change. Returns a refusal if it is not. */
   async #awaitFlag(): Promise<Refused | undefined> {
     await this.refresh();
     if (!this.#backend.privacy.isRequested) return undefined;
-    const error = "This server has not stored its --private in the ring yet; try again, or ask another";
+    const error = "This server has not stored its --private or --site in the ring yet; try again, or ask another";
     return { status: 503, error };
   }
 
@@ -155,10 +168,39 @@ export class PrivacyKeeper implements Job {
         "put them into one public folder";
       return { status: 409, error };
     }
-    if (!closesRing) return undefined;
-    await this.#askOthers();
-    const open = this.#options.driver.node.circle.flatMap(({ id }) => this.#others.get(id) ?? []).find(isOpen);
+    const setsSite = added.some(({ name }) => siteFolderOf(name) !== undefined);
+    if (!closesRing && !setsSite) return undefined;
+    const [failure] = await this.#askOthers();
+    const others = this.#options.driver.node.circle.flatMap(({ id }) => this.#others.get(id) ?? []);
+    if (setsSite && failure !== undefined) return { status: 503, error: `${failure}; try again` };
+    const older = setsSite ? others.find(({ keepsSite }) => !keepsSite) : undefined;
+    if (older !== undefined) return { status: 409, error: withoutSiteText(older) };
+    const open = others.find(isOpen);
     return open && { status: 409, error: `Cannot make the ring private: ${openText(open)}` };
+  }
+
+  /**
+   * Stores `--site` in a ring without files. Returns why the server has to stop, if the ring cannot get it.
+   * @throws {Error} If it should be tried again.
+   */
+  async #storeSite(site: string): Promise<string | undefined> {
+    const backend = this.#backend;
+    const { site: stored } = backend.privacy.stored;
+    if (stored === site) return undefined;
+    if (stored !== undefined) {
+      return `The site of this ring is ${stored}, and not ${site}: correct --site, or leave it out`;
+    }
+    const { files, mounts = [] } = backend.status();
+    if (files + mounts.length > 0) {
+      return `--site is for new rings, and this one has files. Start without it, and type \`ring site ${site}\`, ` +
+        "which lists what would change";
+    }
+    this.#isStoringSite = true;
+    const changed = backend.changeFiles(linesOfSite(site), { areKeys: true });
+    const [refusal] = (await changed.finally(() => this.#isStoringSite = false)).refused.values();
+    if (refusal === undefined || backend.privacy.stored.site === site) return undefined;
+    if (refusal.status === 409) return refusal.error;
+    throw new Error(`--site is not stored: ${refusal.error}`);
   }
 
   /**
@@ -187,14 +229,15 @@ export class PrivacyKeeper implements Job {
   #report(): void {
     const { hasPrivateFlag, domains } = this.#options;
     const privacy = this.#backend.privacy.now;
-    const { isPrivate, published = [] } = privacy;
-    if (isPrivate && (!hasPrivateFlag || published.length > 0)) {
+    const { isPrivate, published = [], site } = privacy;
+    if (site !== undefined) log.info(`Visitors read ${published.join(" ")}, and nothing else`);
+    else if (isPrivate && (!hasPrivateFlag || published.length > 0)) {
       const also = hasPrivateFlag ? "" : ", also without --private";
       const except = published.length === 0 ? "" : `; public is only ${published.join(" ")}`;
       log.info(`The ring is still private${also}${except}. \`ring public /\` opens it`);
     }
     for (const { name, folder } of domains) {
-      if (isPublished(privacy, folder)) continue;
+      if (isPublished(privacy, folder || (site ?? ""))) continue;
       log.info(`${name} needs a login. To publish it: \`ring public ${folder || "/"}\``);
     }
     const folders = [...new Set(domains.map(({ folder }) => folder))];
@@ -215,13 +258,13 @@ export class PrivacyKeeper implements Job {
       if (this.#others.get(id)?.incarnation === incarnation) return;
       const answer = await dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax });
       if (answer?.type !== "STATUS") throw new Error("It has sent no status");
-      const { withPrivateFlag, isPrivate = false } = answer;
+      const { withPrivateFlag, isPrivate = false, keepsSite = false } = answer;
       const hasFlag = withPrivateFlag?.includes(answer.address) ?? isPrivate;
-      const other = { address, incarnation, hasFlag, isOlder: withPrivateFlag === undefined };
+      const other = { address, incarnation, hasFlag, isOlder: withPrivateFlag === undefined, keepsSite };
       this.#others.set(id, other);
       if (isOpen(other) && this.#backend.privacy.now.isPrivate) {
         log.warn(`The ring is private, but ${openText(other)}`);
-      }
+      } else if (!keepsSite && this.#backend.privacy.now.site !== undefined) log.warn(withoutSiteText(other));
     }));
     return results.flatMap((result, index) =>
       result.status === "rejected" ? `${live[index]?.address} does not answer: ${String(result.reason)}` : []
@@ -238,6 +281,10 @@ function closedBy(line: ListedFile): string | undefined {
   // Copies and backups name the marker that they replace.
   const place = placeOf(line.name);
   return place === line.name || line.replaces === undefined ? place : undefined;
+}
+
+function withoutSiteText({ address }: Other): string {
+  return `${address} runs an older version, which does not know site folders: update it`;
 }
 
 function isOpen({ isOlder, hasFlag }: Other): boolean {

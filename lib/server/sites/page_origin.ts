@@ -2,15 +2,16 @@
  * The origin of the ring's page: gives the page an origin of its own, while the ring has the file that asks for that.
  *
  * The first server of a new ring stores the file, so servers that join behave the same. `ring login separate` stores it
- * in an older ring, and `ring login shared` deletes it. `lib/server/web_front.ts` chooses the port, and says why;
+ * in an older ring, and `ring login shared` deletes it. A ring with a site folder needs no such file: its site shows other
+ * names than the page. `lib/server/web_front.ts` chooses the port, and says why;
  * `lib/web/origins.ts` explains how the page is protected there.
  */
+import type { Backend } from "../../files/server_backend.ts";
 import type { Activity } from "../../load/activity.ts";
 import { logger } from "../../log.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
-import { StampClock } from "../../ring/stamp.ts";
-import { sha256Of } from "../../storage/body.ts";
-import type { Store } from "../../storage/store.ts";
+import { emptySha256 } from "../../ring/file_record.ts";
+import type { ListedFile } from "../../ring/request.ts";
 import type { Driver } from "../driver.ts";
 import type { Job } from "../jobs.ts";
 import { ServerError, type ServerOptions } from "../options.ts";
@@ -18,23 +19,15 @@ import type { WebFront } from "../web_front.ts";
 
 const log = logger("server");
 
-/**
- * Stores the file that separates the page, before the server starts. A write through the ring could fail for long, as
- * with `--min-copies`.
- */
-export async function separatePageIn(store: Store): Promise<void> {
-  const [body, modified] = [new Uint8Array(), Date.now()];
-  const stamp = new StampClock(store.id, store.load().highestStamp).next(modified);
-  const content = { sha256: sha256Of(body), size: 0, contentType: "application/octet-stream" };
-  store.write([{ record: { name: ownNames.separatePage, stamp, modified, ...content }, body }]);
-  await store.sync();
-}
+/** The file that separates the page. */
+export const separatePageLine: ListedFile = { name: ownNames.separatePage, contentType: "application/octet-stream" };
 
 /** Dependencies of {@linkcode PageOrigin}. */
 export interface PageOriginOptions extends Pick<ServerOptions, "onPage" | "onSharedOrigin"> {
   readonly front: WebFront;
   readonly driver: Pick<Driver, "isCurrent" | "read">;
   readonly activity: Activity;
+  readonly backend: Pick<Backend, "privacy" | "request">;
 }
 
 /** Follows the choice of a ring with a secret. */
@@ -43,6 +36,9 @@ export class PageOrigin implements Job {
   readonly #options: PageOriginOptions;
   /** `activity.ownFiles` when the file was last read. */
   #version = -1;
+  #isChosen = false;
+  /** Whether this server has started the ring, and has not stored the file yet. */
+  #isRequested = false;
   #isSeparate = false;
   /** Whether the ring may be of an older version, and its owner was not told yet that there is a choice. */
   #isHintDue = true;
@@ -56,14 +52,14 @@ export class PageOrigin implements Job {
 
   /** The URL of the page's origin; `undefined` while the page shares that of the site. */
   get url(): string | undefined {
-    this.run();
+    this.#follow();
     return this.#isSeparate ? this.#url : undefined;
   }
 
   /** Opens the page's origin if the ring has one, and follows the ring from now on. */
   async start(): Promise<void> {
     this.#isFollowing = true;
-    this.run();
+    this.#follow();
     await this.#opening;
   }
 
@@ -73,18 +69,39 @@ export class PageOrigin implements Job {
     await this.#opening;
   }
 
+  /** Notes that this server has started a new ring, after it had waited for other new servers. */
+  noteNewRing(): void {
+    this.#isRequested = true;
+    this.#follow();
+  }
+
+  /**
+   * Follows the ring, and stores the file in a new one.
+   * @throws {Error} If the ring refuses that.
+   */
+  async run(): Promise<void> {
+    this.#follow();
+    if (!this.#isRequested) return;
+    const { name: item, contentType = "" } = separatePageLine;
+    const content = { sha256: emptySha256, size: 0, contentType, body: new Uint8Array() };
+    const { answer } = await this.#options.backend.request({ type: "PUT", item, replaces: "", ...content });
+    if (answer.status >= 300 && answer.status !== 412) throw new Error(answer.error);
+    this.#isRequested = false;
+  }
+
   /** Looks whether the ring has changed its choice. Requests do that at once. */
-  run(): void {
+  #follow(): void {
     if (!this.#isFollowing) return;
-    const { driver, activity, onSharedOrigin } = this.#options;
+    const { driver, activity, backend, onSharedOrigin } = this.#options;
     if (this.#version !== activity.ownFiles) {
       this.#version = activity.ownFiles;
       const record = driver.read((store) => store.look(ownNames.separatePage));
-      this.#isSeparate = record !== undefined && record.deleted !== true;
+      this.#isChosen = record !== undefined && record.deleted !== true;
       if (record !== undefined) this.#isHintDue = false;
-      if (this.#isSeparate) this.#opening ??= this.#open();
     }
-    if (!this.#isHintDue || !driver.isCurrent) return;
+    this.#isSeparate = this.#isChosen || this.#isRequested || backend.privacy.now.site !== undefined;
+    if (this.#isSeparate) this.#opening ??= this.#open();
+    if (!this.#isHintDue || this.#isSeparate || !driver.isCurrent) return;
     this.#isHintDue = false;
     onSharedOrigin?.();
   }

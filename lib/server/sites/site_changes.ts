@@ -28,6 +28,7 @@ import { type ChangeCounter, currentRequester } from "../../load/client_changes.
 import { listedFilesMax, type PreviewFacts, previewIn } from "../../protocol/change_list.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { isPrivacyLine } from "../../protocol/own_files/privacy.ts";
+import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { storedContentType, withoutUtf8 } from "../../protocol/records/content_type.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
@@ -154,6 +155,8 @@ export class SiteChanges {
     const refusal = await this.#refusalOf(files, refusalToWrite, { isUploaded: true });
     if (refusal !== undefined) return refusal;
     if (!isPreview) return await this.#changeTogether(files, deploy);
+    const ofRing = this.#refuseWholeDeploy(preview?.folder ?? "");
+    if (ofRing !== undefined) return ofRing;
     const unsafe = await this.#refuseHeaders(files);
     if (unsafe !== undefined) return unsafe;
     const client = currentRequester()?.by;
@@ -245,7 +248,9 @@ export class SiteChanges {
   }
 
   async #changeHeld(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
-    const refusal = await this.#refuseHeaders(changes);
+    const isDeploy = deploy !== undefined && commandKindOf(currentRequester() ?? {}).type === "deploy";
+    const refusal = (isDeploy ? this.#refuseWholeDeploy(deploy.folder) : undefined) ??
+      await this.#refuseHeaders(changes);
     if (refusal !== undefined) return refusal;
     const marked = await withGuestMarks(this.#options.backend, changes);
     const lines = await this.#options.privacyKeeper.complete(marked);
@@ -277,6 +282,14 @@ export class SiteChanges {
       await delay(retryMs);
     }
     return { ...changeAnswer, status: 503, error: "Others deploy at the same time; try again" };
+  }
+
+  /** In a ring with a site folder, an older `ring sync` without `--to` would delete all other files. */
+  #refuseWholeDeploy(folder: string): FileAnswer | undefined {
+    const { site } = this.#options.privacyKeeper.status;
+    if (site === undefined || folder !== "") return undefined;
+    const error = `A deploy may not change the whole ring. Its site is the folder ${site}: add --to ${site}`;
+    return { ...changeAnswer, status: 409, error };
   }
 
   async #refuseHeaders(files: readonly ListedFile[]): Promise<FileAnswer | undefined> {
@@ -355,7 +368,7 @@ export class SiteChanges {
     const preview = await this.previews.readToPublish(start);
     if ("status" in preview) return { ...changeAnswer, ...preview };
     const { list, files, facts: { folder = "", since } } = preview;
-    const refusal = await this.#refusalOf(files, refusalToWrite);
+    const refusal = this.#refuseWholeDeploy(folder) ?? await this.#refusalOf(files, refusalToWrite);
     if (refusal !== undefined) return refusal;
     const deploy = { folder, ...(since !== undefined && { since }) };
     const answer = await this.#changeTogether(files, deploy);

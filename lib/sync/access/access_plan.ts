@@ -4,7 +4,7 @@ import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { listedFilesMax } from "../../protocol/change_list.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
-import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
+import { isPublished, isPublishedAlone, isTopFolder, onlyTopFolders } from "../../protocol/own_files/privacy.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import { isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -32,8 +32,19 @@ export async function planAccess(
   for (const name of names) if (name !== "/") named.push(await stepOf(client, name, acl));
   const places = named.map(({ name }) => placeOf(name) ?? name);
   const change = { places: names.includes("/") ? ["", ...places] : places, acl, status };
+  if (status.site !== undefined && acl === "public-read") {
+    const closed = change.places.find((place) => !isPublished(status, place) && !isTopFolder(place));
+    if (closed !== undefined) throw new LocalError(onlyTopFolders(closed));
+  }
   const ofRing = planPrivacy(client, change).map(stepOfLine);
   const openings = acl === "private" ? [] : await planOpenings(client, change);
+  const [secret] = status.site === undefined ? [] : openings.flatMap(({ secrets }) => secrets);
+  if (secret !== undefined) {
+    throw new LocalError(
+      `Nothing was opened, as ${quoteText(secret)} may be a secret, and cannot stay private in a public folder: ` +
+        "move it to another folder first",
+    );
+  }
   // The openings of a folder and of the whole ring can have the same secrets.
   const all = [...openings.flatMap(({ steps }) => steps), ...named, ...ofRing];
   const steps = [...new Map(all.map((step) => [step.name, step])).values()];

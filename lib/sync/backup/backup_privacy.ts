@@ -3,6 +3,7 @@
  *
  * - A public ring that gets the whole backup becomes private, with the same published places.
  * - A private ring keeps its own privacy: a restore publishes nothing.
+ * - Only a ring without files gets the site folder, and then all of the backup's privacy.
  * - A file that was not published becomes private by itself wherever the ring would show it.
  */
 import { isPublished, isPublishedAlone, linesOfPrivacy, privacyOf } from "../../protocol/own_files/privacy.ts";
@@ -53,14 +54,20 @@ export function planRestoredPrivacy(
   backed: readonly BackedFile[],
   { status, mayClose }: { readonly status: StatusAnswer; readonly mayClose: boolean },
 ): RestoredPrivacy {
-  const before = privacyOf(backed);
+  const { site, ...before } = privacyOf(backed);
   const { published = [] } = before;
+  const isEmpty = status.files === 0 && !status.mounts?.length && status.site === undefined;
+  if (mayClose && site !== undefined && isEmpty && status.keepsSite) {
+    const remark = `Visitors read only ${published.join(" ")} now, as in the backup`;
+    return { lines: linesOfPrivacy({ ...before, site }), readersOf: () => undefined, remark };
+  }
   const closes = mayClose && before.isPrivate === true && !status.isPrivate && status.withPrivateFlag !== undefined;
   const after = closes ? before : status;
   const lost = published.filter((place) => !isPublished(after, place) && !isPublishedAlone(after, place));
   const except = published.length === 0 ? "" : `; public is only ${published.join(" ")}`;
+  const next = site === undefined ? "`ring public /` opens it" : `\`ring site ${site}\` makes that the site again`;
   const remark = closes
-    ? `The ring is private now, as it was in the backup${except}. \`ring public /\` opens it`
+    ? `The ring is private now, as it was in the backup${except}. ${next}`
     : mayClose && lost.length > 0
     ? `A restore opens nothing. To publish what the backup did: ring public ${lost.join(" ")}`
     : undefined;

@@ -5,6 +5,7 @@
  * A file that comes back unchanged stays private. It may have had a name meanwhile that takes no part, such as `a.txt~`.
  */
 import { basename, extname } from "node:path";
+import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { isProtected } from "../public_places.ts";
@@ -66,6 +67,7 @@ export class ExposedFiles {
     if (place.isPrivate) return;
     const at = clock.now();
     const puts = steps.filter((step) => step.type === "put");
+    await this.#tellPublished(puts);
     const renamed = new Set(puts.map(({ from, oldName }) => from ?? oldName));
     const added = puts.filter(({ replaces, from, oldName }) => !replaces && !from && !oldName);
     this.#added = [...this.#added, ...added.map(({ name, sha256 }) => ({ name, sha256, at }))].slice(-rememberedMax);
@@ -79,6 +81,21 @@ export class ExposedFiles {
       )
     );
     this.#deleted = [...this.#deleted, ...closed.flat()].slice(-rememberedMax);
+  }
+
+  /** In a ring with a site folder, a move into a public folder publishes. Only a mirror of the whole ring can make one. */
+  async #tellPublished(puts: readonly Put[]): Promise<void> {
+    const { remote, place, report, notes } = this.#parts;
+    const moved = puts.filter(({ name, from, oldName }) => (from ?? oldName ?? name) !== name);
+    if (place.prefix !== "" || moved.length === 0) return;
+    const status = await remote.status();
+    const names = moved.filter(({ name, from, oldName }) =>
+      status.site !== undefined && isPublished(status, name) && !isPublished(status, from ?? oldName ?? name)
+    ).map(({ name }) => name);
+    const [name] = names;
+    if (name === undefined) return;
+    report.note(`Everybody can read what was moved or copied into a public folder${namesText(names)}`);
+    notes.noteEvent({ type: "exposure", name, count: names.length });
   }
 
   /** Warns once about each suspected file that the ring has by now. */

@@ -35,6 +35,8 @@ export async function closeRenamed(names: readonly string[], parts: MirrorParts)
     const identity = identityOf(folder, parts) ?? "";
     const former = known[identity] ?? folder;
     if (former === folder) continue;
+    // With a site folder, a folder has the readers of its new place.
+    if ((await remote.status()).site !== undefined) continue;
     const place = ring.nameInRing(`${folder}/`);
     ring.noteOwnChange();
     await remote.another(`private ${place}`).ask((client) => client.change([markerLine(place, "private")]));

@@ -235,8 +235,27 @@ export type RequestTarget =
 /** A file or a folder. */
 export type FileTarget = Extract<RequestTarget, { type: "file" | "folder" }>;
 
-/** A file or a folder in the folder of the request's host name: `root`, empty or with a slash at the end. */
-export type RootedTarget = FileTarget & { readonly root: string };
+/** A file or a folder, by its name in the ring, and the folders of the address at which it was requested. */
+export type RootedTarget = FileTarget & SiteRoot;
+
+/** The folders that an address shows. */
+export interface SiteRoot {
+  /** The folder at `/`: empty, or with a slash at the end. */
+  readonly root: string;
+  /** The top folders of the ring that it also shows, under their own names: those that a ring with a site folder publishes. */
+  readonly others?: readonly string[];
+}
+
+/** The name in the ring of a path at an address. The path has no slash at its beginning. */
+export function nameAt({ root, others }: SiteRoot, path: string): string {
+  const isOther = others?.some((folder) => `${path}/`.normalize().startsWith(folder));
+  return isOther ? path : root + path;
+}
+
+/** The path of a name of the ring at an address, without a slash at its beginning. */
+export function pathAt({ root }: SiteRoot, name: string): string {
+  return name.startsWith(root) ? name.slice(root.length) : name;
+}
 
 /** A fast path for most names: those that need no decoding and are valid. */
 const plain = /^\/(?!_ring)[A-Za-z0-9-_~][A-Za-z0-9-_~.]*(?:\/[A-Za-z0-9-_~][A-Za-z0-9-_~.]*)*$/;

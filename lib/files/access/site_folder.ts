@@ -1,0 +1,172 @@
+/**
+ * The writes of a ring with a site folder (`lib/protocol/own_files/privacy.ts`). There a file has the readers of its
+ * folder, so no write carries a permission along. One promise is left: what asks for privacy is never stored as public.
+ *
+ * 1. In a published folder, a write that asks for privacy is refused. A copy asks for nothing, and becomes public.
+ * 2. Elsewhere, a request to open a file or an inner folder is refused.
+ * 3. A folder is not published while it has files that somebody has marked as private.
+ */
+import { isClosing, isMade, markerNameOf } from "../../protocol/own_files/marker.ts";
+import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
+import { isPublished, onlyTopFolders, publishedPlaceOf } from "../../protocol/own_files/privacy.ts";
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import { isProgramFile } from "../../protocol/records/program_files.ts";
+import { pageRecordsMax } from "../../ring/file_record.ts";
+import type { ListedFile, Privacy } from "../../ring/request.ts";
+import { nextTurn, Turns } from "../../turn.ts";
+import type { ClientFile, NameOptions } from "../backend.ts";
+import type { FileChange, Refused } from "../change.ts";
+import { folderOf } from "../folder.ts";
+import type { Backend, ListQuery } from "../server_backend.ts";
+import { findNewest } from "./newest_records.ts";
+import { withPermission } from "./permission.ts";
+import { aclOf } from "./private_folders.ts";
+import { withPutBy } from "./put_by.ts";
+import { isCovered, type ReaderFinder, rulesAfter } from "./readers.ts";
+import { decodeWrite, type Write } from "./write_intent.ts";
+
+/** A change in a ring with a site folder. */
+export interface SiteChange {
+  readonly files: readonly FileChange[];
+  /** The privacy after the change. */
+  readonly privacy: Privacy;
+  /** The options of a write that is no part of a change. */
+  readonly single: NameOptions | undefined;
+  readonly finder: ReaderFinder;
+}
+
+const unlisted: Refused = { status: 503, error: "No server that holds every file can be reached; try again" };
+
+/** The lines of a change as the ring stores them, or why it is refused. */
+export async function planSiteChange(backend: Backend, change: SiteChange): Promise<readonly ListedFile[] | Refused> {
+  const { files, privacy, single, finder } = change;
+  const newest = await findNewest(backend, files);
+  const lines: ListedFile[] = [];
+  const turns = new Turns();
+  for (const [index, line] of files.entries()) {
+    if (turns.isOver) await turns.share();
+    const place = placeOf(line.name);
+    if (place === undefined) {
+      lines.push(line);
+      continue;
+    }
+    const write = decodeWrite(files, { index, here: newest(line.name), single });
+    const isPublic = isPublished(privacy, place);
+    if (isPublic && asksForPrivacy(write, single)) return refusePrivacy(place);
+    if (!isPublic && asksToOpen(write)) return { status: 409, error: onlyTopFolders(place) };
+    if (place.endsWith("/")) {
+      lines.push(markerIn(write, isPublic));
+      continue;
+    }
+    // Scripts expect `ring private` to leave its mark. It counts again if the ring loses its site folder.
+    const acl = !isPublic && write.intent.type !== "copy" && aclOf(line) === "private" ? "private" : undefined;
+    // A deleted asset is still sent for a day, and keeps its password.
+    const was = isPublic ? await finder.findEndAfterReading(write.here) : undefined;
+    const { readers: _, ...stored } = withPermission(withPutBy(backend, write), { acl, was });
+    lines.push(stored);
+  }
+  const refusal = await findLostPassword(backend, change);
+  if (refusal !== undefined) return refusal;
+  const cleared = await clearPublished(backend, files);
+  return "status" in cleared ? cleared : lines.concat(cleared);
+}
+
+/** The refusal of a write that asks for privacy at a public place. */
+export function refusePrivacy(place: string): Refused {
+  const folder = place.slice(0, place.indexOf("/") + 1);
+  const error = place === folder
+    ? `${quoteText(folder)} is the site's folder, and cannot be private. Keep private files in any other folder`
+    : `${quoteText(place)} cannot be private, as everybody reads the folder ${folder}. Keep it in another folder`;
+  return { status: 409, error };
+}
+
+function asksForPrivacy({ line, intent, sources }: Write, single: NameOptions | undefined): boolean {
+  if (intent.type === "delete") return false;
+  if (line.readers?.isPrivate) return true;
+  if (intent.type === "copy") return false;
+  const isOfProgram = intent.type !== "restore" && sources.length === 0 && isProgramFile(line, single);
+  return aclOf(line) === "private" || isOfProgram;
+}
+
+function asksToOpen({ line, intent }: Write): boolean {
+  if (placeOf(line.name) === line.name) return intent.type === "setAccess" && intent.acl === "public-read";
+  // Copies and backups name the marker that they replace.
+  return intent.type !== "delete" && intent.type !== "copy" && aclOf(line) === "public-read" &&
+    line.replaces === undefined;
+}
+
+/** The marker of a folder. A folder that a program has made stays its folder. */
+function markerIn({ line, here }: Write, isPublic: boolean): ListedFile {
+  if (line.sha256 === undefined) return withPermission(line, {});
+  const acl = isPublic && aclOf(line) === "private" ? "public-read" : aclOf(line);
+  const isClaimed = acl !== undefined && here !== undefined && isMade(here);
+  return withPermission(isClaimed ? { ...line, more: withFacts(line.more, { claimed: true }) } : line, { acl });
+}
+
+/** Refuses a line of an upload, a preview or a backup that names a password, which it would not have in the ring. */
+async function findLostPassword(backend: Backend, { files, privacy }: SiteChange): Promise<Refused | undefined> {
+  const limited = files.filter(({ name, readers }) => readers !== undefined && isPublished(privacy, name));
+  if (limited.length === 0) return undefined;
+  // A `_headers` in a bucket has no effect.
+  const rules = await rulesAfter(backend, files.filter(({ name }) => folderOf(backend, name).hasRecords));
+  const turns = new Turns();
+  for (const { name, readers } of limited) {
+    if (turns.isOver) await turns.share();
+    if (readers === undefined || isCovered(readers, await rules.passwordOf(name))) continue;
+    const error = `${quoteText(name)} has a password, and would lose it here: bring its _headers along`;
+    return { status: 409, error };
+  }
+  return undefined;
+}
+
+/**
+ * Checks the folders that a change publishes. Returns the lines that delete the private markers of their empty folders: a
+ * private mirror trusts these.
+ */
+async function clearPublished(
+  backend: Backend,
+  files: readonly ListedFile[],
+): Promise<readonly ListedFile[] | Refused> {
+  const folders = files.flatMap(({ name, sha256 }) => (sha256 && publishedPlaceOf(name)) ?? []);
+  if (folders.length === 0) return [];
+  const changed = new Set(files.map(({ name }) => name.normalize()));
+  const cleared: ListedFile[] = [];
+  for (const folder of folders) {
+    const markers = await listAll(backend, { prefix: markerNameOf(folder), tombstones: true }, isClosing);
+    if (markers === undefined) return unlisted;
+    const closed = markers.filter(({ name }) => !changed.has(name)).flatMap(({ name }) => placeOf(name) ?? [])
+      .filter((place) => place.startsWith(folder));
+    const isPrivate = (file: ClientFile) =>
+      !changed.has(file.name) &&
+      (factOf(file, "acl") ?? (closed.some((at) => file.name.startsWith(at)) && "private")) === "private";
+    const found = folderOf(backend, folder).hasRecords || closed.length > 0
+      ? await listAll(backend, { prefix: folder }, isPrivate)
+      : [];
+    if (found === undefined) return unlisted;
+    const [first] = found;
+    if (first !== undefined) {
+      const error = `${quoteText(first.name)} is marked as private, and everybody would read it in ${folder}: ` +
+        "move it to another folder first";
+      return { status: 409, error };
+    }
+    for (const place of closed) cleared.push({ name: ownNames.markers + place.slice(0, -1) });
+  }
+  return cleared;
+}
+
+/** The records that pass a test; `undefined` if this server cannot list them now. */
+async function listAll(
+  backend: Backend,
+  query: Omit<ListQuery, "limit">,
+  test: (file: ClientFile) => boolean,
+): Promise<readonly ClientFile[] | undefined> {
+  const found: ClientFile[] = [];
+  for (let after: string | undefined = ""; after !== undefined; await nextTurn()) {
+    const page: readonly ClientFile[] | undefined = await backend.list({ ...query, after, limit: pageRecordsMax });
+    if (page === undefined) return undefined;
+    found.push(...page.filter(test));
+    after = page[pageRecordsMax - 1]?.name;
+  }
+  return found;
+}

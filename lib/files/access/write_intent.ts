@@ -1,0 +1,67 @@
+/**
+ * The intent of a write. Clients of all releases send the same lines for different purposes, so this file decodes the
+ * purpose once. The rules about readers depend only on the result.
+ */
+import { subjectOf } from "../../protocol/own_files/own_files.ts";
+import { type Acl, factOf } from "../../protocol/records/facts.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { ListedFile } from "../../ring/request.ts";
+import type { NameOptions, Source } from "../backend.ts";
+import type { FileChange } from "../change.ts";
+
+/** The purpose of a write. */
+export type Intent =
+  | { readonly type: "delete" }
+  /** New content from the client. The line may ask to keep it private. */
+  | { readonly type: "upload" }
+  /** A copy or a move. The line has the facts of its source, which ask for nothing. */
+  | { readonly type: "copy" }
+  /** An older version, or the line of a backup. */
+  | { readonly type: "restore" }
+  /** A request for a permission: `ring private`, `ring public`, or an ACL. It may come with new content. */
+  | { readonly type: "setAccess"; readonly acl: Acl; readonly keepsContent: boolean };
+
+/** The write of one file. */
+export interface Write {
+  readonly line: ListedFile;
+  /** The record or the tombstone that it replaces. */
+  readonly here: FileRecord | undefined;
+  /** The files whose content it copies. */
+  readonly sources: readonly Source[];
+  readonly intent: Intent;
+}
+
+/** Decodes the line `index` of a change. `single` are the options of a write that is no part of a change. */
+export function decodeWrite(
+  files: readonly FileChange[],
+  { index, here, single }: { index: number; here: FileRecord | undefined; single: NameOptions | undefined },
+): Write {
+  const line = files[index] ?? { name: "" };
+  const sources = single?.sources ?? sourcesOf(files, index);
+  return { line, here, sources, intent: decodeIntent({ line, here, sources }, single) };
+}
+
+function decodeIntent({ line, here, sources }: Omit<Write, "intent">, { setsAcl = false }: NameOptions = {}): Intent {
+  if (line.sha256 === undefined) return { type: "delete" };
+  const isRestore = factOf(line, "restores") !== undefined;
+  const acl = factOf(line, "acl");
+  if (acl !== undefined) {
+    // Commands set a permission by listing the file's own content again.
+    const keepsContent = line.sha256 === here?.sha256 && !isRestore &&
+      sources.every((source) => source.name.normalize() === line.name.normalize());
+    // An object that an older server has hidden keeps its permission when it becomes a file.
+    const isUnhidden = sources.some((source) => subjectOf(source.name).type === "object");
+    const isAsked = setsAcl || isUnhidden || (keepsContent && factOf(line, "aclFrom") === undefined);
+    if (isAsked) return { type: "setAccess", acl, keepsContent };
+  }
+  return { type: isRestore ? "restore" : sources.length > 0 ? "copy" : "upload" };
+}
+
+/** The file that a line of a change copies. Clients move a file with two lines, of which the second one deletes it. */
+function sourcesOf(files: readonly FileChange[], index: number): readonly Source[] {
+  const { name = "", sha256, source } = files[index] ?? {};
+  if (source !== undefined) return [source];
+  // The line that deletes the same name in another form of Unicode may come in between.
+  const next = files[index + (files[index + 1]?.name.normalize() === name ? 2 : 1)];
+  return sha256 !== undefined && next?.moved === true ? [{ name: next.name }] : [];
+}

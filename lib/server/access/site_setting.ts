@@ -1,0 +1,49 @@
+/** The setting of a ring with a site folder: its first lines, and the changes of the privacy that such a ring refuses. */
+import { refusePrivacy } from "../../files/access/site_folder.ts";
+import type { Refused } from "../../files/change.ts";
+import { markerLine } from "../../protocol/own_files/marker.ts";
+import {
+  isTopFolder,
+  linesOfPrivacy,
+  onlyTopFolders,
+  privacyAfter,
+  privateRingName,
+  publishedPlaceOf,
+  siteFolderOf,
+} from "../../protocol/own_files/privacy.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import type { ListedFile, Privacy } from "../../ring/request.ts";
+
+/** The lines that give an empty ring a site folder. Its marker lets programs and the page find it. */
+export function linesOfSite(site: string): readonly ListedFile[] {
+  return [...linesOfPrivacy({ isPrivate: true, site }), markerLine(site, "public-read")];
+}
+
+/** Why these lines of the privacy are refused in a ring that has a site folder, or gets one by them. */
+export function findSiteRefusal(before: Privacy, lines: readonly ListedFile[]): Refused | undefined {
+  const { site } = privacyAfter(before, lines);
+  if (site === undefined) return undefined;
+  const isNew = site !== before.site;
+  for (const { name, sha256 } of lines) {
+    const [named, published] = [siteFolderOf(name), publishedPlaceOf(name)];
+    if (named !== undefined && before.site !== undefined && named !== before.site) {
+      return refuse(`The site of this ring is ${before.site} already: \`ring site --off\` ends that`);
+    }
+    if (named !== undefined && !isTopFolder(named)) return refuse(`${quoteText(named)} is no top folder`);
+    if (name === privateRingName && sha256 === undefined) {
+      return refuse(`That would show all files to everybody. Visitors read the site's folder, ${site}`);
+    }
+    if (name === privateRingName && !isNew) {
+      return refuse(`This ring is private already, except for its site. Keep private files outside ${site}`);
+    }
+    if (published === site && sha256 === undefined) return refusePrivacy(site);
+    if (published !== undefined && sha256 !== undefined && !isTopFolder(published)) {
+      return refuse(onlyTopFolders(published));
+    }
+  }
+  return undefined;
+}
+
+function refuse(error: string): Refused {
+  return { status: 409, error };
+}

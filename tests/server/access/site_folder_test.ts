@@ -1,0 +1,215 @@
+/** A ring with a site folder: visitors read that folder, and nothing else. */
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { moveFiles } from "../../../lib/cli/client/move_command.ts";
+import { linesOfPrivacy } from "../../../lib/protocol/own_files/privacy.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import type { RunningServer } from "../../../lib/server/options.ts";
+import { startServer } from "../../../lib/server/server.ts";
+import { Owner, testAsOwner } from "../../cli/owner.ts";
+import { eventually } from "../../eventually.ts";
+import { needs } from "../../permission.ts";
+import { ask, type HttpRequest } from "../../web/exchange.ts";
+import { ip, Ring, untilAlive } from "../ring.ts";
+import { Wire } from "../wire.ts";
+
+const withSite = { web: { site: "www/" } };
+const state = '{ "version": 4, "terraform_version": "1.9.0", "serial": 1 }';
+
+function visit(server: RunningServer, request: HttpRequest | string) {
+  return ask(Number(new URL(server.web ?? "").port), request);
+}
+
+async function statusesOf({ ring }: Owner, ...paths: readonly string[]): Promise<readonly number[]> {
+  return (await Promise.all(paths.map((path) => visit(ring.server(), path)))).map(({ status }) => status);
+}
+
+/** Sends a request with the secret to the page's port, as programs do. */
+async function atPage(owner: Owner, line: string, { headers, ...rest }: Partial<HttpRequest> = {}) {
+  const [method = "", target = ""] = line.split(" ");
+  const { page = "" } = await owner.context().status();
+  const Authorization = `Bearer ${owner.secret?.reveal()}`;
+  return await ask(Number(new URL(page).port), { method, target, ...rest, headers: { Authorization, ...headers } });
+}
+
+async function fill(owner: Owner, texts: Readonly<Record<string, string>>): Promise<void> {
+  for (const [name, body] of Object.entries(texts)) {
+    assert((await atPage(owner, `PUT /${name}`, { body })).status < 300, name);
+  }
+}
+
+testAsOwner("every server shows the site's folder at /, with its rules, and nothing else", async (owner) => {
+  await fill(owner, {
+    "www/index.html": "start",
+    "www/members/list.txt": "names",
+    "www/_headers": "/members/*\n  Basic-Auth: ada:secret\n",
+    "www/_redirects": "/old / 301\n",
+    "tax.txt": "private",
+  });
+  const { ring, secret } = owner;
+  assert(secret);
+  ring.servers.push(await startServer({ ip, port: 0, secret, web: { ip, port: 0 }, previous: ring.server().address }));
+  await untilAlive(ring.server(1).address, 2, secret);
+  for (const server of ring.servers) {
+    assertEquals((await visit(server, "/")).text, "start");
+    const paths = ["/old", "/members/list.txt", "/_headers", "/tax.txt", "/www/index.html", "/_ring/files.json"];
+    const answers = await Promise.all(paths.map((path) => visit(server, path)));
+    assertEquals(answers.map(({ status }) => status), [301, 401, 401, 404, 404, 401]);
+  }
+}, withSite);
+
+testAsOwner("the site's address takes uploads only from a key that has nothing but the site", async (owner) => {
+  const put = (password: string | undefined) =>
+    visit(owner.ring.server(), {
+      method: "PUT",
+      target: "/notes/a.txt",
+      body: "a",
+      headers: { Authorization: `Bearer ${password}` },
+    });
+  const { page = "" } = await owner.context().status();
+  for (const password of [owner.secret?.reveal(), await owner.addKey({ name: "ada", read: [], write: ["notes/"] })]) {
+    const { status, text } = await put(password);
+    assertEquals(status, 403);
+    assertStringIncludes(text, `:${new URL(page).port}/`);
+  }
+  assertEquals(await owner.send({ method: "POST", target: "/_ring/tus/" }), 403);
+  assertEquals(await owner.names(), []);
+  assertEquals((await put(await owner.addKey({ name: "ci", read: [], write: ["www/"] }))).status, 201);
+  assertEquals(await owner.names(), ["www/notes/a.txt"]);
+}, withSite);
+
+testAsOwner("whatever asks for privacy within the site is refused", async (owner) => {
+  await fill(owner, { "www/a.txt": "a", "notes/b.txt": "b" });
+  for (const line of ["private www/", "private www/a.txt", "private www/inner/", "private /"]) {
+    await assertRejects(() => owner.set(line), Error, "private");
+  }
+  for (const line of ["public /", "public notes/b.txt", "public notes/inner/"]) {
+    await assertRejects(() => owner.set(line), Error, "only whole top folders");
+  }
+  const requests: readonly (readonly [string, Partial<HttpRequest>])[] = [
+    ["PUT /www/c.txt", { body: "c", headers: { "x-amz-acl": "private" } }],
+    ["PUT /www/state", { body: state }],
+    ["PUT /www/main.tfstate", { body: "{}" }],
+    [`PUT /www/repository/keys/${"0".repeat(64)}`, { body: "key" }],
+  ];
+  for (const [line, request] of requests) assertEquals((await atPage(owner, line, request)).status, 409, line);
+  owner.save({ "site/d.txt": "d", "site/.ringprivate": "d.txt\n" });
+  await owner.run("put ~/site/ --to www/").then(({ exitCode }) => assert(exitCode !== 0), () => {});
+  await assertRejects(() => owner.mirrorOnce("~/site --to www/private/ --private"), Error, "cannot be private");
+  assertEquals(await owner.names(), ["notes/b.txt", "www/a.txt"]);
+  assertEquals(await statusesOf(owner, "/a.txt"), [200]);
+}, withSite);
+
+testAsOwner("a move into the site publishes and says so, whatever marks the files have", async (owner) => {
+  await fill(owner, { "next/index.html": "new", "next/inner/a.txt": "a" });
+  await owner.set("private next/ next/index.html next/inner/");
+  const context = owner.context();
+  await moveFiles(context, { from: "next/", to: "www/" });
+  assertStringIncludes(context.output, "Everybody can now read 2 files");
+  assertEquals(await statusesOf(owner, "/", "/inner/a.txt"), [200, 200]);
+}, withSite);
+
+testAsOwner("another top folder is published by name, and keeps its address", async (owner) => {
+  await fill(owner, { "media/a.txt": "a", "media/inner/b.txt": "b", "media/.env": "KEY=1" });
+  await assertRejects(() => owner.set("public media/"), Error, '"media/.env" may be a secret');
+  await atPage(owner, "DELETE /media/.env");
+  await owner.set("private media/inner/");
+  await assertRejects(() => owner.set("public media/"), Error, '"media/inner/b.txt" is marked as private');
+  await atPage(owner, "DELETE /media/inner/b.txt");
+  await owner.set("public media/");
+  assertEquals(await statusesOf(owner, "/media/a.txt"), [200]);
+  // The marker of the empty folder is gone, so no mirror takes it for private.
+  owner.save({ "inner/c.txt": "c" });
+  await assertRejects(() => owner.mirrorOnce("~/inner --to media/inner/ --private"), Error, "cannot be private");
+  await fill(owner, { "www/_headers": "/media/*\n  Basic-Auth: ada:secret\n" });
+  assertEquals(await statusesOf(owner, "/media/a.txt"), [401]);
+  await atPage(owner, "DELETE /www/_headers");
+  await owner.set("private media/");
+  assertEquals(await statusesOf(owner, "/media/a.txt"), [404]);
+}, withSite);
+
+testAsOwner("the server refuses a deploy of the whole ring", async (owner) => {
+  await fill(owner, { "tax.txt": "private" });
+  const context = owner.context();
+  context.beginCommand("sync site/");
+  const deploy = context.ask((client) => client.change([{ name: "tax.txt" }], { deploy: { folder: "" } }));
+  await assertRejects(() => deploy, Error, "add --to www/");
+  assertEquals(await owner.names(), ["tax.txt"]);
+}, withSite);
+
+testAsOwner("no undo or restore takes the site back to before its folder", async (owner) => {
+  owner.save({ "index.html": "start", "b.txt": "b" });
+  const { json: { undo: first } } = await owner.run("put ~/index.html");
+  const before = new Date().toISOString();
+  const { json: { undo: other } } = await owner.run("put ~/b.txt --to notes/");
+  const context = owner.context();
+  context.beginCommand("site www/");
+  await context.ask(async (client) => {
+    const [{ sha256 = "", size = 0 } = {}] = await Array.fromAsync(client.list("index.html"));
+    const moved = [{ name: "www/index.html", sha256, size, contentType: "text/html" }, { name: "index.html" }];
+    await client.change([...moved, ...linesOfPrivacy({ isPrivate: true, site: "www/" })]);
+  });
+  for (const line of [`undo ${context.commandId}`, `undo ${first}`, `restore / --at ${before}`]) {
+    await assertRejects(() => owner.run(line), Error, "became the site's folder");
+  }
+  await owner.run(`undo ${other}`);
+  assertEquals([await owner.names(), await statusesOf(owner, "/")], [["www/index.html"], [200]]);
+});
+
+testAsOwner("a whole backup brings the site folder to an empty ring", async (owner) => {
+  await fill(owner, { "www/index.html": "start", "tax.txt": "private" });
+  await owner.run("backup ~/backup");
+  const { secret, home } = owner;
+  assert(secret);
+  await using ring = await Ring.start({ server: { secret, web: { ip, port: 0 } } });
+  const next = new Owner(ring, home, secret);
+  await next.run("restore / --from ~/backup");
+  assertEquals((await next.context().status()).site, "www/");
+  assertEquals([await next.names(), await statusesOf(next, "/", "/tax.txt")], [await owner.names(), [200, 404]]);
+}, withSite);
+
+testAsOwner("a mirror of the whole ring says that a move into the site publishes", async (owner) => {
+  owner.save({ "all/notes/a.txt": "a", "all/www/index.html": "start" });
+  await owner.set("private notes/");
+  await using mirror = await owner.mirror("~/all");
+  Deno.renameSync(owner.path("all/notes"), owner.path("all/www/notes"));
+  await mirror.says(/Everybody can read what was moved .*www\/notes\/a\.txt/);
+  await eventually(async () => (await statusesOf(owner, "/notes/a.txt"))[0] === 200);
+}, withSite);
+
+testAsOwner("--site stops a server whose ring has files", async (owner) => {
+  await owner.send({ method: "PUT", target: "/a.txt", body: "a" });
+  const { ring, secret } = owner;
+  assert(secret);
+  const web = { ip, port: 0, site: "www/" };
+  const server = await startServer({ ip, port: 0, secret, web, previous: ring.server().address });
+  await assertRejects(() => server.finished, Error, "`ring site www/`");
+  assertEquals(await statusesOf(owner, "/a.txt"), [200]);
+});
+
+Deno.test("--site needs a secret", needs("net", "read", "write"), async () => {
+  await assertRejects(() => startServer({ ip, port: 0, web: { ip, port: 0, site: "www/" } }), Error, "needs a secret");
+});
+
+Deno.test("new servers that wait for each other start a ring with a separate page", needs("net"), async (t) => {
+  for (const site of [undefined, "www/"]) {
+    await t.step(site ?? "without a site folder", async () => {
+      const secret = new Secret(Secret.generate());
+      const listeners = [0, 1].map(() => Deno.listen({ hostname: ip, port: 0 }));
+      const ports = listeners.map(({ addr }) => addr.port);
+      for (const listener of listeners) listener.close();
+      const members = ports.map((port) => `${ip}:${port}`);
+      const options = { ip, secret, members, web: { ip, port: 0, ...(site && { site }) } };
+      await using ring = await Ring.start({ size: 0 });
+      const started = ports.map((port) => startServer({ ...options, port, separatesPage: (isNewRing) => isNewRing }));
+      ring.servers.push(...await Promise.all(started));
+      for (const { address } of ring.servers) {
+        await untilAlive(address, 2, secret);
+        using wire = await Wire.connect(address, secret);
+        await eventually(async () => {
+          const status = await wire.ask({ type: "STATUS" });
+          return status.type === "STATUS" && status.page !== undefined && status.site === site;
+        });
+      }
+    });
+  }
+});
