@@ -1,5 +1,4 @@
 /** `ring login`: prints a link that logs a browser in, lists and ends logins, and chooses the origin of the page. */
-import { LocalError } from "../../../sync/local_error.ts";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { currentLogins, decodeLogin, isLoginId, type StoredLogin } from "../../protocol/own_files/login_files.ts";

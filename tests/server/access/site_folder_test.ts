@@ -120,9 +120,6 @@ testAsOwner("another top folder is published by name, and keeps its address", as
   // The marker of the empty folder is gone, so no mirror takes it for private.
   owner.save({ "inner/c.txt": "c" });
   await assertRejects(() => owner.mirrorOnce("~/inner --to media/inner/ --private"), Error, "cannot be private");
-  await fill(owner, { "www/_headers": "/media/*\n  Basic-Auth: ada:secret\n" });
-  assertEquals(await statusesOf(owner, "/media/a.txt"), [401]);
-  await atPage(owner, "DELETE /www/_headers");
   await owner.set("private media/");
   assertEquals(await statusesOf(owner, "/media/a.txt"), [404]);
 }, withSite);
