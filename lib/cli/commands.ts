@@ -51,6 +51,12 @@ export const commands: readonly Command[] = [
     manual: async () => (await import("./client/key_command.ts")).keyFlags,
   },
   {
+    name: "site",
+    help: "let visitors read the site's folder, and nothing else",
+    run: async (args) => (await import("./client/site_command.ts")).runSite(args),
+    manual: async () => (await import("./client/site_command.ts")).siteFlags,
+  },
+  {
     name: "private",
     synonyms: ["close", "protect", "hide"],
     help: "let only people with the secret, or a key, read a folder",

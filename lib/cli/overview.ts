@@ -14,7 +14,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   "From the ring": ["get", "backup", "list"],
   "Both ways": ["mirror"],
   "Within the ring": ["delete", "move", "mount", "unmount"],
-  "Who may read": ["private", "public", "key", "login"],
+  "Who may read": ["site", "private", "public", "key", "login"],
   "The past": ["log", "versions", "undo", "restore", "purge"],
   "Servers": ["invite", "secret", "service", "upgrade", "verify", "leave", "forget", "gc"],
   "Learn": ["lab", "grade"],

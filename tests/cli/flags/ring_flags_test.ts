@@ -22,6 +22,7 @@ const lines: readonly (readonly [string, Record<string, unknown>])[] = [
   ["mount", { mounts: [] }],
   ["unmount a/", { ok: false, error: { kind: "notFound" } }],
   ["invite", { command: "invite" }],
+  ["site", { site: null }],
 ];
 
 /** Runs a command, and returns what it has written to stdout. */

@@ -1,0 +1,89 @@
+/** Tells the owner what a plan of `ring site` does, and what needs a change afterwards. */
+import { foldersOf, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { deployDepthOf } from "../../protocol/records/origin.ts";
+import { nameMirror } from "../../reports/mirrors.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
+import { countText, namesText, shellWord } from "../words.ts";
+import { findProgramData, type RingSurvey, type SitePlan, type SurveyedFile, topOf } from "./site_plan.ts";
+
+/** Lists what moves and what stays, with one line for each file and folder at the top. */
+export function* describePlan({ site, isShown, moved, copied, emptyFolders, published }: SitePlan): Generator<string> {
+  if (isShown) yield `keep     ${site} as it is: a domain shows it`;
+  for (const [verb, files] of [["move", moved], ["copy", copied]] as const) {
+    for (const [entry, inside] of Map.groupBy(files, ({ name }) => topOf(name) || name)) {
+      const count = entry.endsWith("/") ? ` (${filesText(inside)})` : "";
+      yield `${verb}     ${entry} to ${site}${entry}${count}`;
+    }
+  }
+  for (const folder of emptyFolders) yield `move     ${folder} to ${site}${folder} (empty)`;
+  for (const { folder, user } of published) yield `publish  ${folder} where it is, for ${user}`;
+  yield "private  everything else";
+}
+
+/** Lists the servers, programs, keys, links and mirrors that need a change. */
+export function* describeNeeds(
+  plan: SitePlan,
+  { survey, status }: { readonly survey: RingSurvey; readonly status: Pick<StatusAnswer, "page" | "members"> },
+): Generator<string> {
+  const { site, isShown, copied } = plan;
+  if (status.page === undefined) yield "The ring's page gets a port of its own, which `ring login` names: log in again";
+  const data = findProgramData(survey.files);
+  yield `WebDAV, restic, Terraform and uploads over HTTP need the page's address${
+    status.page === undefined ? "" : `, ${new URL(status.page).origin}`
+  }; S3 keeps its address`;
+  if (data.length > 0) yield `restic or Terraform use these${namesText(data)}`;
+  for (const { address } of status.members.filter(({ status }) => status === "dead")) {
+    yield `${address} is not running: update it before it starts. The folders of its domains are not known here`;
+  }
+  if (isShown) yield `At addresses without a domain, /${site} becomes /`;
+  yield* describeDeploys(plan, survey);
+  yield* describeKeys(plan, survey);
+  for (const mirror of survey.mirrors.filter(({ folder }) => folder === "")) {
+    yield `The mirror ${quoteText(mirror.path)} on ${nameMirror(mirror)} follows the move: save pages in its ${site}`;
+  }
+  if (copied.length > 0) {
+    yield "These keep their place in a mirror or a link, and visitors read a copy that does not follow later changes" +
+      namesText(copied.map(({ name }) => name));
+  }
+}
+
+function* describeDeploys({ site, moved, copied, published }: SitePlan, { files }: RingSurvey): Generator<string> {
+  const leaving = [...moved, ...copied];
+  for (const folder of new Set(leaving.flatMap((file) => deployedFolderOf(file) || []))) {
+    yield `\`ring sync --to ${shellWord(folder)}\` becomes \`--to ${shellWord(site + folder)}\``;
+  }
+  for (const { folder } of published) {
+    if (!files.some((file) => isWithin(file.name, folder) && deployedFolderOf(file) === "")) continue;
+    yield `${quoteText(folder)} is outside the site's folder: deploy it by itself, with \`--to ${shellWord(folder)}\``;
+  }
+  const byHand = leaving.filter((file) => deployedFolderOf(file) === undefined).map(({ name }) => name);
+  if (byHand.length === 0) return;
+  yield `No deploy has put ${filesText(byHand)}, which \`ring sync\` will delete unless your folder has them` +
+    namesText(byHand);
+}
+
+function* describeKeys({ site, moved }: SitePlan, { keys }: RingSurvey): Generator<string> {
+  for (const { name, places, isLink } of keys) {
+    const left = places.filter((place) => place !== "" && moved.some(({ name }) => isWithin(name, place)));
+    const after = left.map((place) => shellWord(site + place)).join(" ");
+    if (isLink && left.length > 0) {
+      yield `The link ${quoteText(name)} loses the files that move: make a new one for ${after}`;
+    } else if (left.length > 0) {
+      yield `The key ${quoteText(name)} loses the files that move: add it again, with ${after}`;
+    } else if (!isLink && places.includes("")) {
+      yield `The key ${quoteText(name)} reaches all files. If it only deploys: ` +
+        `\`ring key add ${name} --write ${shellWord(site)}\``;
+    }
+  }
+}
+
+/** The folder whose deploy has put a file: empty for the whole ring, and `undefined` if no deploy has. */
+function deployedFolderOf({ name, record }: SurveyedFile): string | undefined {
+  const depth = deployDepthOf(record);
+  if (depth === undefined) return undefined;
+  return depth === 0 ? "" : `${foldersOf(name)[depth - 1]}/`;
+}
+
+function filesText(files: readonly unknown[]): string {
+  return countText(files.length, ["file", "files"]);
+}

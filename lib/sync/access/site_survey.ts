@@ -1,0 +1,92 @@
+/** Asks a ring for all that `site_plan.ts` needs to know. */
+import type { RingClient } from "../../client/client.ts";
+import { collectFiles } from "../../client/files_limit.ts";
+import { ReaderMap } from "../../client/reader_map.ts";
+import type { Remote } from "../../client/remote.ts";
+import { ChangedError, RingError } from "../../client/ring_error.ts";
+import { compareMembers } from "../../client/verification.ts";
+import { decodeRules } from "../../files/site/path_table.ts";
+import { SiteHeaders } from "../../files/site/site_headers.ts";
+import { isClosing } from "../../protocol/own_files/marker.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { isFromGuest } from "../../protocol/records/guest_files.ts";
+import { folderAbove, isHeadersFile } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import { isLive } from "../../ring/membership/member.ts";
+import type { SiteAddress, StatusAnswer } from "../../ring/request.ts";
+import { LocalError } from "../local_error.ts";
+import { readMirrorList } from "../mirror/listed_mirrors.ts";
+import { readFile, unlessMissing } from "../ring_files.ts";
+import { folderOfMarker, type RingSurvey } from "./site_plan.ts";
+
+/** How long to wait for a connection to another server, in milliseconds. */
+const connectMs = 10_000;
+
+/**
+ * Asks all running servers which folders their domains show: each knows only its own flags.
+ *
+ * @throws {LocalError} If one of them does not answer, or does not know site folders.
+ */
+export async function askDomains(remote: Remote, status: StatusAnswer): Promise<readonly SiteAddress[]> {
+  const others = status.members.filter((member) => member.id !== status.id && isLive(member));
+  const standings = await compareMembers(others, { ...await remote.connectOptions(), connectMs, settleMs: 0 });
+  const answers = standings.map((standing) => {
+    if ("status" in standing) return standing.status;
+    throw new LocalError(
+      `Cannot ask ${standing.member.address} for its domains, so run this where all servers can be reached: ` +
+        standing.reason,
+    );
+  });
+  return [status, ...answers].flatMap(({ address, keepsSite, sites = [] }) => {
+    if (!keepsSite) throw new LocalError(`${address} runs an older version, which knows no site folder: update it`);
+    return sites.filter(({ folder }) => folder !== "").map(({ url, folder }) => ({ url, folder: folder.normalize() }));
+  });
+}
+
+/**
+ * Lists all files with their readers.
+ *
+ * @throws {ChangedError} If somebody closes or opens a folder meanwhile. The change itself checks only its files.
+ */
+export async function surveyRing(
+  client: RingClient,
+  { status, domains }: { readonly status: StatusAnswer; readonly domains: readonly SiteAddress[] },
+): Promise<RingSurvey> {
+  const { mounts = [] } = status;
+  const earlier = await listMarkers(client);
+  const readers = new ReaderMap();
+  const listed: FileRecord[][] = [];
+  for (const prefix of ["", ...mounts]) listed.push(await collectFiles(client.list(prefix, { readers })));
+  if (!readers.isKnown) throw new RingError("unavailable", "The server cannot say who reads the files now; try again");
+  if (readers.hasMoreKeys) {
+    throw new LocalError("There are too many keys and links to check: remove some that `ring key list` shows");
+  }
+  const files = listed.flat().map((record) => {
+    const name = record.name.normalize();
+    return { name, record, visitors: readers.files.get(name) ?? "nobody" };
+  });
+  const headers = new Map<string, SiteHeaders>();
+  for (const { name, record } of files) {
+    if (!isHeadersFile(name) || isFromGuest(record) || factOf(record, "mounted")) continue;
+    const bytes = await unlessMissing(readFile(client, record.name));
+    if (bytes === undefined) throw new ChangedError([name]);
+    headers.set(folderAbove(name), new SiteHeaders(decodeRules(bytes)));
+  }
+  const { mirrors } = await readMirrorList(client, status);
+  const markers = await listMarkers(client);
+  const changed = markedPlaces(earlier, status).symmetricDifference(markedPlaces(markers, await client.status()));
+  if (changed.size > 0) throw new ChangedError([...changed]);
+  const keys = [...new Map((readers.keys ?? []).map((key) => [JSON.stringify(key), key])).values()];
+  return { privacy: status, files, markers, headers, mounts, domains, mirrors, keys };
+}
+
+/** The markers of all folders, also the deleted ones. */
+export function listMarkers(client: RingClient): Promise<readonly FileRecord[]> {
+  return Array.fromAsync(client.list(ownNames.markers, { tombstones: true }));
+}
+
+/** The places that have a permission of their own: the private folders, a private ring, and its published places. */
+function markedPlaces(markers: readonly FileRecord[], { isPrivate, published = [] }: StatusAnswer): Set<string> {
+  return new Set([...markers.filter(isClosing).map(folderOfMarker), ...isPrivate ? ["/"] : [], ...published]);
+}
