@@ -68,7 +68,7 @@ export interface Consent {
 export function runSite(args: readonly string[]): Promise<ExitCode> {
   return runAtRing(args, siteFlags, async (context, given) => {
     const value = given.value("site");
-    const site = value && readRingFolder(value).normalize();
+    const site = value?.texts.length ? readRingFolder(value).normalize() : undefined;
     if (site === undefined && !given.has("off")) return printSite(context, await context.status());
     if (site !== undefined && given.has("off")) throw new UsageError("--off takes no folder", siteFlags.command);
     if (site !== undefined && (site === "" || site !== topOf(site))) {

@@ -1,7 +1,6 @@
 /** Tells the owner what a plan of `ring site` does, and what needs a change afterwards. */
 import { foldersOf, isWithin, quoteText } from "../../protocol/records/name.ts";
 import { deployDepthOf } from "../../protocol/records/origin.ts";
-import { nameMirror } from "../../reports/mirrors.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { countText, namesText, shellWord } from "../words.ts";
 import { findProgramData, type RingSurvey, type SitePlan, type SurveyedFile, topOf } from "./site_plan.ts";
@@ -39,7 +38,7 @@ export function* describeNeeds(
   yield* describeDeploys(plan, survey);
   yield* describeKeys(plan, survey);
   for (const mirror of survey.mirrors.filter(({ folder }) => folder === "")) {
-    yield `The mirror ${quoteText(mirror.path)} on ${nameMirror(mirror)} follows the move: save pages in its ${site}`;
+    yield `The mirror ${quoteText(mirror.path)} on ${mirror.machine} follows the move: save pages in its ${site}`;
   }
   if (copied.length > 0) {
     yield "These keep their place in a mirror or a link, and visitors read a copy that does not follow later changes" +
