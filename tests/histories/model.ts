@@ -60,6 +60,8 @@ export interface Write {
   readonly content?: Content | undefined;
   /** The version that is copied, moved or brought back. */
   readonly source?: Version | undefined;
+  /** The file that has the name which an addition has asked for. The addition gets no more readers. */
+  readonly namesake?: Version | undefined;
   /** Whether the source was downloaded, and is uploaded again. */
   readonly isUploaded?: true;
   /** Present in the writes of deploys and mirrors. A version that S3 copies over its file is `either`'s. */
@@ -296,9 +298,10 @@ export class Model {
       const isPublishing = source !== undefined && source.name !== name &&
         this.privacy.hides(source.name) && !privacy.hides(name);
       const isUnpublished = isPublishing && privacy.hides(parentOf(name));
-      const inherited = (isPublishing && !isUnpublished ? nobody : this.#carriedTo(name, source)).intersection(
-        write?.isRestored ? everybody : this.#inheritedAt(name, rules),
-      );
+      const inherited = (isPublishing && !isUnpublished ? nobody : this.#carriedTo(name, source ?? write?.namesake))
+        .intersection(
+          write?.isRestored ? everybody : this.#inheritedAt(name, rules),
+        );
       // The ring may close a folder to protect the copies in it. That narrows neither them nor a version that returns.
       const byOwner = !inherited.has("stranger") || write?.isRestored === true;
       const readers = inherited.intersection(rules.readersAt(name, { byOwner }));
@@ -327,7 +330,7 @@ export class Model {
         readers: isImplied ? everybody : readers,
       });
     }
-    for (const { name, source, isRestored, isUploaded } of writes) {
+    for (const { name, namesake, source = namesake, isRestored, isUploaded } of writes) {
       // A file that has the right content already only gets its permission back, or keeps the one that it has.
       const kept = isRestored && !changed.includes(name) ? files.get(name) : undefined;
       if (kept && source) {

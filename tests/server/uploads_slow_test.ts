@@ -169,6 +169,25 @@ testWithNet("no upload replaces a file unless it says so, and an equal file is n
   assertEquals([home.names("changed"), await owner.offsetOf(changed.path)], [[], -404]);
 });
 
+testWithNet("a file that gets a number is as closed as the file that has its name", async () => {
+  await using home = await Home.start();
+  const [{ owner }, visitor] = [home, new Person(home, {})];
+  await owner.send("PUT _headers", {}, "/locked.txt\n  Basic-Auth: ada:secret\n");
+  for (const name of ["closed", "locked", "open"]) await owner.upload(`${name}.txt`, "first");
+  await owner.send("POST _ring/share?file=closed.txt&kind=read&private");
+  for (const [name, status] of [["closed", 401], ["locked", 401], ["open", 200]] as const) {
+    assertEquals((await owner.upload(`${name}.txt`, "second")).status, 204);
+    assertEquals((await owner.send(`GET ${name}%20(2).txt`)).text, "second");
+    assertEquals((await visitor.send(`GET ${name}%20(2).txt`)).status, status, name);
+  }
+  await owner.send("POST _ring/access?folder=a/&acl=private");
+  await owner.upload("a/b.txt", "first");
+  await owner.send("POST _ring/share?file=a/b.txt&kind=read&private");
+  await owner.upload("a/b.txt", "second");
+  await owner.send("POST _ring/access?folder=a/&acl=public");
+  assertEquals((await visitor.send("GET a/b%20(2).txt")).status, 401);
+});
+
 testWithNet("a guest who only adds learns nothing about the files of others", async () => {
   await using home = await Home.start();
   const open = await home.share("folder=in/&kind=add&private");

@@ -1,7 +1,7 @@
 /**
  * Additions: stores a file without replacing another one.
  *
- * - If a file has the name already, the new one gets a number: `photo (2).jpg`.
+ * - If a file has the name already, the new one gets a number: `photo (2).jpg`. It gets no more readers than that file.
  * - If one of these files has the same content, nothing is stored. A guest who cannot read the folder must not learn what
  *   is in it, so for such a guest only the files count that the same browser has added (the fact `sender`).
  *
@@ -16,6 +16,7 @@ import { isActiveType, isRuleName, plainTextType } from "../../protocol/records/
 import { isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
 import { keepsMarks } from "../access/guest_marks.ts";
 import type { Key } from "../access/key.ts";
+import { readersAt, SiteRules } from "../access/site_rules.ts";
 import { type ClientFile, findRecord, StatusError } from "../backend.ts";
 import { type BodySource, FileRefusedError, nameForms, type PutRequest, receiveFile } from "../file_request.ts";
 import { folderOf } from "../folder.ts";
@@ -224,7 +225,15 @@ export async function commit(
     const place = await findPlace(backend, { sender, file: { ...file, sha256 }, skipped });
     if (place.isEqual) return place;
     const name = canRename ? place.name : put.item;
-    const { answer } = await backend.request({ ...put, item: name, ...(!file.replaces && { replaces: "" }) });
+    const guard = name === file.name ? undefined : await new SiteRules(backend).guardOf(file.name);
+    const ask = {
+      ...put,
+      item: name,
+      ...(!file.replaces && { replaces: "" }),
+      // Like the other file, it stays private when its folder is opened.
+      ...(guard?.closed === file.name && { more: withFacts(put.more, { acl: "private", aclFrom: "" }) }),
+    };
+    const { answer } = await backend.request(ask, guard && { readers: readersAt(guard) });
     const { status, copies, etag, error = "The ring has not confirmed this change" } = answer;
     if (status < 300) return { name, isEqual: false, copies, etag };
     // A folder has this name, which the guest must not learn.

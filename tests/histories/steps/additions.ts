@@ -192,5 +192,5 @@ function writesOf(
   // A bucket has no hashes.
   if (hasEqual && isReaderOf(person, wanted) && !wanted.startsWith(mountedFolder)) return [];
   // The ring may recognize a file that the same browser has sent, and no other.
-  return [{ name, content, isOptional: hasEqual && person.sent?.has(content) === true }];
+  return [{ name, content, namesake: files.get(wanted), isOptional: hasEqual && person.sent?.has(content) === true }];
 }
