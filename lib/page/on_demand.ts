@@ -4,6 +4,7 @@
  */
 export { Album } from "./photos/album.ts";
 export { refusalOf, startDownload } from "./files/download.ts";
+export { confirmLostPasswords, prepareUpload } from "./files/destination.ts";
 export { takeInbox } from "./uploads/inbox_dialog.ts";
 export { showLogins } from "./login/logins.ts";
 export { MirrorsView } from "./servers/mirrors_view.ts";
@@ -11,6 +12,7 @@ export { Notifications } from "./servers/notifications.ts";
 export { showPhoneCode } from "./login/phone.ts";
 export { withPhotoDate } from "./photos/photo_dates.ts";
 export { showPreview } from "./files/preview.ts";
+export { makeFolder, moveTo, rename } from "./files/renaming.ts";
 export { ServerPanel } from "./servers/server_panel.ts";
 export { openSharing } from "./files/sharing.ts";
 export { TakenOrder } from "./photos/taken_order.ts";

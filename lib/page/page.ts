@@ -26,12 +26,13 @@ import { mayWrite } from "./login/log_in.ts";
 import { LoginMenu } from "./login/login_menu.ts";
 import { isIp, type Member, stateOf } from "../reports/members.ts";
 import type { MirrorsView } from "./servers/mirrors_view.ts";
-import { overlap, parentOf } from "./files/names.ts";
+import { askNewFolder, askNewName, askTarget } from "./files/name_questions.ts";
+import { lastPart, overlap, parentOf } from "./files/names.ts";
 import type { Notifications } from "./servers/notifications.ts";
 import { NumbersPanel } from "./servers/numbers.ts";
 import { Panel } from "./controls/panel.ts";
 import { ask } from "./controls/question.ts";
-import { makeFolder, moveSelected, moveTo, rename } from "./files/renaming.ts";
+import type { Context } from "./files/renaming.ts";
 import { isAdder, isGuest, leaveIfEnded, showRights } from "./login/rights.ts";
 import { Ring } from "./servers/ring.ts";
 import { fileRoute, parts, readRoute } from "./route.ts";
@@ -80,7 +81,7 @@ const files = new FileList(selection, {
   onDelete: remove,
   onBringBack: async (name, version) => showDone(await bringBack(name, version)),
   onUndo: undo,
-  onMove: async (names, folder) => showMoved(await moveTo(folder, names)),
+  onMove: (names, folder) => move(names, { folder, isCopy: false }),
   onShow: () => showRights(ring, files),
 });
 const timeSlider = new TimeSlider({
@@ -114,6 +115,7 @@ const ring = new Ring({
   onLock: () => files.locks.load(),
   onOwn: handleOwn,
 });
+const moving: Context = { ring, beginCommand, isPrivate: (name) => files.entryOf(name)?.isPrivate === true };
 /** Absent until files are added. */
 let uploads: Uploads | undefined;
 const history = new History(ring, showHistory);
@@ -125,12 +127,14 @@ const numbersPanel = new NumbersPanel();
 const panel = new Panel();
 const filePanel = new FilePanel(panel, ring, {
   onRename: async (name) => {
-    const renamed = await rename(name);
+    const to = await askNewName(name);
+    if (to === undefined) return;
+    const renamed = await (await loadParts())?.rename({ from: name, to }, moving);
     if (renamed === undefined) return;
     if ("error" in renamed) return toast.show(`Not renamed: ${renamed.error}`);
-    location.replace(fileRoute(renamed.name));
-    const { name: to, command } = renamed;
-    showDone({ text: `Renamed to ${to}`, command, names: [name, to] });
+    location.replace(fileRoute(to));
+    const { command, note } = renamed;
+    showDone({ text: `Renamed to ${to}${note && `. ${note}`}`, command, names: [name, to] });
   },
   onShare: ({ name, isPrivate = false }) => share({ name, isPrivate }),
   onDelete: remove,
@@ -168,13 +172,18 @@ find("selection-download", HTMLButtonElement).addEventListener("click", () => {
 });
 find("selection-delete", HTMLButtonElement).addEventListener("click", () => remove(selection.names));
 find("selection-move", HTMLButtonElement).addEventListener("click", async () => {
-  showMoved(await moveSelected(selection.names, files.shown.filter(isFolder).map(({ name }) => name)));
+  const { names } = selection;
+  const target = await askTarget(names, files.shown.filter(isFolder).map(({ name }) => name));
+  if (target !== undefined) await move(names, target);
 });
 find("new-folder", HTMLButtonElement).addEventListener("click", async () => {
-  const made = await makeFolder(files.folder);
+  const folder = await askNewFolder(files.folder);
+  if (folder === undefined) return;
+  const made = await (await loadParts())?.makeFolder(folder, moving);
   if (made === undefined) return;
-  if ("error" in made) toast.show(`No folder was made: ${made.error}`);
-  else location.hash = fileRoute(made.name);
+  if ("error" in made) return toast.show(`No folder was made: ${made.error}`);
+  location.hash = fileRoute(folder);
+  if (made.note !== "") toast.show(made.note);
 });
 find("use-phone", HTMLButtonElement).addEventListener("click", async () => {
   (await loadOnDemand()).showPhoneCode();
@@ -239,6 +248,11 @@ async function loadServerParts(): Promise<void> {
   }
 }
 
+/** Loads the parts for an action of the user. Says so if the server does not answer. */
+function loadParts(): Promise<Awaited<ReturnType<typeof loadOnDemand>> | undefined> {
+  return loadOnDemand().catch(() => void toast.show("Nothing was changed: the server did not answer."));
+}
+
 /** @param names of files and folders; empty for the folder with all files */
 async function download(names: readonly string[]): Promise<void> {
   const parts = await loadOnDemand().catch(() => undefined);
@@ -257,21 +271,33 @@ async function share(
 
 async function addFiles(chosen: readonly NamedFile[], folder: string): Promise<void> {
   const { wanted, note } = chooseFiles(chosen);
+  const exists = folder === files.folder && files.shown.length > 0 && files.past === undefined;
   // Returns to the present, because past files cannot be changed.
   timeSlider.close();
   if (wanted.length === 0 && note !== "") toast.show(note);
   // A browser that is refused during an upload sends the rest of the file before it reads the answer.
   if (wanted.length === 0 || !await mayWrite()) return;
-  while (uploads === undefined) {
-    const parts = await loadOnDemand().catch(() => undefined);
-    if (parts !== undefined) {
-      uploads ??= new parts.Uploads(ring, { onDone: showDone, beginCommand });
-    } else {
-      toast.show("No connection. The uploads wait, and begin by themselves.");
-      await new Promise((resolve) => setTimeout(resolve, refreshMs));
-    }
+  let parts: Awaited<ReturnType<typeof loadOnDemand>> | void;
+  while (!(parts = await loadOnDemand().catch(waitForLine)));
+  // The page may have no status yet, or that of a visitor from before the login.
+  while (ring.status === undefined || ring.status.needsLogin) {
+    await ring.loadStatus();
+    if (ring.status !== undefined) break;
+    await waitForLine();
   }
-  await uploads.add(await withDates(placeFiles(wanted, folder)), note);
+  // With a site folder, the top is private, and no place for the files of a site.
+  const placed = folder === "" && ring.status.site !== undefined ? wanted : placeFiles(wanted, folder);
+  const names = placed.map(({ name }) => name);
+  const prepared = await parts.prepareUpload(names, { ring, folder, exists, onWait: waitForLine });
+  if (prepared === undefined) return;
+  if ("error" in prepared) return toast.show(`Not added: ${prepared.error}`);
+  uploads ??= new parts.Uploads(ring, { onDone: showDone, beginCommand });
+  await uploads.add(await withDates(placed), `${prepared.note} ${note}`.trim());
+}
+
+function waitForLine(): Promise<void> {
+  toast.show("No connection. The uploads wait, and begin by themselves.");
+  return new Promise((resolve) => setTimeout(resolve, refreshMs));
 }
 
 /** Adds the files that another app has sent with the share menu of the phone, if there are any. */
@@ -406,6 +432,8 @@ function showElsewhere(): void {
 
 /** @param names of files and folders to delete */
 async function remove(names: readonly string[]): Promise<void> {
+  const hasRules = names.some((name) => lastPart(name) === "_headers");
+  if (hasRules && !await (await loadParts())?.confirmLostPasswords(names, "Delete")) return;
   const { undoBytes, mounts = [] } = ring.status ?? {};
   const inBucket = overlap(names, mounts) ? "The ring keeps no older versions of files in a bucket" : "";
   const done = await deleteFiles(names, {
@@ -423,7 +451,8 @@ async function remove(names: readonly string[]): Promise<void> {
   history.load();
 }
 
-function showMoved(moved: Awaited<ReturnType<typeof moveSelected>>): void {
+async function move(names: readonly string[], { folder, isCopy }: { folder: string; isCopy: boolean }): Promise<void> {
+  const moved = await (await loadParts())?.moveTo(folder, { ...moving, names, isCopy });
   if (moved === undefined) return;
   selection.clear();
   showDone(moved);

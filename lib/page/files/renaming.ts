@@ -1,10 +1,19 @@
 /** Renames, moves and copies files and folders. A name includes the folder. */
 import { forEachAtOnce } from "../../pool.ts";
 import { fileUrl } from "../addresses.ts";
-import { beginCommand, send } from "../command.ts";
+import { type beginCommand, send } from "../command.ts";
+import {
+  closeMoved,
+  confirmLostPasswords,
+  type Move,
+  type Prepared,
+  prepareFolders,
+  prepareMoves,
+} from "./destination.ts";
+import { mayWrite } from "../login/log_in.ts";
 import { lastPart, parentOf } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
-import { ask, choose } from "../controls/question.ts";
+import type { Ring } from "../servers/ring.ts";
 import { formatCount } from "../../reports/units.ts";
 
 /**
@@ -12,73 +21,62 @@ import { formatCount } from "../../reports/units.ts";
  */
 type Moved = { text: string; command?: string; names?: string[] };
 
-/**
- * Asks for another name, and moves the file or folder there.
- *
- * @returns the new name, and the ID of the command; `undefined` if the user has cancelled
- */
-export async function rename(name: string): Promise<{ name: string; command: string } | { error: string } | undefined> {
-  const end = name.endsWith("/") ? "/" : "";
-  const old = name.slice(0, name.length - end.length);
-  const dot = old.lastIndexOf(".");
-  const start = parentOf(old).length;
-  const wanted = await ask({
-    title: "Rename or move",
-    text: "A slash makes a folder. The old address stops working.",
-    confirm: "Rename",
-    input: old,
-    selected: [start, end === "" && dot > start ? dot : old.length],
-  });
-  const to = wanted?.replace(/^\/+|\/+$/g, "") ?? "";
-  if (to === "" || to === old) return undefined;
-  const { id, headers } = beginCommand(`rename ${name} to ${to}${end}`);
-  const answer = await transfer("MOVE", { from: name, to: to + end, headers });
-  return answer === undefined ? { name: to + end, command: id } : answer;
+/** The most sentences about who can read the folders. */
+const notesMax = 3;
+
+/** The parts of the page's first script. Only that script knows the server's clock for `beginCommand`. */
+export interface Context {
+  ring: Ring;
+  beginCommand: typeof beginCommand;
+  /** Whether the list shows a file or a folder as private. */
+  isPrivate: (name: string) => boolean;
 }
 
 /**
- * Asks for a folder, and moves or copies files and folders there.
+ * Gives a file another name.
  *
- * @param folders those to suggest
- * @returns `undefined` if the user has cancelled
+ * @returns the ID of the command, and who can read the file; `undefined` if the user has cancelled
  */
-export async function moveSelected(names: readonly string[], folders: readonly string[]): Promise<Moved | undefined> {
-  const [first = ""] = names;
-  const what = names.length === 1 ? lastPart(first) : formatCount(names.length, "file");
-  const answer = await choose({
-    title: `Move or copy ${what}`,
-    text: "To this folder, which is made if there is none. Leave it empty for all files.",
-    confirm: "Move",
-    other: "Copy",
-    input: parentOf(first),
-    choices: folders.filter((folder) => !names.includes(folder)),
-  });
-  if (answer === undefined) return undefined;
-  const folder = answer.text.replace(/^\/+|\/+$/g, "");
-  return await moveTo(folder === "" ? "" : `${folder}/`, names, answer.isOther ? "COPY" : "MOVE");
+export async function rename(
+  { from, to }: Move,
+  context: Context,
+): Promise<{ command: string; note: string } | { error: string } | undefined> {
+  if (!await logIn(context) || !await confirmLostPasswords([from], "Move")) return undefined;
+  const { id, headers } = context.beginCommand(`rename ${from} to ${to}`);
+  const stays = parentOf(to) === parentOf(from);
+  const prepared = stays ? { note: "" } : await prepareMoves([{ from, to }], { ...context, headers, verb: "Move" });
+  if (prepared === undefined || "error" in prepared) return prepared;
+  return await transfer("MOVE", { from, to, headers }) ?? { command: id, note: prepared.note };
 }
 
 /**
  * Moves or copies files and folders into a folder.
  *
  * @param folder empty, or with a slash at its end
+ * @returns `undefined` if the user has cancelled
  */
 export async function moveTo(
   folder: string,
-  names: readonly string[],
-  method: "MOVE" | "COPY" = "MOVE",
-): Promise<Moved> {
-  const verb = method === "MOVE" ? "move" : "copy";
-  const { id, headers } = beginCommand(`${verb} ${names[0]}${names.length > 1 ? " …" : ""} to ${folder || "/"}`);
+  { names, isCopy, ...context }: Context & { names: readonly string[]; isCopy: boolean },
+): Promise<Moved | undefined> {
+  const [method, verb, past] = isCopy ? ["COPY", "Copy", "copied"] as const : ["MOVE", "Move", "moved"] as const;
+  const what = `${names[0]}${names.length > 1 ? " …" : ""}`;
+  const { id, headers } = context.beginCommand(`${verb.toLowerCase()} ${what} to ${folder || "/"}`);
   const moves = names.map((from) => ({ from, to: folder + lastPart(from), headers })).filter(({ from, to }) =>
     from !== to
   );
   const place = folder === "" ? "all files" : folder;
   if (moves.length === 0) return { text: `Already in ${place}` };
+  if (!await logIn(context) || (!isCopy && !await confirmLostPasswords(names, verb))) return undefined;
+  const prepared = await prepareMoves(moves, { ...context, headers, verb });
+  if (prepared === undefined) return undefined;
+  if ("error" in prepared) return { text: `Not ${past}: ${prepared.error}` };
   const errors: string[] = [];
+  const notes = [prepared.note];
   const carryOut = async (move: typeof moves[number]) => {
     const answer = await transfer(method, move);
     if (answer !== undefined) errors.push(answer.error);
+    else notes.push(await closeMoved(move.to, { ...context, headers }));
   };
   const [first, ...others] = moves;
   // The first one makes the folder if there is none.
@@ -86,34 +84,31 @@ export async function moveTo(
   await forEachAtOnce(others, { atOnce: parallelMax, act: carryOut });
   const done = moves.length - errors.length;
   const [error] = errors;
-  const past = method === "MOVE" ? "moved" : "copied";
   const results = [
     ...(done === 0 ? [] : [`${formatCount(done, "file")} ${past} to ${place}`]),
     ...(error === undefined ? [] : [`${formatCount(errors.length, "file")} not ${past}: ${error}`]),
   ];
-  return { text: results.join(". "), command: id, names: moves.flatMap(({ from, to }) => [from, to]) };
+  const note = done === 0 ? "" : notes.filter(Boolean).slice(0, notesMax).join(" ");
+  const text = [...results, note].filter(Boolean).join(". ");
+  return { text, command: id, names: moves.flatMap(({ from, to }) => [from, to]) };
 }
 
-/**
- * Asks for a name, and makes a folder. Returns its full name, an error, or `undefined` if the user has cancelled.
- *
- * @param parent the folder that is shown
- */
-export async function makeFolder(parent: string): Promise<{ name: string } | { error: string } | undefined> {
-  const wanted = await ask({
-    title: "New folder",
-    text: parent === "" ? "Its name:" : `Its name, in ${parent}:`,
-    confirm: "Make",
-    input: "",
-  });
-  const name = wanted?.replace(/^\/+|\/+$/g, "") ?? "";
-  if (name === "") return undefined;
-  const folder = `${parent}${name}/`;
-  const { headers } = beginCommand(`make ${folder}`);
+/** Makes a folder. Returns who can read it, an error, or `undefined` if the user has cancelled. */
+export async function makeFolder(folder: string, context: Context): Promise<Prepared> {
+  if (!await logIn(context)) return undefined;
+  const { headers } = context.beginCommand(`make ${folder}`);
+  const prepared = await prepareFolders([folder], { ...context, headers });
+  if (prepared === undefined || "error" in prepared) return prepared;
   await makeFolders(parentOf(folder), headers);
   const answer = await send(fileUrl(folder), { method: "MKCOL", headers });
-  if (!("error" in answer)) return { name: folder };
-  return answer.status === 405 ? { name: folder } : { error: answer.error };
+  return "error" in answer && answer.status !== 405 ? answer : prepared;
+}
+
+/** Asks for a login if that is needed: to a visitor, private folders look like new ones. Returns whether to go on. */
+async function logIn({ ring }: Context): Promise<boolean> {
+  if (!await mayWrite()) return false;
+  await ring.loadStatus();
+  return true;
 }
 
 /** Moves or copies one file or folder, and never replaces another one. Returns an error if it was not done. */

@@ -359,7 +359,7 @@ function accessLine(place: string, onChange: () => Promise<void>) {
   input.addEventListener("change", async () => {
     const query = new URLSearchParams({ folder: place, acl: input.checked ? "private" : "public" });
     isChanging = true;
-    const answer = place === "" && !await confirmForRing(input.checked)
+    const answer = !await confirmAccess(place, input.checked)
       ? { error: "" }
       : await send(ringUrl(home, `access?${query}`), { method: "POST" });
     isChanging = false;
@@ -379,13 +379,17 @@ function accessLine(place: string, onChange: () => Promise<void>) {
   return { line: element("label", { class: "notify" }, input, words), show };
 }
 
-/** Asks before the whole ring becomes private or public. */
-async function confirmForRing(isPrivate: boolean): Promise<boolean> {
+/** Asks before a folder becomes public, and before the whole ring becomes private or public. */
+async function confirmAccess(folder: string, isPrivate: boolean): Promise<boolean> {
+  if (folder !== "" && isPrivate) return true;
   const access = isPrivate ? "private" : "public";
   const text = isPrivate
     ? "Visitors can then no longer open the pages of your web site."
-    : "Everybody can then read all files, except those in private folders.";
-  const question = { title: `Make all files ${access}?`, text, confirm: `Make them ${access}` };
+    : folder === ""
+    ? "Everybody can then read all files, except those in private folders."
+    : "Everybody can then read its files and folders without a link, also what you add later.";
+  const confirm = `Make ${folder === "" ? "them" : "it"} ${access}`;
+  const question = { title: `Make ${folder || "all files"} ${access}?`, text, confirm };
   return await ask(question) !== undefined;
 }
 

@@ -75,6 +75,9 @@ export interface OwnStatus {
   isLink?: boolean;
   /** Whether nobody can read files without a login. */
   isPrivate?: boolean;
+  /** The ring's site folder, if it has one. Then only the top folders in `published` are public. */
+  site?: string;
+  published?: readonly string[];
   /** The start of its certificate's validity, in milliseconds since 1970. */
   certifiedFrom?: number;
   /** The end of its certificate's validity, in milliseconds since 1970. */

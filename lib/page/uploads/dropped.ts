@@ -1,6 +1,7 @@
 /** Dropped or selected files, with the names they will have in the ring. */
 import { exclusionReason } from "../../protocol/records/excluded_names.ts";
 import { loadOnDemand } from "../load_on_demand.ts";
+import { topOf } from "../files/names.ts";
 import { nameAll } from "../../reports/state.ts";
 
 export type NamedFile = { name: string; file: File };
@@ -35,7 +36,7 @@ export function readChoice(list: FileList): NamedFile[] {
  * @param folder empty, or with a slash at its end
  */
 export function placeFiles(files: readonly NamedFile[], folder: string): NamedFile[] {
-  const tops = new Set(files.map(({ name }) => name.slice(0, name.indexOf("/") + 1)));
+  const tops = new Set(files.map(({ name }) => topOf(name)));
   const [top = ""] = tops;
   const isSite = files.some(({ name }) => name === `${top}index.html`);
   const cut = tops.size === 1 && isSite ? top.length : 0;

@@ -1,9 +1,7 @@
 /** Asks what to do with the files that other apps have sent to the page: see `inbox.ts`. */
-import { home, ringUrl } from "../addresses.ts";
-import { send } from "../command.ts";
+import { prepareFolders } from "../files/destination.ts";
 import { inboxName, readInbox } from "./inbox.ts";
 import { ask } from "../controls/question.ts";
-import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 import { readStored, store } from "../../browser/stored.ts";
 import { formatCount } from "../../reports/units.ts";
@@ -19,9 +17,8 @@ const namesMax = 3;
  *
  * @returns `undefined` if the user has cancelled
  */
-export async function takeInbox(
-  { status: { rights } = {}, hasSecret }: Ring,
-): Promise<{ folder: string; files: File[] } | undefined> {
+export async function takeInbox(ring: Ring): Promise<{ folder: string; files: File[] } | undefined> {
+  const { rights } = ring.status ?? {};
   const files = await readInbox();
   const names = files.slice(0, namesMax).map(({ name }) => name).join(", ");
   const what = `${names}${files.length > namesMax ? " …" : "."}`;
@@ -39,30 +36,12 @@ export async function takeInbox(
   if (answer === undefined) return undefined;
   const name = answer.replace(/^\/+|\/+$/g, "");
   const folder = name === "" ? "" : `${name}/`;
-  if (hasChoice && hasSecret && !await closeIfNew(folder) && !await confirmPublic(folder)) {
-    return undefined;
-  }
-  if (hasChoice) store(folderKey, folder);
+  if (!hasChoice) return { folder, files };
+  // Photos from a phone are no part of a site, so every new folder becomes private.
+  const asks = { text: "Everybody who knows the address of a file there can read it.", confirm: "Add anyway" };
+  const prepared = await prepareFolders([folder], { ring, closes: () => true, asks });
+  if (prepared === undefined) return undefined;
+  if ("error" in prepared && await ask({ title: "This folder may be public", ...asks }) === undefined) return undefined;
+  store(folderKey, folder);
   return { folder, files };
-}
-
-/**
- * Makes a folder private if it has no files yet: photos from a phone are no part of a site. Returns whether the folder
- * is private now. With a key, the server refuses the change.
- */
-async function closeIfNew(folder: string): Promise<boolean> {
-  const found = await readJson(`folder.json?${new URLSearchParams({ name: folder, quick: "" })}`);
-  if (found?.isPrivate) return true;
-  if (folder === "" || found?.entries.length !== 0) return false;
-  const query = new URLSearchParams({ folder, acl: "private" });
-  return !("error" in await send(ringUrl(home, `access?${query}`), { method: "POST" }));
-}
-
-async function confirmPublic(folder: string): Promise<boolean> {
-  return undefined !==
-    await ask({
-      title: `${folder || "The top folder"} is public`,
-      text: "Everybody who knows the address of a file there can read it.",
-      confirm: "Add anyway",
-    });
 }

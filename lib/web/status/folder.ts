@@ -4,9 +4,10 @@ import { isOnDisk } from "../../files/folder.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
+import { foldersAbove } from "../../protocol/records/name.ts";
 import { modifiedAt } from "../../ring/file_record.ts";
 import { nextTurn } from "../../turn.ts";
-import { type Entry, incompleteList, jsonOf, listFolder } from "../files/listing.ts";
+import { type Entry, findFolder, incompleteList, jsonOf, listFolder } from "../files/listing.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 
 /**
@@ -38,7 +39,10 @@ export interface FolderQuery {
   readonly name: string;
   /** The last entry of the part before; empty for the first one. */
   readonly after: string;
-  /** Whether to list only the first entries, folders before files, and not to count the files in folders. */
+  /**
+   * Whether to list only the first entries, folders before files, and not to count the files in folders. If a public
+   * folder does not exist, the reply has the outermost folder of its name that is `missing`.
+   */
   readonly isQuick?: boolean;
 }
 
@@ -52,7 +56,8 @@ export async function replyWithFolder(backend: Backend, { name, after, isQuick =
   const access = accessIn(backend, name);
   if (isQuick) {
     const entries = firstOf(listing.entries).map((entry) => ({ ...jsonOf(entry), ...access.of(entry) }));
-    return jsonReply({ folder: name, ...access.here, entries });
+    const missing = entries.length > 0 || access.here.isPrivate ? undefined : await findMissing(backend, name);
+    return jsonReply({ folder: name, ...access.here, entries, missing });
   }
   const entries: Record<string, unknown>[] = [];
   const folders = listing.entries.filter(({ type }) => type === "folder").length;
@@ -71,6 +76,13 @@ export async function replyWithFolder(backend: Backend, { name, after, isQuick =
     await nextTurn();
   }
   return jsonReply({ folder: name, ...access.here, ...listing, entries });
+}
+
+async function findMissing(backend: Backend, name: string): Promise<string | undefined> {
+  for (const folder of foldersAbove(name)) {
+    if (await findFolder(backend, folder) === "missing") return folder;
+  }
+  return undefined;
 }
 
 /** Present, and true, if only clients with the ring's secret or a key can read a file or a folder. */

@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import type { Browser } from "playwright-core";
 import { Machine } from "../ring_process.ts";
-import { pageOrigin } from "../web_front.ts";
+import { pageOrigin, webOrigin } from "../web_front.ts";
 import { Line } from "./line.ts";
 import { WatchedPage } from "./watched_page.ts";
 
@@ -22,6 +22,7 @@ export async function startAlbum(flags: readonly string[] = []) {
   await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
   const server = await machine.startServer(["--secret-file", "ring.secret", ...flags]);
   const origin = pageOrigin(server);
+  const site = webOrigin(server);
   const line = resources.use(await Line.to(origin));
 
   /** Sends a request such as `GET a.txt` as the owner, and returns the body of the answer. */
@@ -32,6 +33,11 @@ export async function startAlbum(flags: readonly string[] = []) {
     const text = await answer.text();
     if (answer.ok) return text;
     throw new Error(`${request}: ${answer.status} ${text}`);
+  }
+
+  /** Whether a visitor gets a path at the site's address. */
+  async function isPublic(path: string): Promise<boolean> {
+    return (await fetch(`${site}/${path}`, { method: "HEAD" })).ok;
   }
 
   /** Makes a link, or a code for the owner with the action `pass`, and returns its address on the line. */
@@ -58,5 +64,15 @@ export async function startAlbum(flags: readonly string[] = []) {
   }
 
   const kept = resources.move();
-  return { machine, line, ask, linkOf, open, filesIn, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  return {
+    machine,
+    line,
+    site,
+    ask,
+    isPublic,
+    linkOf,
+    open,
+    filesIn,
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
 }

@@ -113,6 +113,7 @@ Deno.test({
     await owner.page.click("#share");
     const closing = owner.page.getByRole("switch", { name: "Keep this folder private" });
     await closing.uncheck();
+    await owner.page.click("#question-confirm");
     await owner.waitForText("#access", "public");
     await owner.page.keyboard.press("Escape");
     const add = await share("Family", "add");

@@ -1,0 +1,205 @@
+/**
+ * Decides who will read the files that the page is about to write, and tells the user.
+ *
+ * - In a ring with a site folder, the name of a file decides. The page asks before private files go to a public folder.
+ * - In other rings, a new folder would be public. So the page first makes it private if it is a top folder and no site,
+ *   or if it is made for private files. Private files stay private there by themselves.
+ *
+ * In a ring without a secret, everybody can use all files, and nothing is asked or said.
+ */
+import { fileUrl, home, ringUrl } from "../addresses.ts";
+import { send } from "../command.ts";
+import { ask, whenFree } from "../controls/question.ts";
+import { lastPart, overlap, parentOf, topOf } from "./names.ts";
+import { readJson } from "../read_json.ts";
+import { nameAll } from "../../reports/state.ts";
+import type { Ring } from "../servers/ring.ts";
+
+/** Sentences for the answer to the user, or why nothing may be written. `undefined` if the user has cancelled. */
+export type Prepared = { note: string; isPublic?: boolean } | { error: string; status?: number } | undefined;
+
+/** A file or a folder, and its new name. */
+export type Move = { from: string; to: string };
+
+interface Options {
+  ring: Ring;
+  /** The fields of the command. */
+  headers?: Record<string, string>;
+}
+
+/** The question about a new folder that stays public against the rule. */
+const cannotClose = {
+  text: "It cannot be made private from here. Everybody who knows the address of a new file there can read it.",
+  confirm: "Go on anyway",
+};
+
+/**
+ * Prepares the folders for new files.
+ *
+ * @param options `closes` decides whether the outermost new folder becomes private. With `asks`, the user has to confirm
+ *   public folders, with this text and this button
+ */
+export async function prepareFolders(
+  folders: Iterable<string>,
+  { ring, headers = {}, closes = isTop, asks }: Options & {
+    closes?: (folder: string) => boolean;
+    asks?: { text: string; confirm: string } | undefined;
+  },
+): Promise<Prepared> {
+  if (!ring.hasSecret || (asks === undefined && !knowsReaders(ring))) return { note: "" };
+  const [closed, open]: [string[], string[]] = [[], []];
+  let question = asks;
+  for (const folder of folders) {
+    const found = await send(ringUrl(home, folderPath(folder)), {});
+    if ("error" in found) return found;
+    const { isPrivate, missing } = await found.reply.json();
+    if (isPrivate) continue;
+    const answer = missing !== undefined && mayClose(missing, ring) && closes(missing)
+      ? await close(missing, headers)
+      : undefined;
+    if (answer !== undefined && "reply" in answer) {
+      closed.push(missing);
+      continue;
+    }
+    // A key cannot make a folder private, and neither can a ring with an older server.
+    if (answer?.status === 403 || answer?.status === 409) question ??= cannotClose;
+    else if (answer !== undefined) return answer;
+    open.push(folder);
+  }
+  if (question !== undefined && open.length > 0) {
+    await whenFree();
+    if (await ask({ title: describe(open, "public"), ...question }) === undefined) return undefined;
+  }
+  const notes = [
+    closed.length > 0 && `${describe(closed, "private")}.`,
+    open.length > 0 && `${describe(open, "public")}.`,
+  ];
+  return { note: notes.filter(Boolean).join(" "), isPublic: open.length > 0 };
+}
+
+/**
+ * Prepares the folders for an upload. Waits while the server does not answer, unless the upload makes no top folder.
+ *
+ * @param options the `folder` that the files were added to, and whether it is known to exist
+ */
+export async function prepareUpload(
+  names: readonly string[],
+  { ring, folder, exists, onWait }: { ring: Ring; folder: string; exists: boolean; onWait: () => Promise<void> },
+): Promise<Prepared> {
+  const folders = new Set(folder === "" ? names.map(topOf) : [folder]);
+  const sites = new Set(names.filter(isStartPage).map(parentOf));
+  const closes = (made: string) => isTop(made) && !sites.has(folder) && !sites.has(made);
+  while (true) {
+    const prepared = await prepareFolders(folders, { ring, closes });
+    if (prepared === undefined) return undefined;
+    const { site } = ring.status ?? {};
+    if ("note" in prepared) {
+      const isMisplaced = site !== undefined && folder === "" && [...folders].some((top) => sites.has(top));
+      return isMisplaced && !prepared.isPublic ? { note: `Visitors see a site only in ${site}.` } : prepared;
+    }
+    if (folder === "" ? [...folders].every((top) => top === "") : exists) return { note: "" };
+    if (prepared.status !== undefined && prepared.status !== 503) return prepared;
+    await onWait();
+  }
+}
+
+/**
+ * Prepares moves or copies into one folder.
+ *
+ * @param options `isPrivate` tells what the list shows about a name
+ */
+export async function prepareMoves(
+  moves: readonly Move[],
+  { verb, isPrivate, ...options }: Options & { verb: string; isPrivate: (name: string) => boolean },
+): Promise<Prepared> {
+  const { ring } = options;
+  if (!knowsReaders(ring)) return { note: "" };
+  const sources = moves.map(({ from }) => from);
+  const hasPrivate = sources.some(isPrivate) || await hasPrivateFolder(sources);
+  if (ring.status?.site !== undefined) {
+    const text = "What you have chosen is private now. Everybody who knows its address can then read it.";
+    const folders = new Set(moves.map(({ to }) => isTop(to) ? to : parentOf(to)));
+    const asks = hasPrivate ? { text, confirm: `${verb} and publish` } : undefined;
+    const prepared = await prepareFolders(folders, { ...options, asks });
+    const isPublic = prepared !== undefined && "note" in prepared && prepared.isPublic;
+    return isPublic ? { note: "The files are public there." } : prepared;
+  }
+  const isSite = moves.some(({ to }) => isStartPage(to));
+  const folders = new Set(moves.map(({ to }) => parentOf(to)).filter((folder) => folder !== ""));
+  const prepared = await prepareFolders(folders, {
+    ...options,
+    closes: (made) => hasPrivate || (isTop(made) && !isSite),
+  });
+  const isPublic = prepared !== undefined && "note" in prepared && prepared.isPublic;
+  return isPublic && hasPrivate ? { note: `${prepared.note} Private files stay private there.` } : prepared;
+}
+
+/**
+ * Makes a folder private that has become a top folder by a move or a copy, unless it is a site. WebDAV refuses a folder
+ * that exists, so this comes afterwards: until then only files are public that were public before.
+ *
+ * @returns a sentence for the user, or nothing
+ */
+export async function closeMoved(name: string, { ring, headers = {} }: Options): Promise<string> {
+  if (!isTop(name) || !knowsReaders(ring) || !mayClose(name, ring)) return "";
+  if ((await readJson(folderPath(name)))?.isPrivate) return "";
+  const start = `${name}index.html`;
+  const { files = [] } = await readJson(`files.json?${new URLSearchParams({ prefix: start, limit: "1" })}`) ?? {};
+  const isClosed = files[0]?.name !== start && "reply" in await close(name, headers);
+  return `${describe([name], isClosed ? "private" : "public")}.`;
+}
+
+/** Asks before a `_headers` with passwords is deleted or moved away. Returns whether to go on. */
+export async function confirmLostPasswords(names: readonly string[], verb: string): Promise<boolean> {
+  for (const name of names.filter((name) => lastPart(name) === "_headers")) {
+    const answer = await send(fileUrl(name), { cache: "no-store" });
+    if ("reply" in answer && !/^\s+basic-auth\s*:/im.test(await answer.reply.text())) continue;
+    const text = "Everybody can then read the pages that it protects, unless they are private.";
+    return await ask({ title: `${verb} the passwords in ${name}?`, text, confirm: verb }) !== undefined;
+  }
+  return true;
+}
+
+/** Whether the server tells this user who reads a folder. A key does not see the permissions above its own folders. */
+function knowsReaders({ hasSecret, status: { rights, isLink, site } = {} }: Ring): boolean {
+  if (!hasSecret) return false;
+  return rights === undefined || rights.write.includes("") || (site !== undefined && !isLink);
+}
+
+/** Whether the page decides about a new folder: it is not in a bucket, and no host name shows it. */
+function mayClose(folder: string, { status: { site, sites = [], mounts = [] } = {} }: Ring): boolean {
+  const isShown = sites.some((shown) => shown.folder.startsWith(folder));
+  return site === undefined && !isShown && !(isTop(folder) && overlap([folder], mounts));
+}
+
+function close(folder: string, headers: Record<string, string>): ReturnType<typeof send> {
+  const query = new URLSearchParams({ folder, acl: "private" });
+  return send(ringUrl(home, `access?${query}`), { method: "POST", headers });
+}
+
+/** Whether one of these names is in a private folder, or is a private top folder. True if the server does not answer. */
+async function hasPrivateFolder(names: readonly string[]): Promise<boolean> {
+  for (const folder of new Set(names.map((name) => isTop(name) ? name : parentOf(name)))) {
+    const found = await readJson(folderPath(folder));
+    if (found === undefined || found.isPrivate) return true;
+  }
+  return false;
+}
+
+function folderPath(name: string): string {
+  return `folder.json?${new URLSearchParams({ name, quick: "" })}`;
+}
+
+function isTop(name: string): boolean {
+  return name !== "" && topOf(name) === name;
+}
+
+function isStartPage(name: string): boolean {
+  return lastPart(name) === "index.html";
+}
+
+/** For example `a/ and b/ are private`. */
+function describe(folders: readonly string[], access: "private" | "public"): string {
+  const names = folders.map((name) => ({ name: name || "“All files”" }));
+  return `${names.length === 1 ? `${names[0]?.name} is` : `${nameAll(names)} are`} ${access}`;
+}
