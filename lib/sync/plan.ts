@@ -1,7 +1,8 @@
 /** The plan of `ring sync`: the steps that make a folder of the ring equal to a local one. */
 import { orderChanges } from "../protocol/change_order.ts";
-import { withFacts } from "../protocol/records/facts.ts";
+import { factOf, type Facts, withFacts } from "../protocol/records/facts.ts";
 import { foldersOf } from "../protocol/records/name.ts";
+import { deployDepthOf } from "../protocol/records/origin.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { LocalFile } from "./folder/local_files.ts";
 import { type Deletion, deletionOf, type FileFields, isDeletion, type Upload } from "./send/step.ts";
@@ -27,25 +28,35 @@ export interface SyncPlan {
   readonly deleted: readonly FileRecord[];
   /** How many files are equal on both sides. */
   readonly sameCount: number;
+  /** The equal files whose records do not name this deploy yet. A mounted bucket cannot store that. */
+  readonly adopted: readonly FileRecord[];
+}
+
+/** The facts that make a file one of the deploy of a folder. */
+export function deployFacts(prefix: string): Pick<Facts, "putBy" | "deployDepth"> {
+  return { putBy: "sync", deployDepth: foldersOf(prefix).length };
 }
 
 /** Compares a folder with the ring. */
 export async function planSync({ prefix = "", files, records, isSame, isKept }: SyncSides): Promise<SyncPlan> {
-  const deployDepth = foldersOf(prefix).length;
-  const fields = { more: withFacts(undefined, { putBy: "sync", deployDepth }) };
+  const facts = deployFacts(prefix);
+  const fields = { more: withFacts(undefined, facts) };
   // The ring treats names as equal whose accents are encoded differently.
   const known = new Map(records.values().map((record) => [record.name.normalize(), record]));
   const differing: Upload[] = [];
+  const adopted: FileRecord[] = [];
   for (const file of files) {
     const record = known.get(file.name.normalize());
-    if (record !== undefined && await isSame(file, record)) continue;
-    differing.push(uploadOf(file, { replaces: record?.stamp ?? "", fields }));
+    if (record === undefined || !await isSame(file, record)) {
+      differing.push(uploadOf(file, { replaces: record?.stamp ?? "", fields }));
+    } else if (deployDepthOf(record) !== facts.deployDepth && !factOf(record, "mounted")) adopted.push(record);
   }
   const deleted = findMissing({ files, records, isKept });
   return {
     steps: orderChanges([...differing, ...deleted.map(deletionOf)], isDeletion).flat(),
     deleted,
     sameCount: files.length - differing.length,
+    adopted,
   };
 }
 

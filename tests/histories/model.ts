@@ -20,7 +20,7 @@ import type { Browser } from "./browsers.ts";
 import { type Author, authorOf } from "./guest_files.ts";
 import { type Content, isFolder, isWithin, leafOf, type Member, mountedFolder, parentOf, passwordIn } from "./names.ts";
 import { everybody, isBeforeLink, isReaderOf, isWriterOf, type Person, type Visitor } from "./people.ts";
-import { type PutBy, putByAfter } from "./spared_files.ts";
+import { type Deployed, type PutBy, putByAfter } from "./spared_files.ts";
 import { RingPrivacy } from "./ring_privacy.ts";
 import { changedNames, type View } from "./view.ts";
 
@@ -45,7 +45,7 @@ export interface Version {
   /** Whether it has come out of the mounted folder. */
   readonly isFromBucket?: boolean;
   readonly author: Author;
-  readonly putBy?: PutBy;
+  putBy?: PutBy;
   /** Whether the ring has marked it as a guest's. The rule `guests` compares that with `author`. */
   readonly isData?: boolean;
 }
@@ -89,8 +89,8 @@ export interface Intent {
   /** The privacy that the whole ring gets. */
   readonly privacy?: RingPrivacy;
 
-  /** The files that a deploy lacks, and must not delete. */
-  readonly spares?: readonly string[];
+  /** The effects of a deploy besides its writes. */
+  readonly deployed?: Deployed;
   /** The file that is deleted with all its versions. */
   readonly purges?: string;
   /** Whether files may lose readers although they do not change, as when a backup brings private folders back. */
@@ -124,6 +124,8 @@ export interface Preview {
   readonly to: string;
   readonly lines: Files;
   readonly deleted: readonly Write[];
+  /** The files that it has unchanged. */
+  readonly same: readonly Version[];
   /** The files of the ring when it was made, if it may take a password away: it has closed copies of some. */
   readonly earlier: readonly Version[];
 }
@@ -329,6 +331,10 @@ export class Model {
         isUnpublished,
         readers: isImplied ? everybody : readers,
       });
+    }
+    for (const name of intent.deployed?.same ?? []) {
+      const file = name.startsWith(mountedFolder) ? undefined : files.get(name);
+      if (file) file.putBy = `deploy ${intent.deployed?.to}`;
     }
     for (const { name, namesake, source = namesake, isRestored, isUploaded } of writes) {
       // A file that has the right content already only gets its permission back, or keeps the one that it has.

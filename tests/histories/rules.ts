@@ -170,7 +170,7 @@ export const rules = {
     yield* wrongReaders(evidence);
   },
 
-  /** In a place that is private, or that a mirror, a link or a program has made, a deploy deletes only what a deploy has put. */
+  /** A deploy spares the files of others in claimed places, names the public ones, and opens none (`spared_files.ts`). */
   deploy: wrongDeletions,
 
   /** A command says only the truth about readers, and names every file that it opens. */
@@ -273,7 +273,7 @@ function allowedIn({ person, name, version, preview }: Sent, model: Model): Cont
   if (version !== undefined && isWriterOf(person, name)) {
     return versions.filter((old) => !isBeforeLink(person, old)).map(({ content }) => content);
   }
-  const shown = [...model.files.values(), ...preview?.lines.values() ?? []];
+  const shown = [...model.files.values(), ...preview?.lines.values() ?? [], ...preview?.same ?? []];
   return [
     // A server answers many addresses with a page: the start page of a folder, or the one for missing files.
     ...shown.filter((file) => file.name === name || file.name.endsWith(".html")),

@@ -1,6 +1,10 @@
 /**
- * The rule for deploys: in a place that is private, or that a mirror, a link or a program has made, a deploy deletes
- * only what a deploy of its folder has put.
+ * The rule for deploys, from "What a deploy deletes" in docs/sites.md:
+ *
+ * 1. A deploy deletes the files that it had before, also unchanged, and that are gone.
+ * 2. It spares all other files in the folder of an inner deploy, in a private ring, and in a place that is private, or
+ *    that a mirror, a link or a program has made.
+ * 3. It names the public files that it spares, and no file that it keeps becomes public.
  *
  * The model follows who has put each file. Where the manual leaves open whether a place is such a one, a deploy may
  * delete the file or spare it.
@@ -11,6 +15,7 @@ import { foldersOf, isWithin, mountedFolder } from "./names.ts";
 import { isWriterOf, type Person } from "./people.ts";
 import type { Evidence } from "./rules.ts";
 import type { Scene } from "./steps/step.ts";
+import type { View } from "./view.ts";
 
 /**
  * The owner of a file: the deploy of a folder, or a person with a mirror or a link. `either` stands for cases that the
@@ -55,6 +60,18 @@ export function isDeploy(putBy: PutBy): boolean {
   return putBy?.startsWith("deploy ") === true;
 }
 
+/** The effects of a deploy besides its writes. */
+export interface Deployed {
+  /** Its folder in the ring. */
+  readonly to: string;
+  /** The files that it has unchanged. They are its own from now on. */
+  readonly same: readonly string[];
+  /** The files of the ring that its local folder lacks. */
+  readonly lacks?: readonly string[];
+  /** The files among these that it must not delete. */
+  readonly spares?: readonly string[];
+}
+
 /** The deletions of a deploy, and the files that have to stay. */
 export interface Deletions {
   readonly deleted: readonly Write[];
@@ -67,7 +84,15 @@ export function planDeletions(
   { scene, to }: { readonly scene: Scene; readonly to: string },
 ): Deletions {
   const { model } = scene;
-  const claimed = [...model.rules.closedByRing, ...madeFolders(model)];
+  const inner = [...model.files.values()].flatMap(({ putBy = "" }) =>
+    putBy.startsWith(`deploy ${to}`) && putBy !== `deploy ${to}` ? putBy.slice("deploy ".length) : []
+  );
+  const claimed = [
+    ...inner,
+    ...model.privacy.isPrivate ? [""] : [],
+    ...model.rules.closedByRing,
+    ...madeFolders(model),
+  ];
   const [deleted, spares]: [Write[], string[]] = [[], []];
   for (const { name } of missing) {
     const { putBy } = model.files.get(name) ?? {};
@@ -98,9 +123,13 @@ function mayBeClaimed(name: string, { model, actor: { server: { store } } }: Sce
     folders.some((folder) => store.look(ownNames.markers + folder.slice(0, -1)) !== undefined);
 }
 
-/** The spared files that a deploy has deleted, or does not mention. */
+/** The files that a deploy has to keep, and has deleted, opened, or not mentioned. */
 export function* wrongDeletions({ intent, result, before, after, person }: Evidence): Generator<string> {
-  const { spares = [] } = intent;
+  const { spares = [], lacks = [] } = intent.deployed ?? {};
+  const isPublic = (name: string, { files }: View) => files.get(name)?.readers.has("stranger") === true;
+  for (const name of lacks) {
+    if (isPublic(name, after) && !isPublic(name, before)) yield `the deploy has kept ${name}, and opened it`;
+  }
   for (const name of spares) {
     const [had, has] = [before.files.get(name)?.content, after.files.get(name)?.content];
     if (has !== had) yield `the deploy has deleted ${had} of ${name}`;
@@ -109,5 +138,12 @@ export function* wrongDeletions({ intent, result, before, after, person }: Evide
   const count = Number(/Kept (\d+) files? that/.exec(result.text)?.[1] ?? 0);
   if (result.isOk && count < seen.length) {
     yield `the deploy says that it has kept ${count} files, but has kept ${seen.join(" ")}`;
+  }
+  // A long list ends with the number of the others.
+  const [, named = ""] = /Kept .* public: (.*)/.exec(result.text.normalize()) ?? [];
+  for (const name of result.isOk && !/ and \d+ more$/.test(named) ? seen : []) {
+    if (isPublic(name, after) && !named.includes(JSON.stringify(name))) {
+      yield `the deploy does not say that ${name} stays public`;
+    }
   }
 }

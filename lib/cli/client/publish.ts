@@ -35,16 +35,18 @@ export async function publishPreview(
   const records = await context.ask((client) => collectFiles(client.list(folder, { readers: before })));
   let gone = new Set(files.filter(({ sha256 }) => sha256 === undefined).map(({ name }) => name));
   const deleted = records.filter(({ name }) => gone.has(name));
+  // A line with the content that its file has only changes the record.
+  const contents = new Map(records.map(({ name, sha256 }) => [name, sha256]));
+  const written = files.filter(({ name, sha256 }) => !gone.has(name) && sha256 !== contents.get(name));
   if (dryRun) {
     const planned = printPlanned(context, [
-      ...files.filter(({ name }) => !gone.has(name)).map(({ name, size }) => ({ type: "put", name, size } as const)),
+      ...written.map(({ name, size }) => ({ type: "put", name, size } as const)),
       ...deleted.map(({ name }) => ({ type: "delete", name } as const)),
     ]);
     return { exitCode: exitCode.done, json: { command: "publish", id: short, ...planned } };
   }
   const known = { deleted, ringFiles: records.length, localFiles, status };
   if (!yes) confirmDrastic(known, { source: "the preview", notDone: "published" });
-  const written = files.filter(({ name }) => !gone.has(name));
   const added = written.filter(({ replaces }) => replaces === "");
   const formerNames = await findRenamed({
     added: added.map(({ name, size = 0, sha256 }) => ({ name, size, hash: () => sha256 })),
@@ -73,9 +75,14 @@ export async function publishPreview(
       outcome: { exitCode: exitCode.done, json },
       names: [folder],
       deleted,
-      hasChanged: files.length > 0,
+      hasChanged: put.length + gone.size > 0,
       hasReplaced: replaced > 0,
-      question: { before, formerNames, places: written.flatMap(({ name }) => placeOf(name) ?? []), ruled },
+      question: {
+        before,
+        formerNames,
+        places: files.flatMap(({ name, sha256 }) => sha256 ? placeOf(name) ?? [] : []),
+        ruled,
+      },
     });
   } catch (error) {
     if (!(error instanceof ChangedError)) throw error;

@@ -27,7 +27,7 @@ export const detailFlags: readonly DetailFlag[] = [
   { name: "no-delete", formerly: "keep", help: "delete nothing", needs: ["sync"] },
   {
     name: "delete-private",
-    help: "also delete private files, and those of mirrors, links and programs",
+    help: "also delete private files, and those of other deploys and programs",
     needs: ["sync"],
     excludes: ["no-delete"],
   },

@@ -48,7 +48,8 @@ export async function closeProgramData(backend: Backend, write: ProgramWrite): P
   // A repository among other files has only private subfolders. Its `config` is beside them.
   const isLoneConfig = !isForState && !isInPrivate && await folders.find(`${folderAbove(ask.item)}keys/`) !== undefined;
   if (!isForState && !isLoneConfig) return write;
-  return { ask: { ...ask, more: withFacts(ask.more, { acl: "private" }) }, options: { ...options, setsAcl: true } };
+  const more = withFacts(ask.more, { acl: "private", putBy: factOf(ask, "putBy") ?? "program" });
+  return { ask: { ...ask, more }, options: { ...options, setsAcl: true } };
 }
 
 function isState({ item, body }: PutRequest): boolean {

@@ -120,8 +120,8 @@ export interface Facts {
   /** The content type as a client of S3 has sent it, if HTTP sends another, such as with `charset=utf-8`. */
   readonly type?: string | undefined;
   /** The kind of writer that the file belongs to (`lib/files/access/put_by.ts`). A deploy deletes only its own files. */
-  readonly putBy?: "sync" | "mirror" | "link" | undefined;
-  /** With `putBy: "sync"`: the depth of the folder that was deployed; 0 for the whole ring, 1 for a folder at the top. */
+  readonly putBy?: "sync" | "mirror" | "link" | "program" | undefined;
+  /** With `putBy: "sync"`: the depth of the last deploy that had it; 0 for the whole ring, 1 for a folder at the top. */
   readonly deployDepth?: number | undefined;
   /** Only in a marker: whether a mirror, a link or a program has made its folder (`isClaiming` in `marker.ts`). */
   readonly claimed?: boolean | undefined;
@@ -171,7 +171,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     sum: readSum,
     since: readCount,
     type: readText,
-    putBy: oneOf(["sync", "mirror", "link"] as const),
+    putBy: oneOf(["sync", "mirror", "link", "program"] as const),
     deployDepth: readCount,
     claimed: readBoolean,
     executable: readTrue,

@@ -210,7 +210,8 @@ export class SiteChanges {
       const { stamp, undoes } = (refusalToWrite && factOf(file, "restores")) ?? {};
       // An undo may change who reads other folders.
       if (stamp ?? undoes) return { status: 403, error: "An undo needs the ring's secret" };
-      if (refusalToWrite && isUploaded && sha256 !== undefined && findStaged(sha256) === undefined) {
+      const needsUpload = refusalToWrite && isUploaded && sha256 !== undefined && !this.#hasContent(file);
+      if (needsUpload && findStaged(sha256) === undefined) {
         return { status: 409, error: `Upload the content of ${quoteText(name)} first` };
       }
       const error = `${quoteText(name)} belongs to the ring itself`;
@@ -303,6 +304,12 @@ export class SiteChanges {
       return { ...changeAnswer, ...refusal, refused };
     }
     return undefined;
+  }
+
+  /** Whether the file of a line has its content already, so that only its facts change. */
+  #hasContent({ name, sha256 }: ListedFile): boolean {
+    const record = this.#names.look(name);
+    return record !== undefined && !record.deleted && record.sha256 === sha256;
   }
 
   /** Whether the ring has no file of this name yet. */

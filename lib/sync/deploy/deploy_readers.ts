@@ -7,11 +7,13 @@ import type { Remote } from "../../client/remote.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { folderAbove, isWithin } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import type { Privacy } from "../../ring/status_answer.ts";
 import { addMounted, askReaders, type ReadersQuestion, ruledFolders } from "../access/readers_report.ts";
 import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { readPasswords } from "../folder/site_rule_files.ts";
-import type { SyncPlan } from "../plan.ts";
+import { LocalError } from "../local_error.ts";
+import { findMissing, type SyncPlan } from "../plan.ts";
 import type { Report } from "../report.ts";
 import { factsChangeOf, isUpload, type Step } from "../send/step.ts";
 import { countText, namesText } from "../words.ts";
@@ -24,15 +26,17 @@ interface PlannedDeploy {
   readonly found: Pick<LocalFiles, "files" | "places">;
   /** The files that it spares (`spared_files.ts`). */
   readonly spared: readonly FileRecord[];
-  /** The readers of the files in its folder. */
+  /** All files of the ring in its folder, and their readers. */
+  readonly listed: readonly FileRecord[];
   readonly before: ReaderMap;
-  /** Whether all its files change at one moment. */
-  readonly isWhole: boolean;
+  readonly privacy: Privacy;
+  /** Whether it can change the record of a file without an upload, at the same moment as its files. */
+  readonly canRewrite: boolean;
 }
 
 /** The changes of readers that a deploy is expected to cause. */
 export interface DeployReaders {
-  /** Makes spared files private that lose their password: they are no part of the site that is opened. */
+  /** Makes kept files private that lose their password: they are no part of the site that is opened. */
   readonly steps: readonly Step[];
   /** The files that lose their password. */
   readonly losingPassword: readonly string[];
@@ -42,15 +46,26 @@ export interface DeployReaders {
   readonly question: ReadersQuestion;
 }
 
-/** Forecasts who can read which files after a deploy. */
+/**
+ * Forecasts who can read which files after a deploy.
+ *
+ * @throws {LocalError} If a file that the deploy keeps would become public, and cannot be closed.
+ */
 export async function planReaders(
   remote: Remote,
-  { plan: { steps, deleted }, found, spared, before, isWhole }: PlannedDeploy,
+  { plan: { steps, deleted }, found, spared, listed, before, privacy, canRewrite }: PlannedDeploy,
 ): Promise<DeployReaders> {
   const opened = new Set(await findLosingPassword(remote, steps));
-  // A key would have to upload these files again.
-  const canClose = isWhole && (await remote.connectOptions()).secret?.user === undefined;
-  const closed = spared.filter(({ name }) => canClose && opened.has(name.normalize()));
+  // In a ring with a site folder, a password protects an address, and no file is private by itself.
+  const records = privacy.site === undefined ? listed.filter(({ name }) => opened.has(name.normalize())) : [];
+  const closed = findMissing({ files: found.files, records, isKept: () => false });
+  if (closed.length > 0 && !canRewrite) {
+    throw new LocalError(
+      `Nothing was synced, as files that the deploy keeps would lose their password${
+        namesText(closed.map(({ name }) => name))
+      }. Close them with \`ring private\` first, or update the servers`,
+    );
+  }
   for (const { name } of closed) opened.delete(name.normalize());
   const uploads = steps.filter(isUpload);
   const added = uploads.filter(({ replaces }) => replaces === "").map((file) => ({

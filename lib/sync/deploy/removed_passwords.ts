@@ -32,9 +32,10 @@ export async function findLosingPassword(remote: Remote, pending: readonly Pendi
     const old: Headers = new Map(read.entries().filter(([, one]) => one.hasPasswords));
     if (old.size === 0) return [];
     const folder = commonName([...old.keys()]).replace(/[^/]*$/, "");
-    // Private places, and the passwords of folders above this one.
+    // Private places, and the passwords of folders above this one. A key would get those of this folder, too.
     const places = new Set<string>();
-    const records = await collectFiles(client.list(folder, { places }));
+    const records = await collectFiles(client.list(folder, client.secret?.user === undefined ? { places } : {}));
+    const acls = new Map(records.map((record) => [record.name.normalize(), factOf(record, "acl")]));
     const names = new Set(records.map(({ name }) => name.normalize()));
     const headers = await readHeaders(client, records);
     for (const { name: given, path } of pending) {
@@ -46,10 +47,11 @@ export async function findLosingPassword(remote: Remote, pending: readonly Pendi
       headers.set(name, new SiteHeaders(decodeRules(await Deno.readFile(path))));
     }
     const opened = [...names].filter((name) =>
-      !isHeadersFile(name) && hasPassword(name, old) && !hasPassword(name, headers) &&
-      !places.values().some((place) => isWithin(name, place))
+      !isHeadersFile(name) && hasPassword(name, old) && !hasPassword(name, headers)
     );
-    return await findPublic(client, opened);
+    const plain = opened.filter((name) => !acls.get(name) && !places.values().some((place) => isWithin(name, place)));
+    // A file that was opened by its name is public in a private place, too.
+    return [...await findPublic(client, plain), ...opened.filter((name) => acls.get(name) === "public-read")];
   });
 }
 

@@ -1,27 +1,36 @@
 /**
- * Spared files. There is one rule: in a claimed place, a deploy deletes only what a deploy of the same folder has put.
+ * Spared files: those that a deploy leaves in the ring although its local folder lacks them.
  *
- * A file or a folder is claimed if it is private, or if a mirror, a link or a program has made it. The marker of a folder
- * records that (`isClaiming`). A folder without a marker is claimed by the files in it: mirrors mark only their own
- * folder, and older releases have marked fewer.
+ * The record of a file names the last deploy that had it, also unchanged ({@linkcode planRemembering}). A deploy deletes
+ * its own files everywhere, and all others unless their place is claimed:
  *
- * The privacy of a whole ring claims nothing: its site is private, too.
+ * - The folder of an inner deploy is claimed.
+ * - In the site's folder, only the folder of a mirror is claimed besides that.
+ * - Elsewhere, all that is private is claimed, and all that a mirror, a link or a program has made. The marker of a folder
+ *   records that (`isClaiming`). A folder without a marker is claimed by the files in it: mirrors mark only their own
+ *   folder, and older releases have marked fewer.
  */
 import type { RingClient } from "../../client/client.ts";
+import type { ReaderMap } from "../../client/reader_map.ts";
 import { isClaiming, markerNameOf } from "../../protocol/own_files/marker.ts";
 import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
-import { factOf } from "../../protocol/records/facts.ts";
-import { foldersAbove, foldersOf } from "../../protocol/records/name.ts";
+import { factOf, factsBytesMax } from "../../protocol/records/facts.ts";
+import { foldersAbove, foldersOf, isLongerThan } from "../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
 import { repositoryOf, repositoryParts } from "../../protocol/records/program_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import type { Privacy } from "../../ring/status_answer.ts";
+import type { Selection } from "../folder/selection.ts";
+import { deployFacts } from "../plan.ts";
 import type { Report } from "../report.ts";
-import { countText } from "../words.ts";
+import { type Copy, factsChangeOf } from "../send/step.ts";
+import { countText, namesText, numberText } from "../words.ts";
 
 /** The folder of the ring that a deploy changes. */
 export interface DeployedFolder {
   /** Empty for all files, or with a slash at its end. */
   readonly prefix: string;
+  readonly privacy: Privacy;
   /** All its files. */
   readonly listed: readonly FileRecord[];
   /** The result of {@linkcode listMarkers}. */
@@ -38,45 +47,64 @@ export async function listMarkers(client: RingClient, prefix: string): Promise<r
   return markers;
 }
 
-/** The claimed files and folders that a deploy meets. */
-export class ClaimedPlaces {
-  readonly #places = new Set<string>();
-  readonly #prefix: string;
+/** Whether a folder is the site's folder of its ring, or is in it. */
+export function isInSite(prefix: string, { site }: Privacy): boolean {
+  return site !== undefined && prefix.normalize().startsWith(site);
+}
 
-  constructor({ prefix, listed, markers }: DeployedFolder) {
-    this.#prefix = prefix.normalize();
-    const places = markers.filter(isClaiming).flatMap(({ name }) => placeOf(name) ?? []);
-    // git makes only the inner folders of a bare repository that somebody has uploaded.
-    const bare = places.flatMap(foldersAbove).filter((folder) => folder.endsWith(".git/"));
-    for (const place of [...places, ...bare]) this.#places.add(place.normalize());
-    for (const record of listed) {
-      for (const place of placesClaimedBy(record)) this.#places.add(place.normalize());
-    }
-  }
-
-  /** Whether the deploy must leave a file that its local folder lacks. */
-  spares(record: FileRecord): boolean {
+/** Returns a test for the files that the local folder lacks: whether the deploy must leave one. */
+export function spareRule(
+  folder: DeployedFolder,
+  { selection, deletesClaimed }: {
+    readonly selection: Pick<Selection, "isIgnored" | "isKept">;
+    /** `--delete-private` */
+    readonly deletesClaimed: boolean;
+  },
+): (record: FileRecord) => boolean {
+  const { prefix, privacy } = folder;
+  const [depth, { length }] = [foldersOf(prefix).length, prefix.normalize()];
+  const isSite = isInSite(prefix, privacy);
+  const places = [...innerDeploys(folder), ...isSite ? mirroredFolders(folder) : madePlaces(folder)];
+  const claimed = new Set(places.map((place) => place.normalize()));
+  return (record) => {
     const name = record.name.normalize();
-    const places = [...foldersAbove(name), name].filter((place) => this.#places.has(place));
-    // A mounted bucket does not store who has put a file. There, the folder that the user has named is the deploy's.
-    if (factOf(record, "mounted")) return places.some((place) => this.#isInside(place));
-    const isOwn = (deployDepthOf(record) ?? Infinity) <= foldersOf(this.#prefix).length;
-    return places.length > 0 && !isOwn;
-  }
+    if (selection.isIgnored(name)) return true;
+    if ((deployDepthOf(record) ?? Infinity) <= depth) return false;
+    const above = [...foldersAbove(name), name].filter((place) => claimed.has(place));
+    // A mounted bucket does not store who has put a file. There, too, the folder that the user has named is the deploy's.
+    const isClaimed = isSite || factOf(record, "mounted")
+      ? above.some((place) => place.length > length)
+      : above.length > 0 || privacy.isPrivate === true;
+    // No local folder uploads a file such as `.env` by default, so its absence says nothing.
+    return isClaimed ? !deletesClaimed : !isSite && selection.isKept(name);
+  };
+}
 
-  /** Returns a test for names: whether one is in a claimed folder that the local `files` lack altogether. */
-  inAbsentFolder(files: readonly { readonly name: string }[]): (name: string) => boolean {
-    if (this.#places.size === 0) return () => false;
-    const present = new Set(files.values().flatMap(({ name }) => foldersAbove(name.normalize())));
-    return (name) =>
-      foldersAbove(name.normalize()).some((folder) =>
-        this.#isInside(folder) && this.#places.has(folder) && !present.has(folder)
-      );
-  }
+/** The folders of the deploys within this one. */
+function innerDeploys({ prefix, listed }: DeployedFolder): readonly string[] {
+  const { length } = foldersOf(prefix);
+  return listed.flatMap((record) => {
+    const depth = deployDepthOf(record) ?? 0;
+    return depth > length ? foldersAbove(record.name)[depth - 1] ?? [] : [];
+  });
+}
 
-  #isInside(place: string): boolean {
-    return place.length > this.#prefix.length;
-  }
+/** The folders that mirrors have marked. Without such a marker, each folder with a mirror's file may be the mirror's. */
+function mirroredFolders({ listed, markers }: DeployedFolder): readonly string[] {
+  const isOfMirror = (record: FileRecord) => putByOf(record) === "mirror";
+  const marked = new Set(markers.filter(isOfMirror).flatMap(({ name }) => placeOf(name.normalize()) ?? []));
+  const unmarked = listed.filter(isOfMirror).map(({ name }) => foldersAbove(name.normalize())).filter((folders) =>
+    !folders.some((folder) => marked.has(folder))
+  );
+  return [...marked, ...unmarked.flat()];
+}
+
+/** The files and folders that are private, or that a mirror, a link or a program has made. */
+function madePlaces({ listed, markers }: DeployedFolder): readonly string[] {
+  const marked = markers.filter(isClaiming).flatMap(({ name }) => placeOf(name) ?? []);
+  // git makes only the inner folders of a bare repository that somebody has uploaded.
+  const bare = marked.flatMap(foldersAbove).filter((folder) => folder.endsWith(".git/"));
+  return [...marked, ...bare, ...listed.flatMap(placesClaimedBy)];
 }
 
 /** The places that a file claims: itself, or folders above it. */
@@ -87,22 +115,49 @@ function placesClaimedBy(record: FileRecord): readonly string[] {
   if (factOf(record, "mounted")) return [];
   const putBy = putByOf(record);
   // Only S3 stores an entity tag.
-  const isMade = putBy === undefined ? factOf(record, "etag") !== undefined : putBy !== "sync";
+  const isMade = putBy === undefined ? factOf(record, "etag") !== undefined : putBy === "mirror" || putBy === "link";
   if (isMade) return name.includes("/") ? foldersAbove(name) : [name];
-  return factOf(record, "acl") === "private" ? [name] : [];
+  return putBy === "program" || factOf(record, "acl") === "private" ? [name] : [];
 }
 
-/** Says how many files were spared, and with `isVerbose` which. Returns their names for `--json`. */
+/**
+ * The steps that note a deploy in the records of the unchanged files that it has `adopted`. Their contents, dates and
+ * readers stay, so an undo has nothing to take back.
+ */
+export function planRemembering(
+  adopted: readonly FileRecord[],
+  { prefix, privacy }: Pick<DeployedFolder, "prefix" | "privacy">,
+): readonly Copy[] {
+  // A ring with a site folder refuses marks.
+  const marks = privacy.site === undefined ? {} : { acl: undefined, aclFrom: undefined };
+  return adopted.map((record) =>
+    factsChangeOf(record, { ...deployFacts(prefix), staysPrivate: factOf(record, "staysPrivate"), ...marks })
+  ).filter(({ content }) => !isLongerThan(content.more ?? "", factsBytesMax));
+}
+
+/** Says how many files were spared, and names the public ones; with `isVerbose` all. Returns their names for `--json`. */
 export function reportSpared(
   report: Report,
-  { spared, isVerbose }: { readonly spared: readonly FileRecord[]; readonly isVerbose: boolean },
+  { spared, readers, isVerbose }: {
+    readonly spared: readonly FileRecord[];
+    readonly readers: ReaderMap;
+    readonly isVerbose: boolean;
+  },
 ): { readonly kept?: readonly string[] } {
   if (spared.length === 0) return {};
   const kept = spared.map(({ name }) => name);
   for (const name of isVerbose ? kept : []) report.print(`kept ${name}`);
+  // Only a few names are shown, and those of other deploys are the least surprising.
+  const { true: deployed = [], false: others = [] } = Object.groupBy(
+    spared.filter(({ name }) => !readers.isClosed(name)),
+    (record) => `${putByOf(record) === "sync"}` as const,
+  );
+  const open = [...others, ...deployed].map(({ name }) => name);
+  const verb = open.length === 1 ? "is" : "are";
   report.remarkOnce(
-    `Kept ${countText(kept.length, ["file that is", "files that are"])} private, or from a ` +
-      `mirror, a link or a program${isVerbose ? "" : "; --verbose lists them"}`,
+    `Kept ${countText(kept.length, ["file that is", "files that are"])} no part of this deploy` +
+      (isVerbose ? "" : "; --verbose lists them") +
+      (open.length > 0 && readers.isKnown ? `. ${numberText(open.length)} ${verb} public${namesText(open)}` : ""),
   );
   return { kept };
 }

@@ -20,6 +20,7 @@ import { LocalError } from "../local_error.ts";
 import { areInBucket, urlOf } from "../places.ts";
 import { findPrivateAbove, findPublic } from "../public_places.ts";
 import type { Report } from "../report.ts";
+import { isInSite } from "../deploy/spared_files.ts";
 import { claimFolder } from "../send/marked_folders.ts";
 import { assertHasSecret, assertKeepsPrivate } from "../send/private_places.ts";
 import { shellWord } from "../words.ts";
@@ -130,6 +131,8 @@ export async function preparePlace(
   if (areInBucket([{ name: prefix }], status.mounts)) {
     throw new LocalError(`Cannot mirror ${prefix}: its files are in a bucket, which keeps no versions`);
   }
+  // In the site's folder, only this marker tells a deploy where the folder of a mirror begins.
+  const needsMarker = isNew || (before === undefined && isInSite(prefix, status));
   await context.another(`private ${prefix}`).ask(async (client) => {
     if (isPrivate) {
       assertHasSecret(client);
@@ -140,7 +143,7 @@ export async function preparePlace(
         const other = before === undefined ? "; or choose another folder with --to NAME/" : "";
         throw new LocalError(`${publicText(prefix)}${other}`);
       }
-    } else if (isNew && !dryRun && prefix !== "") await claimFolder(client, prefix);
+    } else if (needsMarker && !dryRun && prefix !== "") await claimFolder(client, prefix, { mirrored: true });
     const readers = new ReaderMap();
     await client.list(prefix, { readers }).next();
     const visitors = readers.places.get(prefix.normalize());

@@ -55,8 +55,8 @@ export async function moveMarked(
 }
 
 /** Marks a folder, so that deploys delete only their own files in it. Returns `false` if the ring refuses that. */
-export function claimFolder(client: RingClient, folder: string): Promise<boolean> {
-  const empty = { size: 0, body: new Uint8Array(), replaces: "" };
+export function claimFolder(client: RingClient, folder: string, { mirrored = false } = {}): Promise<boolean> {
+  const empty = { size: 0, body: new Uint8Array(), replaces: "", mirrored };
   return isDone(client.put(markerNameOf(folder), empty));
 }
 

@@ -65,9 +65,8 @@ function planDeploy({ id, to, changed, same, keeps, deletesPrivate }: Deploy & {
   // The folder of another site stays, unless the local folder has it, too.
   const isOtherSite = (name: string) =>
     setup.hasDomain && to === "" && isWithin(name, site.folder) && !names.some((own) => isWithin(own, site.folder));
-  const missing = deletionsAt(files, to).filter(({ name }) =>
-    !keeps && isInDeploy(name, to) && !isOtherSite(name) && !paths.has(name)
-  );
+  const lacking = deletionsAt(files, to).filter(({ name }) => isInDeploy(name, to) && !paths.has(name));
+  const missing = lacking.filter(({ name }) => !keeps && !isOtherSite(name));
   const { deleted, spares } = deletesPrivate ? { deleted: missing, spares: [] } : planDeletions(missing, { scene, to });
   const stored = [...paths].map(([name, { content }]): Write => ({ name, content, putBy: `deploy ${to}` })).filter((
     { name, content },
@@ -79,7 +78,9 @@ function planDeploy({ id, to, changed, same, keeps, deletesPrivate }: Deploy & {
     const flags = keeps ? ["--keep"] : deletesPrivate ? ["--delete-private"] : [];
     return ["sync", `site${id}/`, "--yes", ...to ? ["--to", to] : [], ...flags];
   };
-  return { writes: [...deleted, ...stored] satisfies Write[], spares, prepare };
+  const unchanged = names.filter((name) => !stored.some((write) => write.name === name));
+  const deployed = { to, same: unchanged, spares, lacks: lacking.map(({ name }) => name) };
+  return { writes: [...deleted, ...stored] satisfies Write[], deployed, prepare };
 }
 
 /** Deploys a folder. */
@@ -89,9 +90,9 @@ export const sync: StepKind<Deploy> = {
   plan(step, scene) {
     const deploy = planDeploy(step, scene);
     if (deploy === undefined) return undefined;
-    const { writes, spares, prepare } = deploy;
+    const { writes, deployed, prepare } = deploy;
     const mustSucceed = areUnhindered(writes, { scene, places: [`${step.to}x`] });
-    return { writes, spares, mustSucceed, run: () => scene.actor.ring(...prepare()) };
+    return { writes, deployed, mustSucceed, run: () => scene.actor.ring(...prepare()) };
   },
 };
 
@@ -111,7 +112,8 @@ export const preview: StepKind<Deploy> = {
         const writes: readonly Write[] = deploy.writes;
         const deleted = writes.filter(({ content }) => !content);
         const earlier = writes.some(({ name }) => leafOf(name) === "_headers") ? [...model.files.values()] : [];
-        model.previews.set(step.id, { hash, to: step.to, lines: model.linesOf(writes), deleted, earlier });
+        const same = deploy.deployed.same.flatMap((name) => model.files.get(name) ?? []);
+        model.previews.set(step.id, { hash, to: step.to, lines: model.linesOf(writes), deleted, same, earlier });
         return result;
       },
     };
@@ -139,6 +141,10 @@ export const publish: StepKind<{ readonly step: number; readonly via: "cli" | "p
             putBy: `deploy ${preview.to}`,
           })),
         ],
+        deployed: {
+          to: preview.to,
+          same: preview.same.filter((file) => model.files.get(file.name) === file).map(({ name }) => name),
+        },
         run: () =>
           via === "cli"
             ? actor.ring("publish", preview.hash.slice(0, 12), "--yes")
@@ -163,7 +169,7 @@ export const download: StepKind<Route> = {
       const got = await actor.ring("get", place, "-o", `copy${id}/`);
       return got.isOk ? await actor.ring("sync", `copy${id}/`, "--to", to, "--keep") : got;
     };
-    return { writes, run, mayClose: true };
+    return { writes, deployed: { to, same: writes.map(({ name }) => name) }, run, mayClose: true };
   },
 };
 

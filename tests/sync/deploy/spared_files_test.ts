@@ -49,7 +49,7 @@ testAsOwner("a deploy spares what is private, or from a mirror or a link, and sa
   for (const flag of [" --dry-run", " --preview", ""]) {
     const { json, output } = await owner.run(`sync ~/site/${flag}`);
     assertEquals([json.kept, (json.deleted as string[]).toSorted().join(" ")], [kept, deleted]);
-    assertMatch(output, /^Kept 9 files that .*; --verbose lists them$/m);
+    assertMatch(output, /^Kept 9 files that .*; --verbose lists them\. 5 are public: "-older.txt", /m);
     assert(!output.includes("family/") && !output.includes("ring delete"), output);
   }
   const { output } = await owner.run("sync ~/site/ --verbose");
@@ -167,7 +167,7 @@ const fates: readonly [what: string, left: string[], act: (owner: Owner) => Prom
     await owner.run("purge docs/a.txt");
     await owner.run("restore / --from ~/backup");
   }],
-  ["a download that is deployed", ["docs/a.txt"], async (owner) => {
+  ["a deploy that had it unchanged", [], async (owner) => {
     await owner.run("get / -o ~/all");
     await owner.run("sync ~/all/");
   }],
@@ -212,13 +212,94 @@ testAsOwner("a key for deploys spares the same files", async (owner) => {
   assertEquals(await owner.names(), ["www/family/a.txt", "www/index.html"]);
 });
 
-testAsOwner("in a private ring, a deploy deletes its own files", async (owner) => {
+testAsOwner("in a private ring, a deploy deletes only its own files", async (owner) => {
   owner.save({ "site/index.html": "", "site/old/a.html": "" });
+  await putAs(owner, "tax.txt", "put");
   await owner.run("sync ~/site/");
   owner.save({ "site/old": undefined });
-  await owner.run("sync ~/site/");
-  await owner.assertFiles({ private: ["index.html"] });
+  assertMatch((await owner.run("sync ~/site/")).output, /^Kept 1 file .* lists them$/m);
+  await owner.assertFiles({ private: ["index.html", "tax.txt"] });
 }, { web: { isPrivate: true } });
+
+for (const way of ["the secret", "a key", "a preview"]) {
+  testAsOwner(`a deploy with ${way} remembers the files that it had unchanged`, async (owner) => {
+    await owner.send({ method: "MKCOL", target: "/www/" });
+    for (const name of ["ada", "bob", "other"]) await owner.send({ method: "PUT", target: `/www/${name}`, body: name });
+    owner.save({ "site/ada": "ada", "site/bob": "bob" });
+    if (way === "a key") owner.logIn(await owner.addKey({ name: "deploy", write: ["www/"], read: [] }));
+    const deploy = async () => {
+      const outcome = await owner.run(`sync ~/site/ --to www/${way === "a preview" ? " --preview" : ""}`);
+      return way === "a preview" ? await owner.run(`publish ${outcome.json.id}`) : outcome;
+    };
+    const list = () => owner.context().ask((client) => Array.fromAsync(client.list("www/")));
+    assertEquals((await deploy()).json.files, []);
+    const remembered = await list();
+    await deploy();
+    assertEquals(await list(), remembered);
+    owner.save({ "site/bob": undefined });
+    assertEquals((await deploy()).json.deleted, ["www/bob"]);
+    assertEquals(await owner.names(), ["www/ada", "www/other"]);
+  });
+}
+
+testAsOwner("the unchanged files of a deploy keep their readers, and are no part of its undo", async (owner) => {
+  owner.save({ "site/closed.txt": "1", "site/box/open.txt": "2", "site/box/a.txt": "3", "site/index.html": "4" });
+  await owner.run("put ~/site/");
+  for (const line of ["private closed.txt box/", "public box/open.txt"]) await owner.set(line);
+  owner.save({ "site/index.html": "new" });
+  const readers = { private: ["box/a.txt", "closed.txt"], public: ["box/open.txt", "index.html"] };
+  await owner.run("sync ~/site/");
+  await owner.assertFiles(readers);
+  assertEquals((await owner.run("undo")).output.match(/\w+\.(txt|html)/g)?.slice(), ["index.html", "index.html"]);
+  await owner.assertFiles(readers);
+});
+
+testAsOwner("a deploy deletes its own hidden files, and names the others and the ignored ones", async (owner) => {
+  owner.save({ "site/index.html": "", "site/.env": "A=1", "site/.git/HEAD": "", "site/draft.html": "" });
+  await owner.run("sync ~/site/ --all");
+  await putAs(owner, ".htpasswd", "put");
+  owner.save({ "site/.env": undefined, "site/.git": undefined, "site/draft.html": undefined });
+  owner.save({ "site/.ringignore": "draft.html" });
+  assertStringIncludes((await owner.run("sync ~/site/")).output, '2 are public: ".htpasswd", "draft.html"');
+  assertEquals(await owner.names(), [".htpasswd", "draft.html", "index.html"]);
+});
+
+testAsOwner("a deploy spares the folder of an inner deploy, also of one that has changed nothing", async (owner) => {
+  owner.save({ "site/index.html": "", "site/docs/a.html": "a", "manual/a.html": "a" });
+  await owner.run("sync ~/site/");
+  await owner.run("sync ~/manual/ --to docs/");
+  await putAs(owner, "docs/b.pdf", "put");
+  owner.save({ "site/docs": undefined });
+  assertEquals((await owner.run("sync ~/site/")).json.kept, ["docs/a.html", "docs/b.pdf"]);
+  assertEquals((await owner.run("sync ~/manual/ --to docs/")).json.deleted, ["docs/b.pdf"]);
+  assertEquals((await owner.run("sync ~/site/ --delete-private")).json.deleted, ["docs/a.html"]);
+});
+
+testAsOwner("a deploy spares a state of Terraform, also after it was opened and saved again", async (owner) => {
+  const save = () => owner.send({ method: "PUT", target: "/a.tfstate", body: "{}" });
+  await save();
+  await owner.set("public a.tfstate");
+  await save();
+  await moveFiles(owner.context(), { from: "a.tfstate", to: "state" });
+  owner.save({ "site/index.html": "" });
+  assertEquals((await owner.run("sync ~/site/")).json.kept, ["state"]);
+});
+
+for (const flag of ["", " --no-delete"]) {
+  testAsOwner(`no kept file becomes public when a key removes its password with sync${flag}`, async (owner) => {
+    owner.save({ "site/_headers": password, "site/club/a.txt": "a" });
+    await owner.run("sync ~/site/ --to www/");
+    await putAs(owner, "www/club/inner/mine.txt", "mirror shared");
+    await putAs(owner, "www/club/.env", "put");
+    owner.save({ "site/_headers": "" });
+    owner.logIn(await owner.addKey({ name: "deploy", write: ["www/"], read: [] }));
+    await owner.run(`sync ~/site/ --to www/${flag}`);
+    await owner.assertFiles({
+      public: ["www/_headers", "www/club/a.txt"],
+      private: ["www/club/.env", "www/club/inner/mine.txt"],
+    });
+  });
+}
 
 testAsOwner("a preview cannot delete a folder that has become private since", async (owner) => {
   await putAs(owner, "family/a.txt", "put");
