@@ -262,6 +262,7 @@ export const quickFiles = {
   "sync/backup/backup_list_test.ts": () => import("./sync/backup/backup_list_test.ts"),
   "sync/backup/kept_backups_test.ts": () => import("./sync/backup/kept_backups_test.ts"),
   "sync/deploy/other_sites_test.ts": () => import("./sync/deploy/other_sites_test.ts"),
+  "sync/deploy/password_gaps_test.ts": () => import("./sync/deploy/password_gaps_test.ts"),
   "sync/deploy/site_folder_test.ts": () => import("./sync/deploy/site_folder_test.ts"),
   "sync/deploy/spared_files_test.ts": () => import("./sync/deploy/spared_files_test.ts"),
   "sync/folder/bucket_tags_test.ts": () => import("./sync/folder/bucket_tags_test.ts"),

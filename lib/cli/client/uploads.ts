@@ -183,8 +183,7 @@ export class Uploads {
   /** Reports the problems that were found in folders, and the rules of a site that will not work. */
   noteFound({ files, failures, skipped, excluded, places, moved = [] }: LocalFiles): void {
     this.#listed = { files, places, moved };
-    this.#warnings = [...findIgnoredLines(files), ...findUnmatched({ files, places })];
-    for (const sentence of this.#warnings) this.#context.note(sentence);
+    this.warn([...findIgnoredLines(files), ...findUnmatched({ files, places })]);
     for (const sentence of skipped) {
       this.#skipped.push(sentence);
       this.#context.note(sentence);
@@ -192,6 +191,12 @@ export class Uploads {
     for (const { path, error } of failures) this.fail(error, { path });
     this.#excluded = excluded;
     for (const file of excluded) this.#skipped.push(exclusionSentence(file));
+  }
+
+  /** Prints warnings, and adds them to the result. */
+  warn(sentences: readonly string[]): void {
+    this.#warnings = [...this.#warnings, ...sentences];
+    for (const sentence of sentences) this.#context.note(sentence);
   }
 
   /** Reports that a file was not uploaded. */

@@ -30,7 +30,7 @@ import { andThen, type Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
 import { decodeRules, ruleBytesMax } from "../site/path_table.ts";
 import { Redirects, redirectsName } from "../site/redirects.ts";
-import { headersProblem, SiteHeaders } from "../site/site_headers.ts";
+import { headersProblem, headersTooLarge, SiteHeaders } from "../site/site_headers.ts";
 import type { Protection } from "./basic_auth.ts";
 import type { Version } from "./permission.ts";
 import { aclOf, deletedFoldersOf, PrivateFolders } from "./private_folders.ts";
@@ -320,7 +320,7 @@ export class SiteRules {
   }
 }
 
-/** Why a write is refused: the file is a `_headers` with passwords that protect nothing. */
+/** Why a write is refused: the file is a `_headers` that is too large, or has passwords that protect nothing. */
 export function refuseHeaders(
   backend: Pick<Backend, "openBody">,
   { name, sha256 = "", size = 0, body }: {
@@ -330,10 +330,13 @@ export function refuseHeaders(
     readonly body?: Uint8Array | undefined;
   },
 ): undefined | Promise<Refusal | undefined> {
-  if (!isHeadersFile(name) || size > ruleBytesMax) return undefined;
-  return (async () => {
+  if (!isHeadersFile(name)) return undefined;
+  const findProblem = async () => {
     const bytes = body ?? await readWhole(size, () => backend.openBody(sha256));
-    const problem = bytes && headersProblem(bytes);
+    return bytes && headersProblem(bytes);
+  };
+  return (async () => {
+    const problem = size > ruleBytesMax ? headersTooLarge : await findProblem();
     if (problem === undefined) return undefined;
     return { status: 409, error: `Cannot use ${quoteText(name)}. ${problem}` };
   })();

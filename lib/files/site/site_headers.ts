@@ -64,6 +64,8 @@ export class SiteHeaders {
   readonly #protected = new PathTable<Rule>();
   /** The last results of `find`, by path. */
   readonly #found = new BoundedMap<string, ReplyFields>(keptMax);
+  /** The paths of the rules that ask for a password. */
+  readonly protectedPaths: readonly string[];
   /** The lines that cannot be used. */
   readonly problems: readonly LineProblem[];
   /** Whether the text may have passwords, also in comments and in lines that cannot be used. */
@@ -78,6 +80,7 @@ export class SiteHeaders {
     // UTF-16 without a byte-order mark has zeros between the letters.
     this.hasPasswords = /basic[\W_]?auth/i.test(text.replaceAll("\0", ""));
     if (this.hasPasswords && text.includes("\0")) flaws.push({ line: 1, reason: notUtf8 });
+    const usable: Rule[] = [];
     let rule: Rule | undefined;
     /** Why the next lines may be meant for a path that is not known. */
     let lost: string | undefined = noPath;
@@ -88,6 +91,7 @@ export class SiteHeaders {
         const path = content.replace(/\s+#.*/, "");
         rule = { path, written: content, fields: new Map() };
         reason = this.#table.add(path, rule);
+        if (reason === undefined) usable.push(rule);
         lost = reason;
         isFlaw = /\sbasic[\W_]?auth\s*:/i.test(content);
         if (isFlaw) reason = "write the passwords into the next line";
@@ -104,6 +108,7 @@ export class SiteHeaders {
       problems.push({ line, reason });
       if (isFlaw) flaws.push({ line, reason });
     }
+    this.protectedPaths = usable.filter(({ users }) => users !== undefined).map(({ path }) => path);
     this.problems = problems;
     this.flaw = flaws[0];
   }
@@ -159,6 +164,9 @@ export class SiteHeaders {
 }
 
 const noPath = "there is no path above it";
+
+/** Explains why a `_headers` of more than `ruleBytesMax` is refused. */
+export const headersTooLarge = "It is larger than 1 MiB, so the servers could not read its passwords: make it shorter";
 
 /**
  * Explains in one sentence why a `_headers` is refused: it has passwords that protect nothing. `undefined` if it can be

@@ -3,7 +3,7 @@ import { guardAmong, readersAt } from "../../files/access/site_rules.ts";
 import { decodeRules, type LineProblem, ruleBytesMax } from "../../files/site/path_table.ts";
 import { Redirects, redirectsName } from "../../files/site/redirects.ts";
 import { installsWorker, isWorkerName } from "../../files/site/service_workers.ts";
-import { headersProblem, SiteHeaders } from "../../files/site/site_headers.ts";
+import { headersProblem, headersTooLarge, SiteHeaders } from "../../files/site/site_headers.ts";
 import { headersName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import type { Readers, SiteAddress } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
@@ -16,7 +16,7 @@ const scriptBytesMax = 16 * 1024 * 1024;
 /**
  * A sentence for each line that the servers will ignore.
  *
- * @throws {LocalError} If a `_headers` has passwords that would protect nothing.
+ * @throws {LocalError} If a `_headers` is too large, or has passwords that would protect nothing.
  */
 export function findIgnoredLines(files: readonly LocalFile[]): readonly string[] {
   return files.flatMap((file) => {
@@ -24,8 +24,8 @@ export function findIgnoredLines(files: readonly LocalFile[]): readonly string[]
     if (base !== headersName && base !== redirectsName) return [];
     const path = quoteText(file.path);
     const bytes = file.size > ruleBytesMax ? undefined : readFile(file.path);
-    const problem = bytes && base === headersName ? headersProblem(bytes) : undefined;
-    if (problem !== undefined) throw new LocalError(`Cannot upload ${path}. ${problem}`);
+    const problem = file.size > ruleBytesMax ? headersTooLarge : bytes && headersProblem(bytes);
+    if (base === headersName && problem !== undefined) throw new LocalError(`Cannot upload ${path}. ${problem}`);
     if (file.size > ruleBytesMax) {
       return [`The servers will ignore ${path}: it is larger than ${sizeText(ruleBytesMax)}`];
     }
@@ -74,16 +74,21 @@ export function hasServiceWorker(files: readonly LocalFile[]): boolean {
 /** Returns a function that finds the readers of a file by the `_headers` among these files; `undefined` for everybody. */
 export function readPasswords(files: readonly LocalFile[]): (name: string) => Readers | undefined {
   const rules = new Map<string, SiteHeaders>();
-  for (const { name, path, size } of files) {
-    const bytes = isHeadersFile(name) && size <= ruleBytesMax ? readFile(path) : undefined;
-    const headers = bytes && new SiteHeaders(decodeRules(bytes));
-    if (headers?.hasPasswords) rules.set(name.normalize(), headers);
+  for (const file of files) {
+    const headers = isHeadersFile(file.name) ? readHeaders(file) : undefined;
+    if (headers?.hasPasswords) rules.set(file.name.normalize(), headers);
   }
   const headersIn = (folder: string) => rules.get(folder + headersName);
   return (name) => {
     const guard = rules.size > 0 && guardAmong(name.normalize(), { headersIn, closed: undefined });
     return guard ? readersAt(guard) : undefined;
   };
+}
+
+/** Parses a local file as a `_headers`; `undefined` if it is too large, or cannot be read. */
+export function readHeaders({ path, size }: LocalFile): SiteHeaders | undefined {
+  const bytes = size <= ruleBytesMax ? readFile(path) : undefined;
+  return bytes && new SiteHeaders(decodeRules(bytes));
 }
 
 function readFile(path: string): Uint8Array | undefined {

@@ -1,0 +1,94 @@
+/** Finds passwords in an upload that protect less than their author probably thinks. They only lead to a warning. */
+import type { RingClient } from "../../client/client.ts";
+import type { Remote } from "../../client/remote.ts";
+import type { SiteHeaders } from "../../files/site/site_headers.ts";
+import { folderAbove, headersName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { findMeantAmong } from "../access/meant_place.ts";
+import type { LocalFile } from "../folder/local_files.ts";
+import { readHeaders, readPasswords } from "../folder/site_rule_files.ts";
+import { namesText } from "../words.ts";
+
+/** How many files of the ring are searched for one path of a rule. */
+const searchedMax = 1000;
+
+/** The names that a `_headers` gets by mistake, for example from an editor that adds `.txt`. */
+const likeHeaders = /(?:^|\/)_headers?(?:\.(?!(?:br|gz)$)\w+)*$/i;
+
+/** The end of the name of a page, and of the data that Next, Nuxt or SvelteKit write beside it. */
+const pageEnd = /(?:\/index)?\.html?$/;
+const dataEnd = /(?:\/(?:index|_payload|__data))?\.(?:txt|json|rsc|md)$/;
+
+/** The folders in which Next and Gatsby keep the data of pages. */
+const dataFolders = /(?<=^|\/)(?:_next\/data\/[^/]+\/|page-data\/)|\/page-data(?=\.json$)/g;
+
+/** A sentence for each such password among the local `files`. The upload deletes the files `deleted`. */
+export async function findPasswordGaps(
+  remote: Remote,
+  { files, deleted = [] }: {
+    readonly files: readonly LocalFile[];
+    readonly deleted?: readonly { readonly name: string }[];
+  },
+): Promise<readonly string[]> {
+  const sentences: string[] = [];
+  const gone = new Set(deleted.map(({ name }) => name.normalize()));
+  for (const file of files.filter(({ name }) => likeHeaders.test(name))) {
+    const headers = readHeaders(file);
+    if (headers === undefined || headers.protectedPaths.length === 0) continue;
+    const gaps = isHeadersFile(file.name)
+      ? await findGaps(remote, { headers, folder: folderAbove(file.name.normalize()), files, gone })
+      : [`protects no file, and is uploaded as plain text: rename the file to ${headersName}`];
+    sentences.push(...gaps.map((gap) => `A password in ${quoteText(file.path)} ${gap}`));
+  }
+  return sentences;
+}
+
+/** The ends of the sentences about the `_headers` in a folder of the ring. */
+async function findGaps(
+  remote: Remote,
+  { headers, folder, files, gone }: {
+    readonly headers: SiteHeaders;
+    readonly folder: string;
+    readonly files: readonly LocalFile[];
+    readonly gone: ReadonlySet<string>;
+  },
+): Promise<readonly string[]> {
+  const names = new Set(files.map(({ name }) => name.normalize()).filter((name) => name.startsWith(folder)));
+  const ruleOf = (name: string) => headers.protectionOf(`/${name.slice(folder.length)}`)?.path;
+  const findUnused = () => new Set(headers.protectedPaths).difference(new Set(names.values().map(ruleOf)));
+  const lacking = [...findUnused()].map((path) => folder + fixedStartOf(path));
+  const inRing = lacking.length === 0 ? [] : await remote.ask((client) => listStarts(client, lacking));
+  for (const name of inRing) if (!gone.has(name)) names.add(name);
+  const gaps = Array.from(findUnused(), (path) => {
+    const meant = findMeantAmong(fixedStartOf(path), names.values().map((name) => name.slice(folder.length)));
+    return `protects no file: ${path} matches none${meant === undefined ? "" : `; did you mean /${meant}?`}`;
+  });
+  const pages = names.values().filter((name) => pageEnd.test(name) && ruleOf(name) !== undefined);
+  const addresses = new Set(pages.map((name) => `/${name}`.replace(pageEnd, "")));
+  const passwordOf = readPasswords(files);
+  const twins = [...names].filter((name) =>
+    dataEnd.test(name) && addresses.has(`/${name.replace(dataFolders, "")}`.replace(dataEnd, "")) &&
+    passwordOf(name) === undefined
+  );
+  if (twins.length === 0) return gaps;
+  return [...gaps, `protects a page, but not its twin, which may have the same text${namesText(twins)}. Add a rule`];
+}
+
+/** The decoded path of a rule up to its first placeholder, without the slash at its beginning. */
+function fixedStartOf(path: string): string {
+  const [start = ""] = path.split(/\*|(?<=\/):/, 1);
+  return decodeURIComponent(start.slice(1)).normalize();
+}
+
+/** The first names in the ring that a rule with one of these fixed starts may match, and their twins. */
+async function listStarts(client: RingClient, starts: readonly string[]): Promise<readonly string[]> {
+  const names: string[] = [];
+  // Only the list of a mounted folder itself has its files.
+  for (const prefix of new Set(starts.flatMap((start) => [start, start.replace(/\/$|\.html?$/, "")]))) {
+    let count = 0;
+    for await (const { name } of client.list(prefix)) {
+      names.push(name.normalize());
+      if (++count === searchedMax) break;
+    }
+  }
+  return names;
+}

@@ -1,0 +1,62 @@
+/** Uploads warn of passwords that protect less than they seem to, and refuse a `_headers` that is too large. */
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { moveFiles } from "../../../lib/cli/client/move_command.ts";
+import { ruleBytesMax } from "../../../lib/files/site/path_table.ts";
+import { testAsOwner } from "../../cli/owner.ts";
+
+function rulesFor(...paths: readonly string[]): string {
+  return paths.map((path) => `${path}\n  Basic-Auth: ada:wonder\n`).join("");
+}
+
+/** The files of a site, the paths that have a password, and a part of the warning. */
+const sites: readonly [files: string, paths: string, warning: string | undefined][] = [
+  ["members/a.txt", "/members/*", undefined],
+  ["members/a.txt", "/Members/*", "protects no file: /Members/* matches none; did you mean /members/?"],
+  ["members/a.txt", "/members", "protects no file: /members matches none"],
+  ["café/a.txt", "/caf%C3%A9/*", undefined],
+  ["members.html members.txt", "/members/*", 'its twin, which may have the same text: "members.txt"'],
+  ["members.html members.txt", "/members/* /members.txt", undefined],
+  ["members/index.html members/_payload.json", "/members/", '"members/_payload.json"'],
+  ["a/b.html _next/data/x1/a/b.json", "/a/*", '"_next/data/x1/a/b.json"'],
+  ["a/index.html page-data/a/page-data.json", "/a/*", '"page-data/a/page-data.json"'],
+  ["members.html members.png other.txt", "/members", undefined],
+];
+
+for (const command of ["sync", "put"]) {
+  testAsOwner(`ring ${command} warns of a password that protects no file, or not the twin of a page`, async (owner) => {
+    for (const [files, paths, warning] of sites) {
+      owner.save(Object.fromEntries(files.split(" ").map((name) => [`site/${name}`, name])));
+      owner.save({ "site/_headers": rulesFor(...paths.split(" ")) });
+      const { output } = await owner.run(`${command} ~/site/ --dry-run`);
+      const warnings = output.split("\n").filter((line) => line.startsWith("A password in "));
+      assertEquals(warnings.map((line) => line.includes(warning ?? "")), warning ? [true] : [], output);
+      owner.save({ site: undefined });
+    }
+  });
+
+  testAsOwner(`ring ${command} warns of passwords in _headers.txt`, async (owner) => {
+    owner.save({ "site/_headers.txt": rulesFor("/a/*"), "site/a/b.txt": "" });
+    const { json } = await owner.run(`${command} ~/site/`);
+    assertStringIncludes(`${json.warnings}`, "protects no file, and is uploaded as plain text");
+  });
+}
+
+testAsOwner("a password may be for files that only the ring has, unless the deploy deletes them", async (owner) => {
+  await owner.send({ method: "PUT", target: "/a/b.txt", body: "b" });
+  owner.save({ "site/_headers": rulesFor("/a/*") });
+  assertEquals((await owner.run("put ~/site/_headers")).json.warnings, undefined);
+  assertStringIncludes(`${(await owner.run("sync ~/site/ --yes")).json.warnings}`, "protects no file");
+});
+
+testAsOwner("a _headers that is too large is refused, by commands and by the server", async (owner) => {
+  const body = "#".repeat(ruleBytesMax + 1);
+  owner.save({ "site/_headers": body });
+  for (const line of ["sync ~/site/", "put ~/site/"]) await assertRejects(() => owner.run(line), Error, "1 MiB");
+  assertEquals(await owner.send({ method: "PUT", target: "/_headers", body }), 409);
+  await owner.send({ method: "PUT", target: "/large", body });
+  for (const method of ["COPY", "MOVE"]) {
+    assertEquals(await owner.send({ method, target: "/large", headers: { Destination: "/_headers" } }), 409);
+  }
+  await assertRejects(() => moveFiles(owner.context(), { from: "large", to: "_headers" }), Error, "1 MiB");
+  assertEquals(await owner.names(), ["large"]);
+});
