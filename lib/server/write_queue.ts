@@ -148,7 +148,11 @@ export class WriteQueue {
   }
 
   #noteVersions(batch: readonly QueuedWrite[], outcomes: readonly WriteOutcome[]): void {
-    if (batch.some(({ write }) => write.listed !== undefined)) return this.#options.versions.noteChange();
+    if (batch.some(({ write }) => write.listed !== undefined)) {
+      // Readers see the files of a change before the disk has synced, and need its privacy at the same moment.
+      this.#options.activity.ownFiles++;
+      return this.#options.versions.noteChange();
+    }
     this.#options.versions.noteChange(
       batch.map(({ write: { record } }, index) => ({
         name: record.name,
