@@ -19,11 +19,13 @@ import type { ClientFile, NameOptions } from "../backend.ts";
 import type { FileChange, Refused } from "../change.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
+import { findProtection } from "./listed_readers.ts";
 import { findNewest } from "./newest_records.ts";
 import { withPermission } from "./permission.ts";
 import { aclOf } from "./private_folders.ts";
 import { withPutBy } from "./put_by.ts";
 import { isCovered, type ReaderFinder, rulesAfter } from "./readers.ts";
+import { SiteRules } from "./site_rules.ts";
 import { decodeWrite, type Write } from "./write_intent.ts";
 
 /** A change in a ring with a site folder. */
@@ -66,7 +68,7 @@ export async function planSiteChange(backend: Backend, change: SiteChange): Prom
     const { readers: _, ...stored } = withPermission(withPutBy(backend, write), { acl, was });
     lines.push(stored);
   }
-  const refusal = await findLostPassword(backend, change);
+  const refusal = await findLostPassword(backend, change) ?? await findClosedMeanwhile(backend, change);
   if (refusal !== undefined) return refusal;
   const cleared = await clearPublished(backend, files);
   return "status" in cleared ? cleared : lines.concat(cleared);
@@ -116,6 +118,21 @@ async function findLostPassword(backend: Backend, { files, privacy }: SiteChange
     if (readers === undefined || isCovered(readers, await rules.passwordOf(name))) continue;
     const error = `${quoteText(name)} has a password, and would lose it here: bring its _headers along`;
     return { status: 409, error };
+  }
+  return undefined;
+}
+
+/** Refuses the change of `ring site` if somebody has closed a file that it moves, or its folder, since its plan. */
+async function findClosedMeanwhile(backend: Backend, { files, privacy }: SiteChange): Promise<Refused | undefined> {
+  if (backend.privacy.now.site !== undefined) return undefined;
+  const [rules, after, turns] = [new SiteRules(backend), await rulesAfter(backend, files), new Turns()];
+  for (const { name } of files.filter(({ moved }) => moved)) {
+    if (turns.isOver) await turns.share();
+    const before = await findProtection(name, { backend, rules });
+    if (before === undefined) continue;
+    if ("detail" in before) return { status: before.status, error: before.detail };
+    if (isCovered({ users: before.users, place: name }, await after.passwordOf(privacy.site + name))) continue;
+    return { status: 412, error: `Somebody has closed ${quoteText(name)} in the meantime` };
   }
   return undefined;
 }

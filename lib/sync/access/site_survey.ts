@@ -7,7 +7,6 @@ import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { compareMembers } from "../../client/verification.ts";
 import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
-import { isClosing } from "../../protocol/own_files/marker.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
@@ -18,7 +17,7 @@ import type { SiteAddress, StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
 import { readMirrorList } from "../mirror/listed_mirrors.ts";
 import { readFile, unlessMissing } from "../ring_files.ts";
-import { folderOfMarker, type RingSurvey } from "./site_plan.ts";
+import type { RingSurvey } from "./site_plan.ts";
 
 /** How long to wait for a connection to another server, in milliseconds. */
 const connectMs = 10_000;
@@ -47,17 +46,18 @@ export async function askDomains(remote: Remote, status: StatusAnswer): Promise<
 /**
  * Lists all files with their readers.
  *
- * @throws {ChangedError} If somebody closes or opens a folder meanwhile. The change itself checks only its files.
+ * @throws {ChangedError} If somebody deletes a `_headers` meanwhile.
  */
 export async function surveyRing(
   client: RingClient,
   { status, domains }: { readonly status: StatusAnswer; readonly domains: readonly SiteAddress[] },
 ): Promise<RingSurvey> {
   const { mounts = [] } = status;
-  const earlier = await listMarkers(client);
   const readers = new ReaderMap();
-  const listed: FileRecord[][] = [];
-  for (const prefix of ["", ...mounts]) listed.push(await collectFiles(client.list(prefix, { readers })));
+  const listed = [await collectFiles(client.list("", { readers }))];
+  // The list of a mount names its keys again.
+  const { keys = [] } = readers;
+  for (const prefix of mounts) listed.push(await collectFiles(client.list(prefix, { readers })));
   if (!readers.isKnown) throw new RingError("unavailable", "The server cannot say who reads the files now; try again");
   if (readers.hasMoreKeys) {
     throw new LocalError("There are too many keys and links to check: remove some that `ring key list` shows");
@@ -75,18 +75,10 @@ export async function surveyRing(
   }
   const { mirrors } = await readMirrorList(client, status);
   const markers = await listMarkers(client);
-  const changed = markedPlaces(earlier, status).symmetricDifference(markedPlaces(markers, await client.status()));
-  if (changed.size > 0) throw new ChangedError([...changed]);
-  const keys = [...new Map((readers.keys ?? []).map((key) => [JSON.stringify(key), key])).values()];
   return { privacy: status, files, markers, headers, mounts, domains, mirrors, keys };
 }
 
 /** The markers of all folders, also the deleted ones. */
 export function listMarkers(client: RingClient): Promise<readonly FileRecord[]> {
   return Array.fromAsync(client.list(ownNames.markers, { tombstones: true }));
-}
-
-/** The places that have a permission of their own: the private folders, a private ring, and its published places. */
-function markedPlaces(markers: readonly FileRecord[], { isPrivate, published = [] }: StatusAnswer): Set<string> {
-  return new Set([...markers.filter(isClosing).map(folderOfMarker), ...isPrivate ? ["/"] : [], ...published]);
 }

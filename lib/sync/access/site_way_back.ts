@@ -36,13 +36,16 @@ export function planWayBack({ privacy, files, markers, mounts }: SiteRing): WayB
   ];
   const folders = [...new Set(names.map(topOf))].filter((name) => name !== "" && !isOpen({ name }));
   const single = files.filter(({ name }) => topOf(name) === "");
+  const exceptions = files.filter((file) =>
+    topOf(file.name) !== "" && !isOpen(file) && factOf(file, "acl") === "public-read"
+  );
   const markedFiles = files.filter((file) => isOpen(file) && factOf(file, "acl") === "private");
   const markedFolders = markers.filter(isClosing).map(folderOfMarker).filter((name) => isOpen({ name }));
   return {
     closed: [...folders, ...single.map(({ name }) => name)].sort(),
     closing: [
       ...folders.map((folder) => stepOfLine(markerLine(folder, "private"))),
-      ...single.filter((file) => factOf(file, "acl") !== "private").map((file) =>
+      ...[...single.filter((file) => factOf(file, "acl") !== "private"), ...exceptions].map((file) =>
         factsChangeOf(file, { acl: "private", aclFrom: undefined })
       ),
     ],

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { endSite, setSite } from "../../../lib/cli/client/site_command.ts";
 import { listMarkers } from "../../../lib/sync/access/site_survey.ts";
+import { main } from "../../../main.ts";
 import { eventually } from "../../eventually.ts";
 import { ask } from "../../web/exchange.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
@@ -30,17 +31,15 @@ async function read(owner: Owner, ...paths: string[]): Promise<string[]> {
   return answers.map(({ status, text }) => status === 200 ? text : "closed");
 }
 
-/** Calls `act` once, just before the next call of a client's method. */
-function before(method: "change" | "status", act: () => Promise<unknown>): Disposable {
-  const original = RingClient.prototype[method];
-  const restore = () => void Object.assign(RingClient.prototype, { [method]: original });
-  Object.assign(RingClient.prototype, {
-    async [method](...args: unknown[]) {
-      restore();
-      await act();
-      return Reflect.apply(original, this, args);
-    },
-  });
+/** Calls `act` once, just before the next change of a client. */
+function beforeChange(act: () => Promise<unknown>): Disposable {
+  const { change } = RingClient.prototype;
+  const restore = () => void (RingClient.prototype.change = change);
+  RingClient.prototype.change = async function (...args) {
+    restore();
+    await act();
+    return await change.apply(this, args);
+  };
   return { [Symbol.dispose]: restore };
 }
 
@@ -88,13 +87,19 @@ const meanwhile: readonly [string, (owner: Owner) => Promise<unknown>, readonly 
     ["www/a.txt", "www/d/b.txt", "www/more/c.txt"],
     /comparing again/,
   ],
+  ["a closed folder", (owner) => owner.set("private d/"), ["d/b.txt", "www/a.txt"], /comparing again/],
+  ["a new password", (owner) => owner.send({ method: "PUT", target: "/d/_headers", body: "/*\n  Basic-Auth: a:b" }), [
+    "www/a.txt",
+    "www/d/_headers",
+    "www/d/b.txt",
+  ], /comparing again/],
   ["a new file", (owner) => put(owner, "c.txt"), ["c.txt", "www/a.txt", "www/d/b.txt"], /are private: "c.txt"/],
 ];
 
 for (const [name, act, names, said] of meanwhile) {
   testAsOwner(`the move takes account of ${name} after its plan`, async (owner) => {
     await put(owner, "a.txt", "d/b.txt");
-    using _ = before("change", () => act(owner));
+    using _ = beforeChange(() => act(owner));
     assertMatch(await convert(owner), said);
     assertEquals(await owner.names(), names);
   });
@@ -138,4 +143,17 @@ testAsOwner("the way back keeps all readers, also if the whole ring is opened af
   await owner.assertFiles(readers);
   await owner.set("public /");
   await owner.assertFiles(readers);
+});
+
+testAsOwner("only the secret sets a site folder, and only one at the top", async (owner) => {
+  const [ip = "", port = ""] = owner.ring.server().address.split(":");
+  const run = (...words: string[]) =>
+    main(["site", ...words, "--yes", "--quiet", "--ip", ip, "--port", port, "--secret-file", owner.path("secret")]);
+  for (const words of [["/"], ["a/b/"], ["www/", "--off"]]) assertEquals(await run(...words), 2);
+  owner.logIn(await owner.addKey({ name: "ci", write: [""], read: [] }));
+  assertEquals(await run("www/"), 1);
+  owner.logIn();
+  assertEquals((await owner.context().status()).site, undefined);
+  assertEquals(await run("www"), 0);
+  assertEquals((await owner.context().status()).site, "www/");
 });

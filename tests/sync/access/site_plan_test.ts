@@ -238,7 +238,7 @@ Deno.test("the owner learns which programs, deploys, keys, links and mirrors nee
 });
 
 Deno.test("the way back closes what is not published, and opens the marks in published folders", () => {
-  const facts = { "www/a": closed, "www/d/": closed, "b": closed, "e/": {} };
+  const facts = { "www/a": closed, "www/d/": closed, "b": closed, "e/": {}, "p/q/a": { acl: "public-read" } } as const;
   const { files, markers } = surveyOf({ files: "www/a www/d/a a b p/q/a media/a", facts });
   const privacy = { isPrivate: true, site: "www/", published: ["www/", "media/"] } as const;
   const { closing, ending } = planWayBack({
@@ -249,7 +249,7 @@ Deno.test("the way back closes what is not published, and opens the marks in pub
   });
   const marks = (steps: readonly Step[]) =>
     steps.flatMap((step) => linesOf(step)).map((line) => `${placeOf(line.name)} ${factsOf(line).acl}`);
-  assertEquals(marks(closing), ["p/ private", "e/ private", "m/ private", "a private"]);
+  assertEquals(marks(closing), ["p/ private", "e/ private", "m/ private", "a private", "p/q/a private"]);
   assertEquals(marks(ending.slice(0, -1)), ["www/a public-read", "www/d/ public-read"]);
   assertEquals(ending.at(-1), { type: "delete", name: siteNameOf("www/") });
 });
