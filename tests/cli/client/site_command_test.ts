@@ -105,6 +105,31 @@ for (const [name, act, names, said] of meanwhile) {
   });
 }
 
+testAsOwner("a later deploy takes the moved files for the site's, and spares an inner deploy", async (owner) => {
+  owner.save({ "site/index.html": "i", "site/old.html": "o", "manual/a.html": "a", "manual/b.html": "b" });
+  await owner.run("sync ~/site/");
+  await owner.run("sync ~/manual/ --to docs/");
+  await convert(owner);
+  owner.save({ "site/old.html": undefined, "manual/b.html": undefined });
+  await owner.run("sync ~/site/ --yes");
+  assertEquals(await owner.names(), ["www/docs/a.html", "www/docs/b.html", "www/index.html"]);
+  await owner.run("sync ~/manual/ --to www/docs/ --yes");
+  assertEquals(await owner.names(), ["www/docs/a.html", "www/index.html"]);
+});
+
+testAsOwner("an undo or a restore from before the move puts no page at the top", async (owner) => {
+  owner.save({ "site/index.html": "first", "site/old.html": "old" });
+  await owner.run("sync ~/site/");
+  const earlier = new Date().toISOString();
+  owner.save({ "site/index.html": "second", "site/old.html": undefined });
+  const [, id] = /ring undo (\w+)/.exec((await owner.run("sync ~/site/ --yes")).output) ?? [];
+  await convert(owner);
+  for (const line of [`undo ${id} --yes`, `restore index.html --at ${earlier}`, `restore www/ --at ${earlier}`]) {
+    await assertRejects(() => owner.run(line), Error, "site", line);
+  }
+  assertEquals(await owner.names(), ["www/index.html"]);
+});
+
 testAsOwner("empty public folders move, and the moved folders leave nothing behind", async (owner) => {
   for (const target of ["/empty/", "/docs/"]) await owner.send({ method: "MKCOL", target });
   await put(owner, "docs/a.txt");
