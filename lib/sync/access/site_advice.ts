@@ -7,7 +7,7 @@ import { findProgramData, type RingSurvey, type SitePlan, type SurveyedFile, top
 
 /** Lists what moves and what stays, with one line for each file and folder at the top. */
 export function* describePlan({ site, isShown, moved, copied, emptyFolders, published }: SitePlan): Generator<string> {
-  if (isShown) yield `keep     ${site} as it is: a domain shows it`;
+  if (isShown) yield `keep     ${site} as it is: it has the site already`;
   for (const [verb, files] of [["move", moved], ["copy", copied]] as const) {
     for (const [entry, inside] of Map.groupBy(files, ({ name }) => topOf(name) || name)) {
       const count = entry.endsWith("/") ? ` (${filesText(inside)})` : "";

@@ -6,7 +6,8 @@
  *    is published by name if visitors read it today.
  * 2. All other files that visitors read move to the site's folder, with the `_headers` that have their passwords. The
  *    public files of a private mirror, or of a partly private album, are copied, as a move would take them out of it.
- * 3. If a domain shows the site's folder already, nothing moves: the domain would show it.
+ * 3. If a domain shows the site's folder already, nothing moves: the domain would show it. The same holds for a
+ *    folder that was the site until `ring site --off`.
  * 4. The plan then works out the readers of each file in a published folder, and compares them with those of today.
  */
 import { guardAmong, usersOf } from "../../files/access/site_rules.ts";
@@ -55,6 +56,8 @@ export interface RingSurvey {
   readonly mounts: readonly string[];
   /** The addresses of all servers that show one folder. */
   readonly domains: readonly SiteAddress[];
+  /** The folders that were the site until `ring site --off`. */
+  readonly formerSites: readonly string[];
   readonly mirrors: readonly Pick<ListedMirror, "folder" | "machine" | "path" | "key">[];
   /** The keys and the links. */
   readonly keys: readonly ReachingKey[];
@@ -69,7 +72,7 @@ export interface UsedFolder {
 /** The conversion of a ring. */
 export interface SitePlan {
   readonly site: string;
-  /** Whether a domain shows the site's folder already. */
+  /** Whether the folder has the site already: a domain shows it, or it was the site before and is still published. */
   readonly isShown: boolean;
   /** The files that get the site's folder before their name. */
   readonly moved: readonly SurveyedFile[];
@@ -93,7 +96,8 @@ const typedMax = 10;
 export function planSite(survey: RingSurvey, site: string): SitePlan {
   const { files, headers } = survey;
   const isOpen = openFolderTest(survey);
-  const isShown = survey.domains.some(({ folder }) => folder === site);
+  const isShown = survey.domains.some(({ folder }) => folder === site) ||
+    (survey.formerSites.includes(site) && survey.privacy.published?.includes(site) === true);
   const byTop = Map.groupBy(files, ({ name }) => topOf(name));
   const used = findUsedFolders(survey, { byTop, isShown });
   const partlyClosed = new Set(closedFolders(survey).map(topOf));
@@ -213,7 +217,7 @@ function* findObstacles(
   }
   const loose = files.filter((file) => isShown && topOf(file.name) === "" && isReadable(file)).map(({ name }) => name);
   if (loose.length > 0) {
-    yield `A domain shows ${quoteText(site)}, so the public files at the top would lose their addresses. ` +
+    yield `${quoteText(site)} has the site already, so the public files at the top would lose their addresses. ` +
       `Close them with ${typed("private", loose)}, move them with \`ring move\`, or ${otherName}`;
   }
   const unread = files.filter(({ name, visitors }) =>
@@ -242,9 +246,10 @@ function* findObstacles(
 
 /** The repositories of restic and the states of Terraform among these files. */
 export function findProgramData(files: readonly SurveyedFile[]): readonly string[] {
-  const places = files.flatMap(({ name }) => {
+  const places = files.flatMap(({ name, record }) => {
     const repository = repositoryOf(name);
-    return repository === "" ? repositoryParts : repository ?? (hasStateName(name) ? name : []);
+    const isState = hasStateName(name) || putByOf(record) === "program";
+    return repository === "" ? repositoryParts : repository ?? (isState ? name : []);
   });
   return [...new Set(places)];
 }

@@ -65,7 +65,7 @@ export function planRestoredPrivacy(
   const after = closes ? before : status;
   const lost = published.filter((place) => !isPublished(after, place) && !isPublishedAlone(after, place));
   const except = published.length === 0 ? "" : `; public is only ${published.join(" ")}`;
-  const next = site === undefined ? "`ring public /` opens it" : `\`ring site ${site}\` makes that the site again`;
+  const next = site === undefined ? "`ring public /` opens it" : `Only an empty ring gets ${site} as its site folder`;
   const remark = closes
     ? `The ring is private now, as it was in the backup${except}. ${next}`
     : mayClose && lost.length > 0

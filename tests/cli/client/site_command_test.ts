@@ -125,7 +125,7 @@ testAsOwner("an undo or a restore from before the move puts no page at the top",
   const [, id] = /ring undo (\w+)/.exec((await owner.run("sync ~/site/ --yes")).output) ?? [];
   await convert(owner);
   for (const line of [`undo ${id} --yes`, `restore index.html --at ${earlier}`, `restore www/ --at ${earlier}`]) {
-    await assertRejects(() => owner.run(line), Error, "site", line);
+    await assertRejects(() => owner.run(line), Error, "site");
   }
   assertEquals(await owner.names(), ["www/index.html"]);
 });
@@ -168,6 +168,14 @@ testAsOwner("the way back keeps all readers, also if the whole ring is opened af
   await owner.assertFiles(readers);
   await owner.set("public /");
   await owner.assertFiles(readers);
+});
+
+testAsOwner("after the way back, the same folder becomes the site again as it is", async (owner) => {
+  await put(owner, "a.txt");
+  await convert(owner);
+  await endSite(owner.context(), agreed);
+  assertMatch(await convert(owner), /keep +www\/ as it is/);
+  assertEquals(await read(owner, "a.txt"), ["a.txt"]);
 });
 
 testAsOwner("only the secret sets a site folder, and only one at the top", async (owner) => {

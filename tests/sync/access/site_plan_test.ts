@@ -33,6 +33,7 @@ function surveyOf({ files, facts = {}, passwords = {}, domains = [], mirrors = [
   return {
     privacy: {},
     mounts: [],
+    formerSites: [],
     keys: [],
     ...rest,
     files: files.split(" ").filter(Boolean).map((word) => {
@@ -151,6 +152,7 @@ const refusals: readonly [string, Given, RegExp][] = [
     { files: `config ${resticKey}` },
     /private config data\/ index\/ keys\/ locks\/ snap/,
   ],
+  ["a public state with any name", { files: "t/a", facts: { "t/a": { putBy: "program" } } }, /`ring private t\/a`/],
   ["a public state", { files: "t/a.tfstate" }, /`ring private t\/a.tfstate`/],
   ["a bucket with a private object", { files: "b/a -b/c", facts: { "b/a": object } }, /public b\/c`.*private b\/`/],
   ["a private bucket with public objects", { files: "b/a", facts: { "b/a": object, "b/": closed } }, /public b\/`/],
