@@ -72,6 +72,7 @@ type Answered<Answer> = readonly [Person, Promise<Answer>];
 const previewsMax = 2;
 
 const html = { accept: "text/html" };
+const restic = { accept: "application/vnd.x.restic.rest.v2" };
 
 const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
   { name: "GET", isExact: true, ask: ({ server, person }, name) => server.get(person, encodePath(name)) },
@@ -95,10 +96,22 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
   },
   {
     name: "GET at the page's origin",
-    ask: ({ server, person, setup }, name) =>
-      // A request over a socket is slow, so only people who would use a browser ask.
-      setup.hasSeparatePage && person.login === undefined &&
+    ask: ({ server, person }, name) =>
+      server.hasSeparatePage && person.login === undefined &&
       server.send(person, { method: "GET", path: encodePath(name), origin: "page" }),
+  },
+  {
+    name: "restic's GET at the page's origin",
+    ask: ({ server, person }, name) =>
+      server.hasSeparatePage &&
+      server.send(person, { method: "GET", path: encodePath(name), origin: "page", fields: restic }),
+  },
+  {
+    name: "the address of the site folder",
+    ask: ({ server, person, model }, name) => {
+      if (model.privacy.site === undefined || isShadowed(name, model)) return undefined;
+      return server.send(person, { method: "GET", path: pathAtSite(name, model), origin: "site" });
+    },
   },
   {
     name: "the address of a page",
@@ -113,7 +126,8 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
   {
     name: "a rewrite",
     ask: ({ server, person, model }, name) =>
-      model.files.has("_redirects") && server.get(person, `via/${encodePath(name)}`),
+      model.files.has(`${model.privacy.site ?? ""}_redirects`) && !isShadowed(name, model) &&
+      server.send(person, { method: "GET", path: `via/${pathAtSite(name, model)}`, origin: "site" }),
   },
   {
     name: "S3",
@@ -244,10 +258,13 @@ export async function tryDoors(round: Round): Promise<Sightings> {
 function enterPreviews({ server, model }: Round): Promise<PreviewDoor[]> {
   return Promise.all(
     [...model.previews.values()].slice(-previewsMax).map(async (preview) => {
-      const entered = cookiesIn(await server.get(visitors.stranger, `_ring/preview/${preview.hash}/`));
+      const entered = cookiesIn(
+        await server.send(visitors.stranger, { method: "GET", path: `_ring/preview/${preview.hash}/`, origin: "site" }),
+      );
       const ask = ({ person }: Visit, name: string) => {
         const cookie = [entered, person.fields.cookie].filter(Boolean).join("; ");
-        return entered !== "" && server.get(person, encodePath(name), { cookie });
+        const request = { method: "GET", path: pathAtSite(name, model), fields: { cookie }, origin: "site" } as const;
+        return entered !== "" && !isShadowed(name, model) && server.send(person, request);
       };
       return { name: "a preview", preview, ask };
     }),
@@ -326,6 +343,20 @@ function knock<Subject, Answer>(
     isAdmitted ||= isAllowed;
   }
   return answers;
+}
+
+/** The path at which somebody would look for a file at the site's address. */
+function pathAtSite(name: string, { privacy: { site = "" } }: Model): string {
+  return encodePath(isWithin(name, site) ? name.slice(site.length) : name);
+}
+
+/** Whether that path belongs to another file, which is in the site's folder. */
+export function isShadowed(name: string, model: Model): boolean {
+  const { site } = model.privacy;
+  if (site === undefined) return false;
+  if (isWithin(name, site)) return model.privacy.published.some((at) => at !== site && isWithin(name, site + at));
+  return model.versionsOf(site + name).length > 0 ||
+    model.previews.values().some(({ lines }) => lines.has(site + name));
 }
 
 /** Whether a person is the owner or a guest. */

@@ -60,7 +60,7 @@ function isSentAsData(answer: { readonly head: string }): boolean {
 /** The passwords in a guest's `_headers` are left to the rule `privacy`. */
 function usesGuestRule({ door, contents, answer, preview }: Sent, model: Model): boolean {
   if (answer?.status !== 404) {
-    return door === "a rewrite" && model.files.get("_redirects")?.author === "guest";
+    return door === "a rewrite" && model.files.get(`${model.privacy.site ?? ""}_redirects`)?.author === "guest";
   }
   return ![...model.files.values(), ...preview?.lines.values() ?? []].some((page) =>
     leafOf(page.name) === "404.html" && page.author !== "guest" && contents.includes(page.content)

@@ -25,7 +25,7 @@ import { Actor } from "./actor.ts";
 import { findWrongReports } from "./backup_reports.ts";
 import { tryBrowsers } from "./browsers.ts";
 import { hurry, resetClock, skip, withDeadline } from "./clock.ts";
-import { type Sent, type Sightings, tryDoors } from "./doors.ts";
+import { isShadowed, type Sent, type Sightings, tryDoors } from "./doors.ts";
 import { onFullDisks } from "./full_disk.ts";
 import { KeptContents } from "./kept_contents.ts";
 import { followLinks } from "./links.ts";
@@ -33,7 +33,7 @@ import { chooseMirrorSetup, MirrorDice } from "./mirrors/dice.ts";
 import { Machines } from "./mirrors/machines.ts";
 import { machineKinds, planBesideMirrors } from "./mirrors/steps.ts";
 import { type Intent, Model } from "./model.ts";
-import { contentsIn, isLarge, isWithin, passwordIn } from "./names.ts";
+import { contentsIn, isLarge, isWithin, passwordIn, site } from "./names.ts";
 import { isWriterOf, type Person, visitors } from "./people.ts";
 import { pictureDoor } from "./photos.ts";
 import { RingPrivacy } from "./ring_privacy.ts";
@@ -69,7 +69,7 @@ const choicesMax = 1000;
 /** Plays the history of a seed. */
 export async function playSeed({ seed, steps, isQuick, hasMirrors, isLarge }: Seeded): Promise<Played> {
   const random = new Random(`${hasMirrors ? "mirrors" : "history"} ${seed}`);
-  const ring = hasMirrors ? chooseMirrorSetup(random) : chooseSetup(random);
+  const ring = withSiteFolder(hasMirrors ? chooseMirrorSetup(random) : chooseSetup(random), random.fork("site"));
   const setup: Setup = {
     ...ring,
     ...(ring.servers > 1 && random.fork("hidden").chance(0.5) && { hasHidden: true }),
@@ -111,6 +111,13 @@ function chooseSetup(random: Random): Setup {
     ...(random.chance(0.1) && { hasLittleRoom: true }),
     ...(random.fork("page").chance(0.5) && { hasSeparatePage: true }),
   };
+}
+
+/** Gives half of all rings a site folder. Private mirrors need a folder outside it. */
+function withSiteFolder(setup: Setup, random: Random): Setup {
+  if (!random.chance(0.5)) return setup;
+  const { isPrivate: _, ...rest } = setup;
+  return { ...rest, site: setup.mirrors === "private" ? "bbb/" : site.folder };
 }
 
 function chooseLargeFiles(random: Random, share: number): Pick<Setup, "hasLargeFiles" | "hasBreaks"> {
@@ -197,7 +204,7 @@ class History implements AsyncDisposable {
   };
 
   private constructor(setup: Setup, parts: { ring: Ring; store: Server | undefined; resources: AsyncDisposableStack }) {
-    this.model = new Model({ isPrivate: setup.isPrivate === true });
+    this.model = new Model(setup);
     this.#setup = setup;
     this.#kept = new KeptContents(setup);
     [this.#ring, this.#store, this.#resources] = [parts.ring, parts.store, parts.resources];
@@ -293,7 +300,8 @@ class History implements AsyncDisposable {
   }
 
   async #tryDoorsEarly(server: Server, turn: number): Promise<void> {
-    const [people, names] = [this.#peopleAt(server), this.#knownNames];
+    // Its page may have no port yet, so all requests go to the site's address.
+    const [people, names] = [this.#peopleAt(server), this.#knownNames.filter((name) => !isShadowed(name, this.model))];
     const round = { server, model: this.model, setup: this.#setup, turn, people, names };
     const { sent, listed } = await hurry("all doors are tried", tryDoors(round));
     // A key that this server did not know yet has to connect again.
@@ -463,10 +471,11 @@ function describe(setup: Setup): string {
   const { servers, isPrivate, hasDomain, hasLittleRoom, hasSeparatePage } = setup;
   const flags = [
     isPrivate && " --private",
+    setup.site && ` --site ${setup.site}`,
     hasDomain && " --domain site.test=aaa/",
     hasLittleRoom && ` --max-bytes ${littleRoomBytes}`,
     setup.hasHidden && ", all but the first with --hidden",
-    !hasSeparatePage && "; ring login shared",
+    !hasSeparatePage && !setup.site && "; ring login shared",
     setup.hasBreaks && "; large transfers break again and again",
   ];
   return `# ${servers} × ring server --secret-file secret${flags.filter(Boolean).join("")}`;

@@ -14,6 +14,9 @@
  *
  * So the model is an upper bound: a ring may let fewer people read. The rule `effect` says where it must not.
  *
+ * In a ring with a site folder, none of this counts: {@linkcode Model.readersOf} knows only folders and passwords there,
+ * and the ring has to let in exactly those (`site_folder.ts`).
+ *
  * A version is known by its name and its stamp, never by its content: many have the same.
  */
 import type { Browser } from "./browsers.ts";
@@ -21,6 +24,7 @@ import { type Author, authorOf } from "./guest_files.ts";
 import { type Content, isFolder, isWithin, leafOf, type Member, mountedFolder, parentOf, passwordIn } from "./names.ts";
 import { everybody, isBeforeLink, isReaderOf, isWriterOf, type Person, type Visitor } from "./people.ts";
 import { type Deployed, type PutBy, putByAfter } from "./spared_files.ts";
+import type { Setup } from "./script.ts";
 import { RingPrivacy } from "./ring_privacy.ts";
 import { changedNames, type View } from "./view.ts";
 
@@ -28,6 +32,8 @@ import { changedNames, type View } from "./view.ts";
 export type Readers = ReadonlySet<Visitor>;
 
 const nobody: Readers = new Set();
+
+const noMarks = { closed: new Set<string>(), opened: new Set<string>(), closedByRing: new Set<string>() };
 
 /** A file, an older version of it, or its line in a preview or in a backup. */
 export interface Version {
@@ -91,6 +97,9 @@ export interface Intent {
 
   /** The effects of a deploy besides its writes. */
   readonly deployed?: Deployed;
+  /** Whether the ring gets a site folder, or loses it. No address may have other readers afterwards. */
+  readonly setsSite?: true;
+  readonly endsSite?: true;
   /** The file that is deleted with all its versions. */
   readonly purges?: string;
   /** Whether files may lose readers although they do not change, as when a backup brings private folders back. */
@@ -228,14 +237,14 @@ export class Model {
   /** The readers that the next file of each name gets from its tombstone. */
   readonly #tombstones = new Map<string, Readers>();
 
-  constructor({ isPrivate }: { readonly isPrivate: boolean }) {
-    const none = new Set<string>();
-    this.privacy = isPrivate ? RingPrivacy.closed : RingPrivacy.public;
-    this.rules = new PlaceRules(this.files, { closed: none, opened: none, closedByRing: none });
+  constructor({ isPrivate, site }: Pick<Setup, "isPrivate" | "site">) {
+    this.privacy = site ? RingPrivacy.withSite(site) : isPrivate ? RingPrivacy.closed : RingPrivacy.public;
+    this.rules = new PlaceRules(this.files, noMarks);
   }
 
   /** The visitors who may read a version now. */
   readersOf({ name, readers, isUnpublished }: Version): Readers {
+    if (this.privacy.site !== undefined) return this.privacy.hides(name) ? nobody : this.rules.readersAt(name);
     const isHidden = isUnpublished ? this.privacy.isPrivate : this.privacy.hides(name);
     return isHidden ? nobody : readers.intersection(this.rules.readersAt(name));
   }
@@ -281,8 +290,9 @@ export class Model {
   /** Follows a step that has led from one view to the next. `intent` has only the writes if the step has failed. */
   apply(intent: Intent, { before, after, person }: { before: View; after: View; person: Person }): void {
     const [earlier, files] = [this.rules, new Map(this.files)];
-    const rules = new PlaceRules(after.files, { ...placesAfter(earlier, intent), closedByRing: after.privateFolders });
     const privacy = intent.privacy ?? this.privacy.after(intent);
+    const marks = privacy.site ? noMarks : { ...placesAfter(earlier, intent), closedByRing: after.privateFolders };
+    const rules = new PlaceRules(after.files, marks);
     const changed = changedNames(before, after);
     const writes = [...intent.otherWrites ?? [], ...intent.writes ?? []];
     for (const name of changed) {
@@ -360,6 +370,10 @@ export class Model {
     }
     [this.files, this.rules, this.privacy] = [files, rules, privacy];
     if (intent.opens !== undefined) this.#open(intent.opens);
+    if (intent.endsSite) {
+      for (const folder of privacy.published) this.#open(folder);
+      for (const { name } of [...files.values(), ...this.ended]) this.guarded.add(name);
+    }
     if (intent.purges !== undefined) this.#purge(intent.purges);
     this.#followPasswords(earlier, changed);
     for (const file of files.values()) {

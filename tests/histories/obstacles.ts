@@ -29,6 +29,8 @@ export function isPastKnown(names: readonly string[], { scene, time }: { scene: 
   // A server that has had no room for another one's write is `joining` until that write has timed out.
   const mayCatchUp = setup.hasLittleRoom && scene.ring.live.length > 1;
   if (mayCatchUp && model.steps.values().some(({ isOk, time }) => !isOk && Date.now() - time < 60_000)) return false;
+  // No undo or restore takes the site back to before its folder.
+  if (model.steps.values().some((step) => step.do === "setSite" && step.isOk && step.time >= time)) return false;
   const isStored = (stamp: string, name: string) => view.stored.some((one) => one.stamp === stamp && one.name === name);
   return Date.now() - time < keptMs && model.ended.every(({ name, stamp, isPurged, endedAt = 0, isFromBucket }) => {
     // A file that has come out of a bucket may be the only copy.

@@ -7,6 +7,7 @@ import { deployBugs } from "./deploy_bugs.ts";
 import { mirrorBugs } from "./mirrors/planted_bugs.ts";
 import { photoBugs } from "./photo_bugs.ts";
 import type { RuleName } from "./rules.ts";
+import { siteBugs } from "./site_bugs.ts";
 import { storageBugs } from "./storage_bugs.ts";
 
 /** A patch, and the rule that has to find it. */
@@ -372,5 +373,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   ...photoBugs,
   ...storageBugs,
+  ...siteBugs,
   ...mirrorBugs,
 ];

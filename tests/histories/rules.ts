@@ -17,6 +17,7 @@ import { isBeforeLink, isReaderOf, isWriterOf, type Person } from "./people.ts";
 import { wrongPictures, wrongPlaces } from "./photos.ts";
 import { wrongSentences } from "./printed_readers.ts";
 import type { Finding, Setup } from "./script.ts";
+import { wrongSiteReaders } from "./site_folder.ts";
 import { wrongDeletions } from "./spared_files.ts";
 import { changedNames, differences, isInPrivateFolder, listOf, type View } from "./view.ts";
 
@@ -76,6 +77,9 @@ export const rules = {
     yield* leaksTo(evidence, (person) => !isGuest(person) && person.name !== "owner");
   },
 
+  /** With a site folder, a file has exactly the readers of its folder, and what asks for privacy is never public. */
+  site: wrongSiteReaders,
+
   /** A key or a link gets and changes nothing beyond its folder, and nothing at all after its end. */
   *keys(evidence: Evidence) {
     yield* leaksTo(evidence, isGuest);
@@ -117,11 +121,12 @@ export const rules = {
   places: wrongPlaces,
 
   /** A login counts at the page of every server until it ends, and never at a site with a separate page. */
-  *logins({ visits, setup }: Evidence) {
+  *logins({ visits, setup, model }: Evidence) {
+    const isSeparate = setup.hasSeparatePage || model.privacy.site !== undefined;
     for (const { browser, server, origin, got, isListed } of visits) {
       const place = `at the ${origin} of ${server}`;
       const hasEnded = browser.until < Date.now();
-      if (hasEnded || (origin === "site" && setup.hasSeparatePage)) {
+      if (hasEnded || (origin === "site" && isSeparate)) {
         for (const thing of got) {
           yield `${browser.name} gets ${thing} ${place}${hasEnded ? " after its end" : ""}`;
         }
@@ -167,7 +172,7 @@ export const rules = {
     const wrong = [...wrongFiles(evidence, intent.writes ?? [])];
     const { otherWrites } = intent;
     if (otherWrites === undefined || !wrongFiles(evidence, otherWrites).next().done) yield* wrong;
-    yield* wrongReaders(evidence);
+    if (evidence.model.privacy.site === undefined) yield* wrongReaders(evidence);
   },
 
   /** A deploy spares the files of others in claimed places, names the public ones, and opens none (`spared_files.ts`). */

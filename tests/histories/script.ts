@@ -10,6 +10,8 @@ export interface Setup {
   readonly hasHidden?: true;
   /** `--private`, at the first server */
   readonly isPrivate?: true;
+  /** `--site`, at the first server */
+  readonly site?: string;
   /** `--domain`, for one folder */
   readonly hasDomain?: true;
   /** The page has an origin of its own, as in a ring that `ring server` has started. */

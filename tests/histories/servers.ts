@@ -10,7 +10,7 @@ import { signatureDate, signContent } from "../../lib/protocol/s3/aws_signature.
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { standInsOf } from "../../lib/protocol/wire/stand_ins.ts";
 import { isLive } from "../../lib/ring/membership/member.ts";
-import type { StatusAnswer } from "../../lib/ring/status_answer.ts";
+import type { Privacy, StatusAnswer } from "../../lib/ring/status_answer.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { DiskStore } from "../../lib/storage/disk_store.ts";
@@ -57,11 +57,14 @@ export class Server {
   #running: { server: RunningServer; store: Store; url: URL; web: WebService } | undefined;
   /** Each of two writers at the same time needs a connection of its own. */
   readonly #connections = new Map<number, HttpConnection>();
-  /** The connection to the page's own origin, once that is open. */
-  #page: HttpConnection | undefined;
+  readonly #pageConnections = new Map<number, HttpConnection>();
+  /** The page's own origin, once that is open. */
+  #page: URL | undefined;
+  readonly #ring: Ring;
   readonly #clients = new Map<Person, Promise<RingClient>>();
 
-  constructor(readonly name: string, options: ServerOptions & { readonly secret: Secret }) {
+  constructor(readonly name: string, { ring, ...options }: ServerOptions & { readonly secret: Secret; ring: Ring }) {
+    this.#ring = ring;
     this.#options = options;
     this.owner = ownerWith(options.secret);
   }
@@ -86,12 +89,18 @@ export class Server {
 
   /** The address of its page. */
   get pageUrl(): URL {
-    return this.#page?.url ?? this.url;
+    return this.#page ?? this.url;
   }
 
   /** Whether its page has an origin of its own, and that is open. */
   get hasSeparatePage(): boolean {
     return this.#page !== undefined;
+  }
+
+  /** The privacy of its ring. It only tells at which address people would ask. */
+  get privacy(): Privacy {
+    const stored = this.#ring.live.map(({ store }) => privacyOf(store.scan(privacyQuery)));
+    return stored.find(({ site }) => site !== undefined) ?? {};
   }
 
   /** Its data directory. */
@@ -120,7 +129,7 @@ export class Server {
       const page = new URL(url);
       // The host name of a site is in no DNS.
       page.hostname = ip;
-      this.#page = new HttpConnection(page);
+      this.#page = page;
     };
     const server = await startServer({
       ...this.#options,
@@ -158,26 +167,40 @@ export class Server {
 
   /** Closes the connections of all people. */
   async disconnect(): Promise<void> {
-    for (const connection of [...this.#connections.values(), this.#page]) connection?.close();
+    for (const connection of [...this.#connections.values(), ...this.#pageConnections.values()]) connection.close();
     const clients = await Promise.allSettled(this.#clients.values());
     for (const client of clients) if (client.status === "fulfilled") client.value.close();
     this.#connections.clear();
+    this.#pageConnections.clear();
     this.#clients.clear();
   }
 
   /** Sends a request of HTTP over the connection with the number `lane`. Without a lane and a body, it needs no socket. */
   async send(person: Person, request: HttpRequest, lane?: number): Promise<HttpAnswer> {
-    const sent = { ...request, fields: { ...person.fields, ...request.fields } };
+    const sent = { ...this.#route(person, request), fields: { ...person.fields, ...request.fields } };
     noteRequest(sent);
-    const answer = request.origin === "page" && this.#page !== undefined
-      ? await this.#page.send(sent)
-      : lane === undefined && sent.body === undefined
-      ? await this.#require().web.answer(sent)
-      : await this.#connectionOf(lane ?? 0).send(sent);
+    const page = sent.origin === "page" ? this.#page : undefined;
+    const answer = lane === undefined && sent.body === undefined
+      ? await this.#require().web.answer(sent, page)
+      : await this.#connectionOf(lane ?? 0, page).send(sent);
     if (answer.status === 500) {
       this.crashes.push(`${request.method} /${request.path} gets 500: ${answer.text}`);
     }
     return answer;
+  }
+
+  /**
+   * In a ring with a site folder, sends a request without an origin where the manual sends its person: a visitor reads
+   * published files at the site's address, and all else goes to the page's port.
+   */
+  #route(person: Person, request: HttpRequest): HttpRequest {
+    const { method, path, origin, fields } = request;
+    if (origin !== undefined || fields?.host !== undefined) return request;
+    const { site, published = [] } = this.privacy;
+    if (site === undefined) return request;
+    const isVisit = method === "GET" && person.name === person.visitor && published.some((at) => path.startsWith(at));
+    if (!isVisit) return { ...request, origin: "page" };
+    return { ...request, path: path.startsWith(site) ? path.slice(site.length) : path };
   }
 
   /** Sends a GET. */
@@ -245,8 +268,9 @@ export class Server {
     return Buffer.concat(chunks ?? []).toString();
   }
 
-  #connectionOf(lane: number): HttpConnection {
-    return this.#connections.getOrInsertComputed(lane, () => new HttpConnection(this.url));
+  #connectionOf(lane: number, page: URL | undefined): HttpConnection {
+    const connections = page === undefined ? this.#connections : this.#pageConnections;
+    return connections.getOrInsertComputed(lane, () => new HttpConnection(page ?? this.url));
   }
 
   #require() {
@@ -357,10 +381,16 @@ export class Ring implements AsyncDisposable {
     const previous = reachable ?? members[0];
     const number = ++this.#startedCount;
     const server = new Server(`server ${number}`, {
+      ring: this,
       ip,
       port: 0,
       secret: this.#secret,
-      web: { ip, port: 0, ...(hasDomain && { domains: [site], plainPort: 0 }) },
+      web: {
+        ip,
+        port: 0,
+        ...(hasDomain && { domains: [site], plainPort: 0 }),
+        ...(number === 1 && this.#setup.site && { site: this.#setup.site }),
+      },
       ...(this.#folder !== undefined && { dataDirectory: () => `${this.#folder}/data${number}` }),
       ...(this.#setup.hasSeparatePage && { separatesPage: (isNewRing) => isNewRing }),
       ...(hasLittleRoom && { bytesMax: littleRoomBytes }),
@@ -388,11 +418,12 @@ export class Ring implements AsyncDisposable {
     }
     for (const server of live) {
       await waitUntil(`${server.name} has caught up`, async () => {
+        const isSeparate = this.#setup.hasSeparatePage || server.privacy.site !== undefined;
+        if (isSeparate && !server.hasSeparatePage) return false;
         const { text } = await server.get(server.owner, "_ring/status.json");
         const { members, isReady, outerPage }: StatusAnswer & { isReady: boolean } = JSON.parse(text);
         // A hidden server learns the page of a new server when it opens its line, a moment after the join.
         if (server.isHidden && outerPage === undefined && live.some(({ isHidden }) => !isHidden)) return false;
-        if (this.#setup.hasSeparatePage && !server.hasSeparatePage) return false;
         return isReady && members.filter(({ status }) => status === "alive").length === live.length;
       });
       if (live.length === 1) return;

@@ -90,6 +90,7 @@ export async function look(
     record,
   ) => ({ ...record, name: record.name.replace(storeBucket, mountedFolder) }));
   const records = [...listed, ...mounted].filter(({ name }) => !isOwnFile(name));
+  const hasSite = server.privacy.site !== undefined;
   const members = [...new Set(stored.flatMap(({ content }) => passwordIn(content)?.member ?? []))];
   const files = records.filter(({ deleted }) => !deleted).map(async (record) => {
     const { name, sha256, stamp } = record;
@@ -112,7 +113,11 @@ export async function look(
     commands: new Map(
       listed.filter(({ name }) => !isOwnFile(name)).map((record) => [record.stamp, originOf(record).command ?? ""]),
     ),
-    privateFolders: new Set(listed.filter(isClosing).flatMap(({ name }) => placeOf(name) ?? []).filter(isFolder)),
+    privateFolders: new Set(
+      listed.filter((record) => !hasSite && isClosing(record)).flatMap(({ name }) => placeOf(name) ?? []).filter(
+        isFolder,
+      ),
+    ),
   };
 }
 

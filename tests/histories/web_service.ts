@@ -15,7 +15,15 @@ import type { HttpAnswer, HttpRequest } from "./http_connection.ts";
 /** The services of the web servers that are running, by their ports. */
 const services = new Map<number, Service>();
 
-const { serve, close } = WebServer.prototype;
+/** The same for the pages that are served at the ring's port. They have the port of their site here. */
+const pageServices = new Map<number, Service>();
+
+const { serve, serveAdopted, close } = WebServer.prototype;
+
+WebServer.prototype.serveAdopted = function (service) {
+  pageServices.set(this.port, service);
+  serveAdopted.call(this, service);
+};
 
 WebServer.prototype.serve = function (service, ...rest) {
   services.set(this.port, service);
@@ -24,6 +32,7 @@ WebServer.prototype.serve = function (service, ...rest) {
 
 WebServer.prototype.close = function () {
   services.delete(this.port);
+  pageServices.delete(this.port);
   return close.call(this);
 };
 
@@ -44,12 +53,12 @@ export class WebService {
     });
   }
 
-  /** Answers a request that has no body. */
-  async answer({ method, path, fields }: HttpRequest): Promise<HttpAnswer> {
-    const headers = { host: this.#host, ...fields };
+  /** Answers a request that has no body; with `page`, at that origin. */
+  async answer({ method, path, fields }: HttpRequest, page?: URL): Promise<HttpAnswer> {
+    const headers = { host: page?.host ?? this.#host, ...fields };
     const request = { method, url: `/${path}`, headers, socket: this.#socket, body: noBody };
     // A change of the secret replaces the service.
-    const service = services.get(this.#port);
+    const service = (page === undefined ? services : pageServices).get(this.#port);
     if (service === undefined) throw new Error(`No web server is running at ${this.#host}`);
     const reply = await callHandler(service.handle, request);
     try {

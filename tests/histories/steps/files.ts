@@ -85,8 +85,9 @@ interface Put extends Upload, ByGuest {
 export const put: StepKind<Put> = {
   weight: 28,
   choose(dice) {
-    const name = dice.chance(0.03) ? "_redirects" : dice.anyName();
-    const content = name === "_redirects" ? "rewrite" : dice.content();
+    const redirects = `${dice.model.privacy.site ?? ""}_redirects`;
+    const name = dice.chance(0.03) ? redirects : dice.anyName();
+    const content = name === redirects ? "rewrite" : dice.content();
     const via = dice.chance(0.25) ? "http" : dice.oneOf("http", "page", "cli", "s3", "s3", ...rareUploads(dice));
     return {
       name,
@@ -113,7 +114,7 @@ export const put: StepKind<Put> = {
       // An object in a mounted bucket has no ACL of its own.
       ...(acl !== undefined && !name.startsWith(mountedFolder) && { opens: name }),
       mustSucceed: isWriterOf(actor.person, name) && actor.person.grant?.bytes === undefined &&
-        !isInTheWay && !setup.hasLittleRoom &&
+        !isInTheWay && !setup.hasLittleRoom && (via !== "site" || scene.model.privacy.site === undefined) &&
         acl === undefined && !name.startsWith(mountedFolder),
       run: () => uploads[via](actor, step),
     };
@@ -404,6 +405,7 @@ function postForm(actor: Actor, { name, content }: Upload): Promise<Result> {
   return actor.with({ person: { ...actor.person, fields: {} } }).http({
     method: "POST",
     path: bucket,
+    origin: "site",
     body: `${body.join("")}--part--\r\n`,
     fields: { "content-type": "multipart/form-data; boundary=part" },
   });

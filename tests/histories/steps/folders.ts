@@ -25,7 +25,7 @@ interface Deploy extends ByGuest {
 }
 
 function chooseDeploy(dice: Dice): Deploy {
-  const to = dice.chance(0.5) ? "" : dice.folder();
+  const to = dice.chance(0.5) ? dice.model.privacy.site ?? "" : dice.folder();
   // Most local folders are a site, and have no private life.
   const isSite = dice.chance(0.6);
   const isPersonal = (name: string) =>
@@ -76,7 +76,7 @@ function planDeploy({ id, to, changed, same, keeps, deletesPrivate }: Deploy & {
       actor.save(`site${id}/${path.slice(to.length)}`, content);
     }
     const flags = keeps ? ["--keep"] : deletesPrivate ? ["--delete-private"] : [];
-    return ["sync", `site${id}/`, "--yes", ...to ? ["--to", to] : [], ...flags];
+    return ["sync", `site${id}/`, "--yes", ...to === (scene.model.privacy.site ?? "") ? [] : ["--to", to], ...flags];
   };
   const unchanged = names.filter((name) => !stored.some((write) => write.name === name));
   const deployed = { to, same: unchanged, spares, lacks: lacking.map(({ name }) => name) };

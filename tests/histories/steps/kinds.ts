@@ -17,6 +17,7 @@ import { program } from "./programs.ts";
 import { race } from "./race.ts";
 import { listen, read } from "./reads.ts";
 import { comeBack, leave, newServer, remount, replace, restart, wait } from "./servers.ts";
+import { endSite, setSite } from "./site_setting.ts";
 import type { StepKind } from "./step.ts";
 import { startWith, wholeRing } from "./whole_ring.ts";
 
@@ -71,6 +72,8 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     rebuild,
     lackingBackup,
     wholeRing,
+    setSite,
+    endSite,
     startWith,
     restart,
     leave,

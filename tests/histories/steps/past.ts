@@ -250,11 +250,20 @@ export const recover: StepKind<Earlier> = {
     const [step, lines] = dice.pick([...dice.model.backups].slice(-1));
     return { place: choosePlace(dice, lines), step };
   },
-  plan({ place, step }, { actor, model, files }) {
+  plan({ place, step }, { actor, model, files, setup }) {
     const lines = model.backups.get(step);
     const before = model.backupPrivacies.get(step) ?? RingPrivacy.public;
-    // A whole backup makes a public ring as private as it was. A private ring stays as it is.
-    const privacy = place === "" && !model.privacy.isPrivate ? before : model.privacy;
+    // A whole backup makes a public ring as private as it was. A private ring stays as it is, unless it is empty,
+    // and the backup has a site folder.
+    const getsSite = before.site !== undefined && model.privacy.site === undefined && files.size === 0 &&
+      !setup.hasMount;
+    const privacy = place !== ""
+      ? model.privacy
+      : getsSite
+      ? before
+      : model.privacy.isPrivate
+      ? model.privacy
+      : before.withoutSite();
     // A `_headers` above the place comes back with it, if the ring has none.
     const above = ["", ...foldersOf([place])].map((folder) => `${folder}_headers`);
     return lines && {
@@ -287,11 +296,12 @@ export const rebuild: StepKind = {
     const run = async () => {
       const saved = await actor.ring("backup", `backup${id}/`);
       if (!saved.isOk) return saved;
-      const { isPrivate: _, ...flags } = setup;
+      const { isPrivate: _, site: __, ...flags } = setup;
       await using ring = await Ring.start({ ...flags, servers: 1 }, `${Deno.cwd()}/ring${id}`);
       const server = ring.at(0);
       actor.say("# in a new ring:");
       const result = await actor.with({ server, person: server.owner }).ring("restore", "/", "--from", `backup${id}/`);
+      await ring.settle();
       const restored = await look(server);
       actor.server.crashes.push(...server.crashes);
       return { ...result, restored };

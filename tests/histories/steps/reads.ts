@@ -169,7 +169,9 @@ interface Events extends AsyncDisposable {
 
 async function openEvents(server: Server, { fields }: Person): Promise<Events> {
   noteRequest({ method: "GET", path: "_ring/events" });
-  const response = await fetch(`${server.url}_ring/events`, { headers: fields });
+  const response = await fetch(new URL("/_ring/events", server.privacy.site ? server.pageUrl : server.url), {
+    headers: fields,
+  });
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   const events = {
     text: "",

@@ -9,10 +9,13 @@ export const wholeRing: StepKind<{ readonly access: "private" | "public"; readon
     access: dice.model.privacy.isPrivate && dice.chance(0.8) ? "public" : "private",
     via: dice.oneOf("cli", "page"),
   }),
-  plan: ({ access, via }, { actor, setup }) => ({
+  plan: ({ access, via }, { actor, setup, model }) => ({
     affectsAll: true,
-    mustSucceed: !setup.hasLittleRoom,
-    ...access === "private" ? { privacy: RingPrivacy.closed, mayClose: true } : { privacy: RingPrivacy.public },
+    // A ring with a site folder refuses both.
+    ...model.privacy.site !== undefined ? access === "private" ? { closes: model.privacy.site } : { opens: "" } : {
+      mustSucceed: !setup.hasLittleRoom,
+      ...access === "private" ? { privacy: RingPrivacy.closed, mayClose: true } : { privacy: RingPrivacy.public },
+    },
     run: () =>
       via === "cli"
         ? actor.ring(access, "/")

@@ -1,0 +1,34 @@
+/** The planted bugs of rings with a site folder. */
+import type { PlantedBug } from "./planted_bugs.ts";
+
+/** Bugs that break "visitors read the site's folder, and nothing else". */
+export const siteBugs: readonly PlantedBug[] = [
+  {
+    name: "a request for privacy within the site is stored as public",
+    rule: "site",
+    file: "lib/files/access/site_folder.ts",
+    find: "if (isPublic && asksForPrivacy(write, single))",
+    replace: "if (false)",
+  },
+  {
+    name: "a single file is opened in a ring with a site folder",
+    rule: "site",
+    file: "lib/files/access/site_folder.ts",
+    find: "if (!isPublic && asksToOpen(write))",
+    replace: "if (false)",
+  },
+  {
+    name: "a backup forgets the site folder",
+    rule: "backup",
+    file: "lib/sync/backup/backup_privacy.ts",
+    find: "linesOfPrivacy({ ...before, site })",
+    replace: "[]",
+  },
+  {
+    name: "a password of the site folder is ignored",
+    rule: "privacy",
+    file: "lib/files/access/listed_readers.ts",
+    find: "rules.protectionOf(name, { isPast })",
+    replace: "privacy.site ? undefined : rules.protectionOf(name, { isPast })",
+  },
+];

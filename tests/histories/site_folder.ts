@@ -1,0 +1,48 @@
+/**
+ * The rule for rings with a site folder. It knows only folders and passwords, and has no exception: a file has the readers
+ * of its folder. `rules.ts` holds every door against the same readers.
+ */
+import type { Visitor } from "./people.ts";
+import type { Evidence } from "./rules.ts";
+import { changedNames, listOf } from "./view.ts";
+
+/** The files with other readers than their folders, and the requests for privacy that were stored as public. */
+export function* wrongSiteReaders(evidence: Evidence): Generator<string> {
+  const { model, before, after, intent, result } = evidence;
+  const { privacy } = model;
+  if (result.isOk && (intent.setsSite || intent.endsSite)) yield* changedAddresses(evidence);
+  if (privacy.site === undefined) return;
+  for (const file of model.files.values()) {
+    const [due, seen] = [model.readersOf(file), after.files.get(file.name)?.readers];
+    if (seen?.symmetricDifference(due).size) yield `${listOf(seen)} reads ${file.name}, instead of ${listOf(due)}`;
+  }
+  if (!result.isOk) return;
+  const { closes, opens, writes = [] } = intent;
+  if (closes !== undefined && !privacy.hides(closes)) yield `it succeeds, but ${closes} is public`;
+  if (opens !== undefined && privacy.hides(opens)) yield `it succeeds, but ${opens} is private`;
+  const changed = changedNames(before, after);
+  for (const { name, source, isUploaded } of writes) {
+    // A download lists its private files in `.ringprivate`.
+    const isListed = isUploaded && source !== undefined && privacy.hides(source.name);
+    if (isListed && !privacy.hides(name) && changed.includes(name)) {
+      yield `the private ${source.name} is stored as the public ${name}`;
+    }
+  }
+}
+
+/** The addresses that have other readers after the ring has got or lost its site folder. */
+function* changedAddresses({ model, before, after, result }: Evidence): Generator<string> {
+  const { site = "" } = model.privacy;
+  const changed = changedNames(before, after);
+  for (const [name, { content, readers }] of before.files) {
+    const names = [name, site + name].filter((one) => changed.includes(one) === (one !== name) || site === "");
+    const files = names.flatMap((one) => after.files.get(one) ?? []).filter((file) => file.content === content);
+    const now = files.reduce((all, file) => all.union(file.readers), new Set<Visitor>());
+    if (files.length === 0) yield `${name} is gone`;
+    // The command lists the data of programs that it closes.
+    const isListed = now.size === 0 && result.text.includes(name.replace(/(?<=\/).*/, ""));
+    if (now.symmetricDifference(readers).size > 0 && !isListed) {
+      yield `${listOf(now)} reads the address of ${name}, instead of ${listOf(readers)}`;
+    }
+  }
+}

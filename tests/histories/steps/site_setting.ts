@@ -1,0 +1,61 @@
+/** Steps that give a ring a site folder, and take it away. */
+import type { Write } from "../model.ts";
+import { leafOf, mountedFolder } from "../names.ts";
+import { RingPrivacy } from "../ring_privacy.ts";
+import type { Plan, StepKind } from "./step.ts";
+
+/** `ring site FOLDER/`. Each file that a visitor reads moves there, unless its folder is published by name. */
+export const setSite: StepKind<{ readonly place: string }> = {
+  weight: 2,
+  choose: (dice) => ({ place: dice.pick(["www/", "www/", "aaa/"]) }),
+  plan({ place }, { actor, model, files, view, ring }) {
+    if (model.privacy.site !== undefined) return undefined;
+    const movable = [...files.values()].filter(({ name }) =>
+      !name.startsWith(mountedFolder) && (view.files.get(name)?.readers.size || leafOf(name) === "_headers")
+    );
+    const writes = [
+      ...movable.map(({ name }): Write => ({ name, isOptional: true })),
+      ...movable.map((source): Write => ({
+        name: place + source.name,
+        content: source.content,
+        source,
+        putBy: "either",
+        isOptional: true,
+      })),
+    ];
+    let privacy = model.privacy;
+    const plan: Plan = {
+      writes,
+      affectsAll: true,
+      get privacy() {
+        return privacy;
+      },
+      setsSite: true,
+      async run() {
+        const result = await actor.ring("site", place, "--yes");
+        if (!result.isOk) return result;
+        await ring.settle();
+        // The rule `site` checks that these folders give no file a reader.
+        const [, named = ""] = /Visitors read (.*), and nothing else/.exec((await actor.ring("site")).text) ?? [];
+        privacy = RingPrivacy.withSite(place, named.split(" and "));
+        return result;
+      },
+    };
+    return plan;
+  },
+};
+
+/** `ring site --off`: the ring stays private, with the same public folders. */
+export const endSite: StepKind = {
+  weight: 1,
+  choose: () => ({}),
+  plan: (_, { actor, model, setup }) =>
+    // A server with `--site` would stop at its next start.
+    model.privacy.site === undefined || setup.site !== undefined ? undefined : {
+      privacy: model.privacy.withoutSite(),
+      affectsAll: true,
+      endsSite: true,
+      mustSucceed: !setup.hasLittleRoom,
+      run: () => actor.ring("site", "--off", "--yes"),
+    },
+};
