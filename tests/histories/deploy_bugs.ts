@@ -76,7 +76,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a new state of Terraform is public",
     rule: "privacy",
-    file: "lib/files/access/program_data.ts",
+    file: "lib/files/access/marks/program_data.ts",
     find: "if (!isForState && !isLoneConfig) return write;",
     replace: "if (!isLoneConfig) return write;",
   },

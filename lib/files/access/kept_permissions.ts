@@ -1,46 +1,26 @@
 /**
- * Kept permissions: what is private stays private, until somebody asks to open it.
- *
- * A read needs two things: the rules of the file's folders (`site_rules.ts`), and the permission in the file's record. Every
- * write passes here once, and gets that permission:
- *
- * 1. The record stays as private as its name. Only a request to open it ends that (`permission.ts`).
- * 2. Its content has readers if it comes from another file, a version, a preview or a backup (`readers.ts`).
- * 3. The change gets the folder markers that its files need (`permitted_list.ts`).
- * 4. The record becomes private if the destination would give the content more readers.
+ * Every write passes here once, and gets the facts about its readers, or is refused. A ring with a site folder needs only
+ * `site_folder.ts` for that. In other rings, privacy is a mark that each write has to carry (`marks/`).
  */
-import { listedFilesMax } from "../../protocol/change_list.ts";
 import { placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
 import { privacyAfter } from "../../protocol/own_files/privacy.ts";
-import { factsOf } from "../../protocol/records/facts.ts";
-import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
-import { changedNamesMax, emptySha256 } from "../../ring/file_record.ts";
+import { isOwnFile } from "../../protocol/records/name.ts";
+import { isProgramFile } from "../../protocol/records/program_files.ts";
+import { emptySha256 } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import type { FileRequest } from "../../ring/step.ts";
 import type { Answered } from "../../storage/store.ts";
-import { Turns } from "../../turn.ts";
 import type { NameOptions } from "../backend.ts";
 import type { FileChange, Refused } from "../change.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
-import { findNewest } from "./newest_records.ts";
-import { hasPermission, isDeclared, isTooLong, permissionOfFile, withPermission } from "./permission.ts";
-import { PermittedList } from "./permitted_list.ts";
+import { type KeptChange, planMarkedChange } from "./marks/marked_change.ts";
+import { hasPermission } from "./permission.ts";
 import { aclOf, deletedFoldersOf, withPrivate } from "./private_folders.ts";
-import { closeProgramData, mayBeProgramData } from "./program_data.ts";
-import { putByOfName, withPutBy } from "./put_by.ts";
+import { closeProgramData, mayBeProgramData } from "./marks/program_data.ts";
+import { putByOfName } from "./put_by.ts";
 import { ReaderFinder } from "./readers.ts";
 import { planSiteChange } from "./site_folder.ts";
-import { decodeWrite } from "./write_intent.ts";
-
-/** The list of a change with its permissions. */
-export interface KeptChange {
-  readonly files: readonly ListedFile[];
-  /** The files and folders (with a slash at the end) that the ring keeps private. */
-  readonly madePrivate: readonly string[];
-  /** The existing files that the client makes private, for {@linkcode KeptPermissions.fetchRivals}. */
-  readonly closed: readonly string[];
-}
 
 /** Gives writes their permissions. */
 export class KeptPermissions {
@@ -66,14 +46,15 @@ export class KeptPermissions {
     if (placeOf(name) === undefined && subjectOf(name).type !== "upload") return await send(ask);
     const before = this.#waiting.get(name);
     const { sources, readers } = options;
-    const isOfProgram = this.#hasSecret && mayBeProgramData(ask, options) && this.#backend.allServersKeepFacts;
+    const hasSite = this.#backend.privacy.now.site !== undefined;
+    const closes = !hasSite && this.#hasSecret && mayBeProgramData(ask, options) && this.#backend.allServersKeepFacts;
+    const isOfProgram = hasSite ? isProgramFile({ ...ask, name }, options) : closes;
     const isPlain = (before ?? sources ?? readers) === undefined && this.#isPlain(ask);
     if (isPlain && !isOfProgram) return await send(ask);
     const turn = Promise.withResolvers<void>();
     this.#waiting.set(name, turn.promise);
     try {
       await before;
-      const closes = isOfProgram && this.#backend.privacy.now.site === undefined;
       const write = closes ? await closeProgramData(this.#backend, { ask, options }) : { ask, options };
       if ("status" in write) return { answer: { type, item: name, ...write } };
       const line = { ...write.ask, name, ...(readers && { readers }) };
@@ -127,47 +108,7 @@ export class KeptPermissions {
       const lines = await planSiteChange(backend, { files, privacy, single, finder });
       return "status" in lines ? lines : { files: lines, madePrivate: [], closed: [] };
     }
-    const newest = await findNewest(backend, files);
-    const list = new PermittedList(backend, { newest, isSingle: single !== undefined });
-    const closed: string[] = [];
-    const turns = new Turns();
-    for (const [index, line] of files.entries()) {
-      if (turns.isOver) await turns.share();
-      const place = placeOf(line.name);
-      if (place?.endsWith("/")) await list.addMarker(line);
-      else if (place === undefined && single === undefined) list.add(line);
-      else {
-        const here = newest(line.name);
-        const write = { ...decodeWrite(files, { index, here, single }), ...finder.findRestored(line, here) };
-        const permission = permissionOfFile(backend, write);
-        const isLimited = write.intent.type !== "setAccess" && write.intent.type !== "delete";
-        const limits = isLimited ? await finder.findLimits(write) : { readers: [] };
-        const isSame = here !== undefined && here.sha256 === line.sha256;
-        if (isSame && isDeclared(permission) && !isDeclared(factsOf(here))) closed.push(line.name);
-        let was = finder.findEnd(here);
-        if (was?.password) was = await finder.findEndAfterReading(here);
-        list.addFile(withPermission(withPutBy(backend, write), { ...permission, was }), { write, ...limits });
-      }
-    }
-    const unsettled = await list.settle();
-    if (unsettled !== undefined) return unsettled;
-    const inBucket = list.lines.find((line) =>
-      list.madePrivate.has(line.name) && !folderOf(backend, line.name).hasRecords
-    );
-    if (inBucket !== undefined) return refuseInBucket(inBucket.name);
-    const tooLong = list.lines.find(isTooLong);
-    if (tooLong !== undefined) {
-      const error = `${quoteText(tooLong.name)} has too much metadata to keep its permission`;
-      return { status: 409, error };
-    }
-    const madePrivate = list.madePrivate.values().take(changedNamesMax).toArray();
-    const { lines, added } = list;
-    if (added.length === 0) return { files: lines, madePrivate, closed };
-    const hasRoom = single === undefined && lines.length + added.length <= listedFilesMax;
-    if (hasRoom) return { files: lines.concat(added), madePrivate, closed };
-    // The folders come first, so that no file is public for a moment.
-    const [refusal] = (await backend.changeFiles(added, { areKeys: true })).refused.values();
-    return refusal ?? { files: lines, madePrivate, closed };
+    return await planMarkedChange(backend, { files, single, finder });
   }
 
   /** Why copies may not go into a bucket: more people could read one of them than its source. Changes nothing. */
@@ -187,13 +128,4 @@ export class KeptPermissions {
 /** Whether a line names who may read it. A server must know the ring's privacy before it stores such a line. */
 function asksForReaders(line: ListedFile): boolean {
   return line.readers !== undefined || aclOf(line) !== undefined;
-}
-
-/** A file in a bucket has no record, and so no permission of its own. */
-function refuseInBucket(name: string): Refused {
-  const [bucket] = name.split("/", 1);
-  const error = `More people could read ${quoteText(name)} than may read its original. ` +
-    `A file in a bucket cannot be private by itself: first run \`ring private ${bucket}/\`, ` +
-    "and give that folder no password";
-  return { status: 409, error };
 }

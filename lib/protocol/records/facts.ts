@@ -65,11 +65,11 @@ export interface Facts {
   /** The permission to read the file. In the marker of a folder (`name.ts`), it is for the whole folder. */
   readonly acl?: Acl | undefined;
   /**
-   * Present if the ring has made a file or a folder private automatically (`lib/files/access/permission.ts`). It names the
+   * Present if the ring has made a file or a folder private automatically (`lib/files/access/marks/`). It names the
    * source of the copy. If it is empty, all further copies are private, too.
    */
   readonly aclFrom?: string | undefined;
-  /** The password that opens a private copy again (`lib/files/access/readers.ts`). */
+  /** The password that opens a private copy again (`lib/files/access/marks/carried_readers.ts`). */
   readonly passwordFrom?: PasswordFrom | undefined;
   /** Whether the name of a file with `public-read` is private again for its next content. */
   readonly staysPrivate?: true | undefined;

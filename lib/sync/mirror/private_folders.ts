@@ -1,5 +1,6 @@
 /**
- * Keeps a private folder private when it is renamed on this machine, or when the servers have lost its permission.
+ * Keeps a private folder private when it is renamed on this machine, or when the servers have lost its permission. Only
+ * rings without a site folder need this.
  *
  * The ring does that itself when it moves the files. But the folder may be empty, its files may have changed, or another
  * mirror may have moved them first. So the mirror remembers the inode of each private folder, and closes the new name before

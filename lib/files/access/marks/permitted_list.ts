@@ -1,4 +1,6 @@
 /**
+ * Only for rings without a site folder.
+ *
  * Completes the list of a change with permissions, and with the folder markers that these need:
  *
  * 1. A private marker stays private, also as a tombstone. Only a request opens it, such as `ring public`.
@@ -7,25 +9,27 @@
  * 4. A folder that has only the copies of a protected folder becomes private. Among other files, each copy does.
  * 5. A request to close a folder ends the exceptions of the files in it.
  */
-import { currentRequester } from "../../load/client_changes.ts";
-import { lineOfRecord } from "../../protocol/change_list.ts";
-import { isClosing, isMade, markerLine, markerNameOf } from "../../protocol/own_files/marker.ts";
-import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
-import { factOf, factsOf, withFacts } from "../../protocol/records/facts.ts";
-import { folderAbove, foldersAbove, foldersOf } from "../../protocol/records/name.ts";
-import { originOf } from "../../protocol/records/origin.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile } from "../../ring/request.ts";
-import { type Stamp, stampLast } from "../../ring/stamp.ts";
-import { forEachInTurns, nextTurn, Turns } from "../../turn.ts";
-import { isInRing } from "../backend.ts";
-import type { FileChange, Refused } from "../change.ts";
-import { folderOf } from "../folder.ts";
-import type { Backend } from "../server_backend.ts";
-import { type MarkedWrite, type Permission, withPermission } from "./permission.ts";
-import { aclOf, isUndoable, markerOf, PrivateFolders } from "./private_folders.ts";
-import { isCovered, type Limits, rulesAfter } from "./readers.ts";
-import type { SiteRules } from "./site_rules.ts";
+import { currentRequester } from "../../../load/client_changes.ts";
+import { lineOfRecord } from "../../../protocol/change_list.ts";
+import { isClosing, isMade, markerLine, markerNameOf } from "../../../protocol/own_files/marker.ts";
+import { ownNames, placeOf } from "../../../protocol/own_files/own_files.ts";
+import { factOf, factsOf, withFacts } from "../../../protocol/records/facts.ts";
+import { folderAbove, foldersAbove, foldersOf } from "../../../protocol/records/name.ts";
+import { originOf } from "../../../protocol/records/origin.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
+import type { ListedFile } from "../../../ring/request.ts";
+import { type Stamp, stampLast } from "../../../ring/stamp.ts";
+import { forEachInTurns, nextTurn, Turns } from "../../../turn.ts";
+import { isInRing } from "../../backend.ts";
+import type { FileChange, Refused } from "../../change.ts";
+import { folderOf } from "../../folder.ts";
+import type { Backend } from "../../server_backend.ts";
+import { type Permission, withPermission } from "../permission.ts";
+import { aclOf, isUndoable, markerOf, PrivateFolders } from "../private_folders.ts";
+import { isCovered, rulesAfter } from "../readers.ts";
+import type { SiteRules } from "../site_rules.ts";
+import type { Limits } from "./carried_readers.ts";
+import type { MarkedWrite } from "./next_permission.ts";
 
 /** How many records of a folder are read at a time. */
 const pageRecords = 1000;

@@ -1,17 +1,19 @@
 /**
+ * Only for rings without a site folder.
+ *
  * Makes what programs keep private from its first byte: a new repository of restic, and a new state of Terraform, which
  * has the passwords of databases. This holds at every door, in a ring with a secret. Existing ones keep their readers.
  */
-import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { folderAbove, isOwnFile, quoteText } from "../../protocol/records/name.ts";
-import { beginsAsState, hasStateName, repositoryOf, repositoryParts } from "../../protocol/records/program_files.ts";
-import type { FileRequest } from "../../ring/step.ts";
-import { findRecord, type NameOptions } from "../backend.ts";
-import type { Refused } from "../change.ts";
-import type { PutRequest } from "../file_request.ts";
-import { folderOf } from "../folder.ts";
-import type { Backend } from "../server_backend.ts";
-import { markFolder, PrivateFolders } from "./private_folders.ts";
+import { factOf, withFacts } from "../../../protocol/records/facts.ts";
+import { folderAbove, isOwnFile, quoteText } from "../../../protocol/records/name.ts";
+import { beginsAsState, hasStateName, repositoryOf, repositoryParts } from "../../../protocol/records/program_files.ts";
+import type { FileRequest } from "../../../ring/step.ts";
+import { findRecord, type NameOptions } from "../../backend.ts";
+import type { Refused } from "../../change.ts";
+import type { PutRequest } from "../../file_request.ts";
+import { folderOf } from "../../folder.ts";
+import type { Backend } from "../../server_backend.ts";
+import { markFolder, PrivateFolders } from "../private_folders.ts";
 
 /** A write, and its options. */
 export interface ProgramWrite {
