@@ -203,6 +203,13 @@ export class PlaceRules {
     return new Set(inner.map(({ member }) => member));
   }
 
+  /** The visitors whom the passwords let in. The nearest `_headers` that has one for the file decides. */
+  byPassword(name: string): Readers {
+    if (this.hasPasswords(name)) return nobody;
+    const [nearest] = this.#passwordsAt(name).toSorted((a, b) => b.site.length - a.site.length);
+    return nearest === undefined ? everybody : new Set([nearest.member]);
+  }
+
   #passwordsAt(name: string) {
     // A rule for `/a/*` also applies to `/a`, unless its `_headers` is in `a/`.
     return this.#passwords.filter(({ site, folder }) => isWithin(name, site) && isWithin(`${name}/`, folder));
@@ -244,7 +251,7 @@ export class Model {
 
   /** The visitors who may read a version now. */
   readersOf({ name, readers, isUnpublished }: Version): Readers {
-    if (this.privacy.site !== undefined) return this.privacy.hides(name) ? nobody : this.rules.readersAt(name);
+    if (this.privacy.site !== undefined) return this.privacy.hides(name) ? nobody : this.rules.byPassword(name);
     const isHidden = isUnpublished ? this.privacy.isPrivate : this.privacy.hides(name);
     return isHidden ? nobody : readers.intersection(this.rules.readersAt(name));
   }
