@@ -4,6 +4,7 @@ import { noteCommand } from "./coverage.ts";
 import type { HttpAnswer, HttpRequest } from "./http_connection.ts";
 import { type Content, contentsIn, isLarge, passwordIn, printLarge, textOf } from "./names.ts";
 import type { Person } from "./people.ts";
+import type { RingPrivacy } from "./ring_privacy.ts";
 import type { S3Request, Server } from "./servers.ts";
 import { type Running, startCommand } from "./terminal.ts";
 import type { View } from "./view.ts";
@@ -19,6 +20,8 @@ export interface Result {
   readonly heard?: readonly string[];
   /** The files of unfinished uploads that somebody could list. */
   readonly shown?: readonly string[];
+  /** The privacy that `ring site` says that it has chosen. The rule `site` checks that no address has other readers by it. */
+  readonly privacy?: RingPrivacy;
   /** The view of a new ring into which the step has restored a backup. */
   readonly restored?: View;
   /** The files that a backup has lost although nobody has deleted them. */

@@ -351,7 +351,8 @@ class History implements AsyncDisposable {
     const { writes = [], otherWrites = [], isByMirror = false } = plan;
     const isClosed = this.#ring.takeFlaggedStart() && !model.privacy.isPrivate;
     const closing: Intent = isClosed ? { privacy: RingPrivacy.closed, mayClose: true } : {};
-    const done: Intent = { ...result.isOk ? plan : { writes, otherWrites }, ...closing };
+    const chosen = result.privacy && { privacy: result.privacy };
+    const done: Intent = { ...result.isOk ? plan : { writes, otherWrites }, ...chosen, ...closing };
     const [rulesBefore, privacyBefore] = [model.rules, model.privacy];
     model.apply(done, { before, after, person });
     // A guest who deletes the shared folder has had the right to do that.

@@ -2,7 +2,7 @@
 import type { Write } from "../model.ts";
 import { leafOf, mountedFolder } from "../names.ts";
 import { RingPrivacy } from "../ring_privacy.ts";
-import type { Plan, StepKind } from "./step.ts";
+import type { StepKind } from "./step.ts";
 
 /** `ring site FOLDER/`. Each file that a visitor reads moves there, unless its folder is published by name. */
 export const setSite: StepKind<{ readonly place: string }> = {
@@ -23,25 +23,14 @@ export const setSite: StepKind<{ readonly place: string }> = {
         isOptional: true,
       })),
     ];
-    let privacy = model.privacy;
-    const plan: Plan = {
-      writes,
-      affectsAll: true,
-      get privacy() {
-        return privacy;
-      },
-      setsSite: true,
-      async run() {
-        const result = await actor.ring("site", place, "--yes");
-        if (!result.isOk) return result;
-        await ring.settle();
-        // The rule `site` checks that these folders give no file a reader.
-        const [, named = ""] = /Visitors read (.*), and nothing else/.exec((await actor.ring("site")).text) ?? [];
-        privacy = RingPrivacy.withSite(place, named.split(" and "));
-        return result;
-      },
+    const run = async () => {
+      const result = await actor.ring("site", place, "--yes");
+      if (!result.isOk) return result;
+      await ring.settle();
+      const [, named = ""] = /Visitors read (.*), and nothing else/.exec((await actor.ring("site")).text) ?? [];
+      return { ...result, privacy: RingPrivacy.withSite(place, named.split(" and ")) };
     };
-    return plan;
+    return { writes, affectsAll: true, setsSite: true, run };
   },
 };
 
