@@ -231,6 +231,7 @@ export const quickFiles = {
   "server/staged_files_test.ts": () => import("./server/staged_files_test.ts"),
   "server/stop_test.ts": () => import("./server/stop_test.ts"),
   "server/stranger_test.ts": () => import("./server/stranger_test.ts"),
+  "server/supervisor_test.ts": () => import("./server/supervisor_test.ts"),
   "shared_timer_test.ts": () => import("./shared_timer_test.ts"),
   "simulator/event_queue_test.ts": () => import("./simulator/event_queue_test.ts"),
   "simulator/mutants/mutant_test.ts": () => import("./simulator/mutants/mutant_test.ts"),

@@ -57,8 +57,10 @@ export class Supervisor implements RunningServer {
     const { web, ringWeb, port } = server;
     if (web !== undefined) this.web = web;
     if (ringWeb !== undefined) this.ringWeb = ringWeb;
-    const { onListening: _, onWeb: _web, onPage: _page, separatesPage: _separates, ...same } = options;
-    this.#options = { ...same, port, ...webPorts(options, server) };
+    const { onListening: _, onWeb: _web, ...same } = options;
+    // A server that has waited for others may still start a new ring. An existing ring keeps its choice.
+    const separatesPage = (isNewRing: boolean) => isNewRing && options.separatesPage?.(true) === true;
+    this.#options = { ...same, separatesPage, port, ...webPorts(options, server) };
     this.#server = server;
     this.#start = start;
     const stopFollowing = options.follow
