@@ -319,14 +319,14 @@ export const serverFlags: FlagTable = {
 ring server: start a server, which keeps a copy of every file of its ring
 
 Usage
-  ring server                      start a ring that only this machine can reach
-  ring server --ip 10.0.0.1        start a ring that other machines can join
-  ring server --join INVITATION    join a ring; \`ring invite\` prints an invitation there
-  ring server --prev-port 4043     join the ring of another server on this machine
+  ring server                              start a ring that only this machine can reach
+  ring server --ip 10.0.0.1 --site www/    start a ring that other machines can join
+  ring server --join INVITATION            join a ring; \`ring invite\` prints an invitation
+  ring server --prev-port 4043             join the ring of another server on this machine
 
 If you start a server again in the same folder, it returns to its ring. Defaults are in
 brackets. Environment variables can set the flags, too: RING_HTTP_PORT=80,
-RING_PRIVATE=true.
+RING_SITE=www/.
 `,
   groups: groups.map(({ title, flags }) => ({ title, flags: withVariables(flags) })),
   notes: `\
