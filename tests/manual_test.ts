@@ -6,14 +6,17 @@ import { parseClientCommand, shortCommandFlags } from "../lib/cli/flags/client_f
 import { parseFlags } from "../lib/cli/flags/parse_flags.ts";
 import { parseServerCommand } from "../lib/cli/flags/server_flags.ts";
 import { manualOf } from "../lib/cli/ring_command.ts";
+import { encodeReference } from "../lib/protocol/records/name.ts";
 import { formatInvitation } from "../lib/protocol/wire/invitation.ts";
 import { Secret } from "../lib/protocol/wire/secret.ts";
 import { listBackups } from "../lib/sync/backup/kept_backups.ts";
 import { Owner, testAsOwner } from "./cli/owner.ts";
 import { needs } from "./permission.ts";
 import { ip, Ring } from "./server/ring.ts";
+import { ask } from "./web/exchange.ts";
 
 const root = new URL("../", import.meta.url);
+const site = "www/";
 const invitation = formatInvitation(new Secret(Secret.generate()), { address: "10.0.0.1:4043", end: 1_800_000_000 });
 
 /** The words after `ring` in a line for the shell, up to a comment, a pipe or a redirection. */
@@ -38,27 +41,30 @@ testAsOwner("the commands of the page about files do what it says", async (owner
     await type(owner, words);
     if (words[0] === "list" || words[0] === "undo") lists.push((await owner.names()).join(" "));
   }
-  assertEquals(lists, ["css/a.css index.html notes.txt", "css/a.css index.html notes.txt photos/a.jpg"]);
-  assertEquals(await owner.names(), ["css/a.css", "index.html", "photos/a.jpg"]);
-  for (const path of ["copy/a.css", "backup/css/a.css"]) {
+  assertEquals(lists, [
+    "notes.txt www/css/a.css www/index.html",
+    "notes.txt photos/a.jpg www/css/a.css www/index.html",
+  ]);
+  assertEquals(await owner.names(), ["photos/a.jpg", "www/css/a.css", "www/index.html"]);
+  for (const path of ["copy/a.css", "backup/www/css/a.css"]) {
     assertEquals(Deno.readTextFileSync(owner.path(path)), "a");
   }
-});
+}, { web: { site } });
 
 testAsOwner("the commands of the page about undo work after a sync", async (owner) => {
   owner.save({ "site/index.html": "", "site/css/a.css": "first", ".env": "" });
   await owner.run("sync ~/site/");
-  await owner.run("put ~/.env --all");
+  await owner.run("put ~/.env --all --to www/");
   owner.save({ "site/css/a.css": "second" });
   const { output } = await owner.run("sync ~/site/");
   const [, id = ""] = /ring undo (\w+)/.exec(output) ?? [];
-  await owner.run("delete index.html");
+  await owner.run("delete www/index.html");
   for (const words of commandsIn("docs/undo.md")) {
     await type(owner, words.map((word) => word === "2al7ix8z2s" ? id : word));
   }
-  assertEquals(await owner.names(), ["css/a.css", "index.html"]);
-  assertEquals(Deno.readTextFileSync(owner.path("old/a.css")), "first");
-});
+  assertEquals(await owner.names(), ["www/css/a.css", "www/index.html"]);
+  assertEquals(Deno.readTextFileSync(owner.path("old/css/a.css")), "first");
+}, { web: { site } });
 
 testAsOwner("the steps for the loss of all servers keep the newer saves of a laptop", async (owner) => {
   owner.save({ "site/index.html": "site", "Documents/plan.txt": "old", "Documents/same.txt": "same" });
@@ -71,7 +77,7 @@ testAsOwner("the steps for the loss of all servers keep the newer saves of a lap
   owner.save({ "Documents/offline.txt": "offline" });
 
   const secret = new Secret(Secret.generate());
-  await using ring = await Ring.start({ server: { secret, web: { ip, port: 0 } } });
+  await using ring = await Ring.start({ server: { secret, web: { ip, port: 0, site } } });
   const heir = new Owner(ring, owner.home, secret);
   const steps = commandsUnder("docs/backups.md", "## All servers are lost");
   assertEquals(steps.map(([name]) => name), ["restore", "mirror", "backup"]);
@@ -88,12 +94,18 @@ testAsOwner("the steps for the loss of all servers keep the newer saves of a lap
     "Documents/plan.txt": "newer",
     "Documents/same.txt": "same",
   };
-  await heir.assertFiles({ private: Object.keys(texts), public: ["index.html"] });
+  assertEquals(await heir.names(), [...Object.keys(texts), "www/index.html"]);
+  const statuses = await Promise.all(
+    ["index.html", ...Object.keys(texts)].map(async (path) =>
+      (await ask(Number(new URL(ring.server().web ?? "").port), `/${encodeReference(path)}`)).status
+    ),
+  );
+  assertEquals(statuses, [200, 404, 404, 404, 404, 404]);
   const backup = listBackups(owner.path("nas")).at(-1);
   for (const folder of [owner.home, backup]) {
     assertEquals(Object.keys(texts).map((name) => Deno.readTextFileSync(`${folder}/${name}`)), Object.values(texts));
   }
-});
+}, { web: { site } });
 
 /** The commands in the code blocks of a page, each as its words after `ring`. */
 function commandsIn(page: string): string[][] {

@@ -60,17 +60,18 @@ Deno.test("a ring at home, by the manual", async (t) => {
   await home.type("sudo mkdir /mnt/disk /mnt/backup");
   const outputs = await typeManual({ rented, home, laptop }, architecture);
   // No authority can be reached from here, so the certificate is self-signed.
-  const statusOf = (name: string, login = "") =>
-    laptop.type(`curl -ks -o /dev/null -w '%{http_code}' ${login} https://203.0.113.7/${name}`);
+  const statusOf = (path: string, login = "") =>
+    laptop.type(`curl -ks -o /dev/null -w '%{http_code}' ${login} https://203.0.113.7${path}`);
   const backups = async () => Number(await home.type("sudo find /mnt/backup/ring -name tax.txt | wc -l"));
 
   await t.step("the site is public, and documents and the album are not", async () => {
     const password = /password (\S+)/.exec(outputs.get("ring key add grandma --read album/") ?? "")?.[1];
-    assertEquals([await statusOf("index.html"), await statusOf("Documents/tax.txt")], ["200", "401"]);
-    assertEquals(await statusOf("album/summer/a.jpg", `-u grandma:${password}`), "200");
+    assertEquals([await statusOf("/index.html"), await statusOf("/Documents/tax.txt")], ["200", "404"]);
+    assertEquals(await statusOf(":8043/album/summer/a.jpg"), "401");
+    assertEquals(await statusOf(":8043/album/summer/a.jpg", `-u grandma:${password}`), "200");
     assertStringIncludes(outputs.get("ring sync site/") ?? "", "https://203.0.113.7/");
     assertEquals(await backups(), 1);
-    await home.type("sudo ring verify && sudo ring login && sudo ring get index.html -o /dev/null");
+    await home.type("sudo ring verify && sudo ring login && sudo ring get www/index.html -o /dev/null");
   });
 
   await t.step("no user and no journal has an invitation, the secret or the webhook", async () => {
@@ -131,7 +132,7 @@ Deno.test("a ring at home, by the manual", async (t) => {
       await home.until("sudo journalctl -b -u ring-backup -o cat | grep -E '^(Finished|Failed)'"),
       /^Finished/,
     );
-    assertEquals([await backups(), await home.type("sudo ring get index.html")], [2, "site/index.html\n"]);
+    assertEquals([await backups(), await home.type("sudo ring get www/index.html")], [2, "site/index.html\n"]);
   });
 
   await t.step("apt upgrades the package, and ring upgrade leaves it alone", async () => {

@@ -1,20 +1,25 @@
-/** Types every recipe of docs/clients.md in one ring, with the real programs, and then deploys a site. */
+/** Types the recipes of the manual in one ring, with the real programs, and then looks at the ring as a stranger. */
 import { assert, assertEquals } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { ringCommand, withCodeCache } from "../ring_process.ts";
+import { type Machine, ringCommand, type ServerProcess, waitForRing, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
-import { needsProgram, webOrigin } from "../web_front.ts";
+import { needsProgram, pageOrigin, webOrigin } from "../web_front.ts";
 import { makeFiles, runProgram } from "./program.ts";
 
 const secret = Secret.generate();
 
 /** The programs that the recipes run. */
-const programs = "curl wget cadaver lftp rclone git duplicity restic aws s3cmd terraform".split(" ");
+const needsPrograms = needsProgram(
+  ..."curl wget cadaver lftp rclone git duplicity restic aws s3cmd terraform".split(" "),
+);
 
-/** A mount needs FUSE, and never ends. `davfs_test.ts` has one, and `rclone sync` sends the same requests. */
-const mounts = /^(?:rclone )?mount /;
+/**
+ * Lines that other tests type: those that start servers or services, and those that never end. `davfs_test.ts` has a
+ * mount, and `rclone sync` sends the same requests.
+ */
+const skipped = /^(?:(?:rclone )?mount|sudo|systemctl|ring (?:server|join)) |--watch/;
 
-/** The parts of recipes that wait for a person, and what the test types instead. */
+/** The parts of recipes that wait for a person or name another machine, and what the test types instead. */
 const typed: readonly (readonly [string | RegExp, string])[] = [
   ["curl -u ring ", "curl -f -u ring:SECRET "],
   ["--ask-password", "--password SECRET -O got.txt"],
@@ -22,91 +27,201 @@ const typed: readonly (readonly [string | RegExp, string])[] = [
   ["lftp -u ring ", "lftp -u ring,SECRET "],
   [/^cadaver .*/gm, "printf 'put a.txt cadaver.txt\\nquit\\n' | $&"],
   [/^lftp .*/gm, "echo 'put a.txt -o lftp.txt' | $&"],
+  [/^ring mirror .*/gm, "until_equal $&"],
+  [/npx -y \S+ (.*) --ip example.org/g, "RING_SECRET=$$ci ring $1"],
 ];
 
-/** The next steps after the recipes: a push, backups, and a run of Terraform. */
-const uses = `
-git -C project -c user.name=a -c user.email=a@ring.test commit --allow-empty -m one
-git -C project push origin HEAD:main
-restic -r rest:http://ring:SECRET@10.0.0.1:8043/backups/ backup docs
-restic -r s3:$URL/archive backup docs
-(cd infra && terraform init && terraform apply -auto-approve)
-`;
+/** Runs a mirror, and ends it when it has compared all files. */
+const untilEqual = `until_equal() {
+  : >said; in_background=1 "$@" >said 2>&1 &
+  until grep -q 'equal with the ring' said; do kill -0 $! || { cat said; exit 1; }; sleep 0.1; done
+  kill $!; wait
+}`;
 
-/** The code blocks of the page in a language, without comments. */
-function linesIn(language: string): readonly string[] {
-  const page = Deno.readTextFileSync(new URL("../../../docs/clients.md", import.meta.url));
-  return [...page.matchAll(/^```(\w+)\n(.*?)^```$/gms)].filter(([, one]) => one === language).flatMap((
-    [, , block = ""],
-  ) => block.split("\n")).map((line) => line.replace(/ +# .*/, ""));
+/** All recipes, each with the next steps of its user: a push, a backup, or a run of Terraform. */
+function readRecipes() {
+  const uses = (...lines: readonly string[]) => lines.join("\n");
+  return {
+    site: codeUnder("README.md", "## Put a site on two machines").replace(/^np[mx] .*/gm, ""),
+    mirrors: codeUnder("README.md", "## Documents and photos in the same ring"),
+    webDav: uses(
+      codeUnder("docs/clients.md", "# Programs"),
+      "git -C project -c user.name=a -c user.email=a@ring.test commit --allow-empty -m one",
+      "git -C project push origin HEAD:main",
+      "restic -r rest:http://ring:SECRET@10.0.0.1:4043/backups/ backup docs",
+    ),
+    innerSite: codeUnder("docs/sites.md", "## Upload and update a site"),
+    terraform: "cd infra && terraform init && terraform apply -auto-approve",
+    s3: uses(codeUnder("docs/clients.md", "## S3"), "restic -r s3:$S3/archive backup docs"),
+    album: codeUnder("docs/home.md", "## 5. An album"),
+    secondSite: codeUnder("docs/sites.md", "## A second site"),
+    ci: uses(
+      `ci=$(${quoted("docs/ci.md", /`(ring key add .*?)`/)} | sed -n 's/^password //p')`,
+      quoted("docs/ci.md", /- run: (npx .*)/),
+      quoted("docs/ci.md", /- (npx .*--preview.*)/),
+    ),
+  };
 }
 
-testOnMachine("a deploy keeps the data of every recipe, and a stranger reads only the site", async (machine) => {
-  const { directory: cwd } = machine;
-  await Deno.writeTextFile(machine.path("secret"), secret, { mode: 0o600 });
-  const [server] = await machine.startRing(1, ["--listing", "--secret-file", "secret"]);
-  assert(server);
-  const { host, hostname, origin } = new URL(webOrigin(server));
-  const filledIn = (text: string) => text.replaceAll("10.0.0.1:8043", host).replaceAll(/\bSECRET\b/g, secret);
-  const flags = [...server.clientFlags, "--secret-file", machine.path("secret")];
-  const ring = async (...words: string[]) => {
-    const { code, stdout, stderr } = await machine.run([...words, ...flags]);
-    assertEquals(code, 0, stderr);
-    return stdout;
-  };
-  const list = async (): Promise<readonly { name: string; sha256: string }[]> =>
-    JSON.parse(await ring("list", "--json")).files;
-  await makeFiles(cwd, {
-    "site/index.html": "first",
-    "site/old.html": "old",
-    "a.txt": "a",
-    "docs/b.txt": "b",
-    "Documents/c.txt": "c",
-    ".netrc": `machine ${hostname} login ring password ${secret}\n`,
-    "infra/main.tf": `${filledIn(linesIn("hcl").join("\n"))}\nresource "terraform_data" "a" {}\n`,
-  });
-  await ring("sync", "site/");
-  const recipes = typed.reduce(
-    (script, [part, instead]) => script.replaceAll(part, instead),
-    linesIn("sh").filter((line) => !mounts.test(line)).join("\n"),
-  );
-  const program = withCodeCache(ringCommand("client")).map((word) => `'${word}'`).join(" ");
-  const { DENO_DIR, HOME = "" } = Deno.env.toObject();
-  const functions = `ring() { HOME='${HOME}' ${program} "$@" ${flags.join(" ")}; }\n` +
-    // aws may be installed only for this user, in the home folder.
-    `aws() { HOME='${HOME}' command aws "$@"; }\n`;
-  await runProgram(["bash", "-exc", functions + filledIn(recipes + uses)], {
-    cwd,
-    env: {
-      ...DENO_DIR && { DENO_DIR },
-      XDG_CONFIG_HOME: machine.path("config"),
-      XDG_CACHE_HOME: machine.path("cache"),
-      RESTIC_PASSWORD: "restic",
-      PASSPHRASE: "duplicity",
-      CHECKPOINT_DISABLE: "1",
-      AWS_EC2_METADATA_DISABLED: "true",
-      AWS_CONFIG_FILE: "none",
-      AWS_SHARED_CREDENTIALS_FILE: "none",
-    },
-  });
-  await machine.run(["mirror", "Documents", "--private", ...flags], { until: /equal with the ring/ });
-  const theirs = (await list()).filter(({ name }) => !name.endsWith(".html"));
-  assertEquals(
-    [...new Set(theirs.map(({ name }) => name.replace(/\/.*/, "")))].join(" "),
-    "Documents archive backup backups docs infra notes project.git",
-  );
+function readPage(page: string): string {
+  return Deno.readTextFileSync(new URL(`../../../${page}`, import.meta.url));
+}
 
-  // The site gets a page beside the state.
-  await Deno.remove(machine.path("site/old.html"));
-  await makeFiles(cwd, { "site/index.html": "second", "site/infra/index.html": "about it" });
-  await ring("sync", "site/");
-  const files = await list();
-  assertEquals(files.filter(({ name }) => !name.endsWith(".html")), theirs);
-  const open: string[] = [];
-  for (const { name } of files) {
-    const { ok, body } = await fetch(`${origin}/${name}`);
-    await body?.cancel();
-    if (ok) open.push(name);
+/** The text in a page that the first group of `pattern` matches. */
+function quoted(page: string, pattern: RegExp): string {
+  const [, text] = pattern.exec(readPage(page)) ?? [];
+  assert(text, `${page} lacks ${pattern}`);
+  return text;
+}
+
+/** The code blocks of a section, without comments and skipped lines. */
+function codeUnder(page: string, heading: string, language = "sh"): string {
+  const section = readPage(page).split(/^(?=## )/m).find((text) => text.startsWith(heading)) ?? "";
+  const blocks = [...section.matchAll(new RegExp("^ *```" + language + "\\n(.*?)^ *```$", "gms"))];
+  assert(blocks.length > 0, `${page} has no code under ${heading}`);
+  return blocks.flatMap(([, block = ""]) => block.split("\n")).map((line) => line.replace(/ +# .*/, "").trim())
+    .filter((line) => !skipped.test(line)).join("\n");
+}
+
+/** The owner's computer, with the files that the recipes name. */
+class Computer {
+  private constructor(readonly machine: Machine, readonly server: ServerProcess) {}
+
+  static async open(machine: Machine, server: ServerProcess): Promise<Computer> {
+    const computer = new Computer(machine, server);
+    const backend = codeUnder("docs/clients.md", "## Terraform", "hcl");
+    await makeFiles(machine.directory, {
+      "site/index.html": "first",
+      "site/old.html": "old",
+      "site-b/index.html": "b",
+      "manual/index.html": "manual",
+      "a.txt": "a",
+      "docs/b.txt": "b",
+      "Documents/c.txt": "c",
+      "Pictures/summer/d.jpg": "d",
+      ".netrc": `machine ${machine.ip} login ring password ${secret}\n`,
+      "infra/main.tf": `${computer.#fillIn(backend)}\nresource "terraform_data" "a" {}\n`,
+    });
+    return computer;
   }
-  assertEquals(open, ["index.html", "infra/index.html"]);
-}, needsProgram(...programs));
+
+  /** Runs a recipe in a shell, and returns its output. */
+  type(recipe: string): Promise<string> {
+    const { machine } = this;
+    const program = withCodeCache(ringCommand("client")).map((word) => `'${word}'`).join(" ");
+    const { DENO_DIR, HOME = "" } = Deno.env.toObject();
+    const script = [
+      // In the background, `exec` lets the signal reach the program.
+      `ring() { HOME='${HOME}' \${in_background:+exec} ${program} "$@"; }`,
+      // aws may be installed only for this user, in the home folder.
+      `aws() { HOME='${HOME}' command aws "$@"; }`,
+      untilEqual,
+      this.#fillIn(typed.reduce((text, [part, instead]) => text.replaceAll(part, instead), recipe)),
+    ];
+    return runProgram(["bash", "-o", "pipefail", "-ec", script.join("\n")], {
+      cwd: machine.directory,
+      env: {
+        ...DENO_DIR && { DENO_DIR },
+        RING_IP: machine.ip,
+        RING_SECRET: secret,
+        XDG_CONFIG_HOME: machine.path("config"),
+        XDG_CACHE_HOME: machine.path("cache"),
+        RESTIC_PASSWORD: "restic",
+        PASSPHRASE: "duplicity",
+        CHECKPOINT_DISABLE: "1",
+        AWS_EC2_METADATA_DISABLED: "true",
+        AWS_CONFIG_FILE: "none",
+        AWS_SHARED_CREDENTIALS_FILE: "none",
+      },
+    });
+  }
+
+  /** All files of the ring. */
+  async list(): Promise<readonly { name: string; sha256: string }[]> {
+    return JSON.parse(await this.type("ring list --json")).files;
+  }
+
+  /** Deploys the site without its old page, and with a folder that has the name of Terraform's. */
+  async deployAgain(): Promise<void> {
+    await Deno.remove(this.machine.path("site/old.html"));
+    await makeFiles(this.machine.directory, { "site/index.html": "second", "site/infra/index.html": "about it" });
+    const theirs = async () => (await this.list()).filter(({ name }) => !name.endsWith(".html"));
+    const before = await theirs();
+    await this.type("ring sync site/");
+    assertEquals(await theirs(), before);
+  }
+
+  #fillIn(text: string): string {
+    return text.replaceAll("10.0.0.1:8043", new URL(webOrigin(this.server)).host)
+      .replaceAll("10.0.0.1:4043", new URL(pageOrigin(this.server)).host).replaceAll(/\bSECRET\b/g, secret);
+  }
+}
+
+/** The paths that an address answers without a login. */
+async function openAmong(origin: string, paths: readonly string[]): Promise<readonly string[]> {
+  const open: string[] = [];
+  for (const path of new Set(paths)) {
+    const { ok, body } = await fetch(`${origin}/${path}`);
+    await body?.cancel();
+    if (ok) open.push(path);
+  }
+  return open.sort();
+}
+
+function topFoldersOf(names: readonly string[]): string {
+  return [...new Set(names.map((name) => name.replace(/\/.*/, "")))].join(" ");
+}
+
+const orders: readonly (readonly (keyof ReturnType<typeof readRecipes>)[])[] = [
+  ["site", "mirrors", "webDav", "innerSite", "terraform", "s3", "album", "secondSite", "ci"],
+  ["ci", "secondSite", "album", "s3", "terraform", "innerSite", "webDav", "mirrors", "site"],
+  ["s3", "terraform", "webDav", "mirrors", "album", "innerSite", "ci", "site", "secondSite"],
+];
+
+for (const order of orders) {
+  testOnMachine(`a stranger reads exactly the sites after the recipes ${order.join(", ")}`, async (machine) => {
+    const flags = ["--listing", ...quoted("README.md", /ring server --ip 10\.0\.0\.1 (.*)/).split(" ")];
+    const env = { RING_SECRET: secret };
+    const first = await machine.startServer(flags, { env });
+    const second = await machine.startServer(["--listing", "--prev-port", `${first.port}`], { env });
+    await waitForRing([first, second]);
+    const computer = await Computer.open(machine, first);
+    const recipes = readRecipes();
+    assertEquals(order.toSorted(), Object.keys(recipes).sort());
+    for (const name of order) await computer.type(recipes[name]);
+    await computer.deployAgain();
+
+    const names = (await computer.list()).map(({ name }) => name);
+    assertEquals(
+      topFoldersOf(names),
+      "Documents Pictures album archive b backup backups docs infra notes project.git www",
+    );
+    const published = ["b/index.html", "www/docs/index.html", "www/index.html", "www/infra/index.html"];
+    const addressOf = (name: string) => name.replace(/^www\//, "");
+    const paths = [...names, ...names.map(addressOf), "old.html"];
+    for (const server of [first, second]) {
+      assertEquals(await openAmong(webOrigin(server), paths), published.map(addressOf));
+      assertEquals(await openAmong(pageOrigin(server), paths), []);
+    }
+  }, needsPrograms);
+}
+
+testOnMachine(
+  "without a site folder, a deploy keeps the data of all programs, and closed folders hide it",
+  async (machine) => {
+    const server = await machine.startServer(["--listing"], { env: { RING_SECRET: secret } });
+    const computer = await Computer.open(machine, server);
+    const { site, webDav, terraform, s3, mirrors } = readRecipes();
+    for (const recipe of [site, "ring private notes/ backup/ project.git/", webDav, terraform, s3, mirrors]) {
+      await computer.type(recipe);
+    }
+    await computer.deployAgain();
+    const names = (await computer.list()).map(({ name }) => name);
+    assertEquals(
+      topFoldersOf(names),
+      "Documents Pictures archive backup backups docs index.html infra notes project.git",
+    );
+    assertEquals(await openAmong(webOrigin(server), names), ["index.html", "infra/index.html"]);
+  },
+  needsPrograms,
+);

@@ -1,5 +1,6 @@
 /** restic keeps a repository in a ring, and uses it at any server. */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { needsProgram, webOrigin } from "../web_front.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { makeFiles, runProgram } from "./program.ts";
@@ -61,22 +62,39 @@ testOnMachine("a repository of restic can be copied to a disk and back", async (
   assertEquals((await restic(remote("second"), "list", "snapshots")).trim().split("\n").length, 2);
 }, needsProgram("restic"));
 
-testOnMachine("restic cannot delete backups from an append-only server", async (machine) => {
-  const [server] = await machine.startRing(1, ["--append-only"]);
-  if (server === undefined) throw new Error("There is no server");
+testOnMachine("restic cannot delete backups from a server with the manual's flags for append-only", async (machine) => {
+  const manual = Deno.readTextFileSync(new URL("../../../docs/clients.md", import.meta.url));
+  const [, flags = ""] = /`(--append-only .*?)`/.exec(manual) ?? [];
+  const secret = Secret.generate();
+  const server = await machine.startServer(["--site", "www/", ...flags.split(" ")], { env: { RING_SECRET: secret } });
+  const [, example = ""] = /`rest:(http:.*?)`/.exec(manual) ?? [];
+  const repository = example.replace("10.0.0.1", machine.ip).replace("SECRET", secret);
+  // The firewall of the recipe blocks the ring's port.
+  assertNotEquals(new URL(repository).port, `${server.port}`);
   const { directory: cwd } = machine;
   await makeFiles(`${cwd}/home`, { "a.txt": "a" });
   const env = { RESTIC_PASSWORD: "secret" };
-  const restic = (args: readonly string[]) =>
-    runProgram(["restic", "-r", `rest:${webOrigin(server)}/backups/`, ...args], { cwd, env });
+  const restic = (args: readonly string[]) => runProgram(["restic", "-r", `rest:${repository}`, ...args], { cwd, env });
   await restic(["init"]);
   await restic(["backup", "home"]);
   await restic(["backup", "home"]);
   const [snapshot = ""] = (await restic(["list", "snapshots"])).trim().split("\n");
-  // Sends the request without restic, which would retry for a minute.
-  const url = `${webOrigin(server)}/backups/snapshots/${snapshot}`;
-  const answer = await fetch(url, { method: "DELETE" });
-  assertStringIncludes(await answer.text(), "--append-only");
+  // Sends the requests without restic, which would retry for a minute.
+  const requests = [
+    ["DELETE", `backups/snapshots/${snapshot}`],
+    ["DELETE", "backups/"],
+    ["MOVE", "backups/"],
+
+    ["POST", "_ring/restore?at=2026-01-01T00:00"],
+  ] as const;
+  const { origin } = new URL(repository);
+  const headers = { Authorization: `Bearer ${secret}`, Destination: "/www/backups/" };
+  for (const [method, path] of requests) {
+    const answer = await fetch(`${origin}/${path}`, { method, headers });
+    assertStringIncludes(await answer.text(), "--append-only", `${method} ${path}`);
+  }
+  const replaced = await fetch(`${origin}/backups/config`, { method: "PUT", headers, body: "other" });
+  assertStringIncludes(await replaced.text(), "There is already a file of this name");
   await restic(["check", "--read-data"]);
   assertEquals((await restic(["list", "snapshots"])).trim().split("\n").length, 2);
 }, needsProgram("restic"));
