@@ -4,7 +4,7 @@
  */
 
 import { isIp } from "../reports/members.ts";
-import { encodeName, lastPart } from "./files/names.ts";
+import { encodeName, lastPart, topOf } from "./files/names.ts";
 import type { OwnStatus } from "./servers/ring.ts";
 
 /** The URL of the root folder at the server that the page came from, for example `http://127.0.1.1:8043/`. */
@@ -36,22 +36,29 @@ export function keepLink({ isLink, user }: OwnStatus = {}): void {
 
 /**
  * The address of a file for visitors. If a domain of the server shows the folder of the file, the address is at this
- * domain, and otherwise at the host where the page was opened.
+ * domain, and otherwise at the host where the page was opened. The site's address shows a site folder at `/`, and the
+ * other public folders under their names. The rest of such a ring has only the address of the page.
  */
 export function publicUrl(name: string, status: OwnStatus = {}): string {
-  const { sites = [] } = status;
+  const { sites = [], site: root = "" } = status;
+  if (isOutsideSite(name, status)) return fileUrl(name);
   const path = name.replace(/(^|\/)index\.html$/, "$1");
-  const domain = sites.find(({ url, folder }) => !isIp(new URL(url).hostname) && name.startsWith(folder));
-  if (domain !== undefined) {
-    return domain.url + (domain.path ?? "") + encodeName(path.slice(domain.folder.length));
-  }
-  const [site] = sites;
+  const pathIn = (folder: string) => encodeName(path.startsWith(folder) ? path.slice(folder.length) : path);
+  const domains = sites.filter(({ url }) => !isIp(new URL(url).hostname));
+  const domain = domains.find(({ folder }) => name.startsWith(folder)) ?? domains.find(({ folder }) => folder === root);
+  if (domain !== undefined) return domain.url + (domain.path ?? "") + pathIn(domain.folder);
+  const site = sites.find(({ folder }) => root === "" || folder === root);
   if (site === undefined || (status.page === undefined && !lacksFiles(status))) {
     return fileUrl(path);
   }
   const url = new URL(site.url);
   url.hostname = location.hostname;
-  return url.href + (site.path ?? "") + encodeName(path);
+  return url.href + (site.path ?? "") + pathIn(root);
+}
+
+/** Whether the ring has a site folder, and visitors cannot read this file or folder. */
+export function isOutsideSite(name: string, { site, published = [] }: OwnStatus = {}): boolean {
+  return site !== undefined && ![site, ...published].includes(topOf(name).normalize());
 }
 
 /**

@@ -266,7 +266,9 @@ async function share(
   { name, isPrivate = files.isPrivate }: { name: string; isPrivate?: boolean | undefined },
 ): Promise<void> {
   const { openSharing } = await loadOnDemand();
-  await openSharing(name, { isPrivate, onAccess: () => files.load() });
+  // The status has the public folders, which decide about the addresses of files.
+  const onAccess = () => ring.loadStatus().then(() => files.load());
+  await openSharing(name, { isPrivate, site: ring.status?.site, onAccess });
 }
 
 async function addFiles(chosen: readonly NamedFile[], folder: string): Promise<void> {
@@ -385,6 +387,7 @@ function handleMembers(members: readonly Member[], previous: readonly Member[]):
   showElsewhere();
   keepLink(ring.status);
   files.areReadable = !lacksFiles(ring.status);
+  files.site = ring.status?.site;
   files.isForAdding = isAdder(ring.status);
   files.needsLogin = ring.status?.needsLogin === true;
   if (ring.status?.isLink) files.showForGuest({ root: ring.status.rights?.read[0], owner: ring.status.from ?? "" });

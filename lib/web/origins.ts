@@ -47,8 +47,9 @@ export class Origins {
       return isShown ? this.siteFor(request) + encodeReference(pathAt({ root: privacy.site ?? "" }, name)) : undefined;
     }
     const { sites = [] } = this.#backend.status();
-    const site = sites.find(({ folder }) => name.startsWith(folder));
-    return site && site.url + encodeReference(name.slice(site.folder.length));
+    const site = sites.find(({ folder }) => name.startsWith(folder)) ??
+      sites.find(({ folder }) => folder === privacy.site && isPublished(privacy, name));
+    return site && site.url + encodeReference(pathAt({ root: site.folder }, name));
   }
 
   /** Leads a browser from the site to a `reference` at the page's origin. */

@@ -2,7 +2,10 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { createKey, decodeKey, encodeKey, keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
 import { linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";
+import { markerLine } from "../../lib/protocol/own_files/marker.ts";
+import { linesOfPrivacy } from "../../lib/protocol/own_files/privacy.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
+import { emptySha256 } from "../../lib/ring/file_record.ts";
 import { stampLast } from "../../lib/ring/stamp.ts";
 import { testWithNet } from "../permission.ts";
 import { openSite } from "./open_site.ts";
@@ -44,6 +47,24 @@ testWithNet("a link shows one folder, and nothing else, until the share ends", a
   }
   await act(`unshare?name=${name}`);
   assertEquals(await statusOf("/holiday/a.txt"), 401);
+});
+
+testWithNet("in a ring with a site folder, the page learns the readers from names, and not from marks", async () => {
+  await using site = await openSite({ secret: new Secret(secretText) }, { "www/a.txt": "", "b/c.txt": "" });
+  const marker = markerLine("www/in/", "private");
+  const lines = [...linesOfPrivacy({ isPrivate: true, site: "www/" }), marker, { ...marker, name: "www/marked.txt" }];
+  for (const { name: item, more = "" } of lines) {
+    const empty = { sha256: emptySha256, size: 0, contentType: "", body: new Uint8Array(0) };
+    await site.backend.request({ type: "PUT", item, more, ...empty });
+  }
+  const json = async (path: string) => JSON.parse((await site.ask({ target: `/_ring/${path}`, headers: owner })).text);
+  const publicIn = async (folder: string) => {
+    const entries: { name: string; isPrivate?: true }[] = (await json(`folder.json?name=${folder}`)).entries;
+    return entries.filter(({ isPrivate }) => !isPrivate).map(({ name }) => name);
+  };
+  assertEquals(await publicIn(""), ["www/"]);
+  assertEquals(await publicIn("www/"), ["a.txt", "in/", "marked.txt"]);
+  assertEquals((await json("shares.json?folder=www/")).place.privateInside, []);
 });
 
 testWithNet("a link to look and add shows and takes files, and changes none", async () => {

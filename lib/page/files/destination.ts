@@ -117,7 +117,7 @@ export async function prepareMoves(
   const sources = moves.map(({ from }) => from);
   const hasPrivate = sources.some(isPrivate) || await hasPrivateFolder(sources);
   if (ring.status?.site !== undefined) {
-    const text = "What you have chosen is private now. Everybody who knows its address can then read it.";
+    const text = "This publishes private files: everybody who knows their addresses can then read them.";
     const folders = new Set(moves.map(({ to }) => isTop(to) ? to : parentOf(to)));
     const asks = hasPrivate ? { text, confirm: `${verb} and publish` } : undefined;
     const prepared = await prepareFolders(folders, { ...options, asks });

@@ -19,11 +19,11 @@ export const forVisitors = {
 /**
  * The text to show instead of an empty list.
  *
- * @param emptied when all files were deleted
+ * @param ring when all files were deleted, and its site folder
  */
 export function describeEmpty(
   { name, search, at, problem }: Folder,
-  emptied: string = "",
+  { emptied = "", site }: { emptied?: string; site?: string | undefined } = {},
 ): { title: string; text: string } {
   if (problem !== undefined) return { title: "This folder cannot be shown now", text: problem };
   if (at !== undefined) return { title: "There was nothing here then", text: "" };
@@ -35,10 +35,14 @@ export function describeEmpty(
   if (name === "" && emptied !== "") {
     return { title: `All files were deleted ${emptied}`, text: "" };
   }
+  if (name === site) {
+    const text = "Add a folder with an index.html, or type “ring sync site/”. Everybody can read what is here.";
+    return { title: "Your site goes here", text };
+  }
+  const what = site === undefined ? "A picture, a folder, a whole website. " : "";
   const first = canDrop.matches ? "Drop your first files here" : "Add your first files";
   return {
     title: name === "" ? first : "This folder is empty",
-    text:
-      "A picture, a folder, a whole website. Everything that you put on one server is on all of them a moment later.",
+    text: `${what}Everything that you put on one server is on all of them a moment later.`,
   };
 }

@@ -152,6 +152,8 @@ export class FileList {
   isForAdding = false;
   /** Whether this user is not logged in, and so sees private folders as empty. */
   needsLogin = false;
+  /** The ring's site folder, if it has one. */
+  site: string | undefined;
   /** Whether this page can read files. It cannot if they have a port of their own. */
   areReadable = true;
 
@@ -415,7 +417,7 @@ export class FileList {
     const { at } = this.#folder;
     const { isTiled } = this.#layout;
     const age = isTiled ? "tile" : formatAge(modified);
-    const look = [index, age, isPicked, name === this.#open, until, at].join();
+    const look = [index, age, isPicked, name === this.#open, until, at, this.#accessOf(entry)].join();
     const known = this.#rows.get(entry);
     return known?.look === look ? known : { entry, row: this.#row(entry, index), look };
   }
@@ -425,8 +427,9 @@ export class FileList {
     const { at, search } = this.#folder;
     const { isTiled } = this.#layout;
     const isPicked = this.#selection.has(name);
-    return fileRow(this.#shared === undefined ? entry : { ...entry, isPrivate: false }, {
+    return fileRow(entry, {
       at,
+      access: this.#accessOf(entry),
       isSearch: search !== "",
       url: this.#photoOf(entry).url,
       attributes: {
@@ -442,6 +445,13 @@ export class FileList {
       onDelete: this.#onDelete,
       onBringBack: this.#onBringBack,
     });
+  }
+
+  /** Names private entries, and the public ones in a private folder. Guests, searches and the past have no such word. */
+  #accessOf({ isPrivate }: Entry): string {
+    const { at, search } = this.#folder;
+    if (this.#shared !== undefined) return "";
+    return isPrivate ? "private" : this.isPrivate && at === undefined && search === "" ? "public" : "";
   }
 
   #thumbnail(entry: Entry): HTMLImageElement {
@@ -485,7 +495,7 @@ export class FileList {
       ? forAdders
       : this.needsLogin && this.isEmpty && this.folder !== ""
       ? forVisitors
-      : describeEmpty(this.#folder, undo === undefined ? "" : formatPast(at));
+      : describeEmpty(this.#folder, { emptied: undo === undefined ? "" : formatPast(at), site: this.site });
     setText(title, words.title);
     setText(text, words.text);
     this.#undoEmpty.hidden = undo === undefined || this.#folder.name !== "" ||

@@ -17,6 +17,8 @@ interface RowOptions {
   at: number | undefined;
   /** Whether the list has the results of a search. */
   isSearch: boolean;
+  /** The word for who can read it; empty if the list does not say. */
+  access: string;
   /** Whether only its name and its thumbnail are shown. */
   isTile: boolean;
   /** Of the file, or of its older version. */
@@ -31,14 +33,14 @@ interface RowOptions {
 
 export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement {
   const { name, size, modified, contentType = "" } = entry;
-  const { at, isSearch, isTile, url, attributes, pick, thumbnail, lock } = options;
+  const { at, isSearch, isTile, access, url, attributes, pick, thumbnail, lock } = options;
   const inFolder = parentOf(name);
   const text = lastPart(name).replace(/\/$/, "");
   const sizeText = size === undefined ? "" : formatSize(size);
   const age = isTile ? "" : formatAge(modified);
   const count = entry.since === undefined ? countOf(entry) : `${entry.since} since`;
   const what = !isSearch || inFolder === "" ? count : `in ${inFolder}`;
-  const place = [what, entry.isPrivate && "private"].filter(Boolean).join(" · ");
+  const place = [what, access].filter(Boolean).join(" · ");
   // An older version of a file opens in a new tab, not in the panel.
   const target = at === undefined || isFolder(entry)
     ? { href: fileRoute(name) }
@@ -55,7 +57,7 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
       element(
         "span",
         { class: "meta" },
-        [count, sizeText, age, isFolder(entry) && entry.isPrivate && "private"].filter(Boolean).join(" · "),
+        [count, sizeText, age, isFolder(entry) && access].filter(Boolean).join(" · "),
       ),
     ),
     ...(place === "" ? [] : [element("span", { class: "path" }, place)]),

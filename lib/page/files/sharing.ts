@@ -3,7 +3,7 @@ import { home, ringUrl } from "../addresses.ts";
 import { send } from "../command.ts";
 import { copyLine } from "../controls/copy_line.ts";
 import { element, setText } from "../../browser/element.ts";
-import { lastPart } from "./names.ts";
+import { lastPart, topOf } from "./names.ts";
 import { readStored, store } from "../../browser/stored.ts";
 import { codeOf, reachWarning } from "../login/phone.ts";
 import { ask, choose } from "../controls/question.ts";
@@ -82,11 +82,12 @@ const sizes = [10e9, 1e9, 100e9, 1e12, 10e12].map((
  * Shows who can use a folder or a file, or a part of the folder, and shares it with more people.
  *
  * @param place a file, a folder with a slash at its end, or empty for all files
- * @param access `onAccess` is called when the user has changed who can read it
+ * @param access `site` is the ring's site folder, if it has one. `onAccess` is called when the user has changed who can
+ *   read the place
  */
 export async function openSharing(
   place: string,
-  { isPrivate, onAccess }: { isPrivate: boolean; onAccess: () => void },
+  { isPrivate, site, onAccess }: { isPrivate: boolean; site: string | undefined; onAccess: () => void },
 ): Promise<void> {
   const title = `Share ${lastPart(place).replace(/\/$/, "") || "all files"}`;
   const list = element("ul", { class: "shares", "aria-label": "Links" });
@@ -94,11 +95,13 @@ export async function openSharing(
   const close = element("button", { type: "button", class: "quiet" }, "Close");
   const placeQuery = { [isFile(place) ? "file" : "folder"]: place };
   let facts: Facts = { isPrivate };
-  const access = accessLine(place, () => {
+  // In a ring with a site folder, only the other top folders can be opened and closed.
+  const isFixed = site !== undefined && (place === "" || place === site || place !== topOf(place));
+  const access = isFixed ? fixedAccessLine(place, site) : accessLine(place, () => {
     onAccess();
     return loading = load();
   });
-  const { form, show } = shareForm(place, async (choices) => {
+  const { form, show } = shareForm({ place, isFixed }, async (choices) => {
     await loading;
     const query = new URLSearchParams({ ...placeQuery, ...choices });
     if (facts.isPrivate) query.delete("private");
@@ -194,10 +197,11 @@ function isFile(place: string): boolean {
 /**
  * The choices for a new link. `show` says what these mean for a place with certain facts.
  *
+ * @param shared `isFixed` if the place cannot be made private
  * @param onSubmit gets parameters of the action `share`
  */
 function shareForm(
-  place: string,
+  { place, isFixed }: { place: string; isFixed: boolean },
   onSubmit: (choices: Record<string, string>) => Promise<void>,
 ): { form: HTMLFormElement; show: (facts: Facts) => void } {
   const name = element("input", { id: "sharing-name", autocomplete: "off", maxlength: nameLengthMax });
@@ -244,7 +248,7 @@ function shareForm(
     if (bytes.selectedOptions[0]?.disabled) {
       bytes.selectedIndex = [...bytes.options].findIndex(({ disabled }) => !disabled);
     }
-    closing.hidden = isPrivate;
+    closing.hidden = isPrivate || isFixed;
     setText(effect, closes.checked ? closingEffects[site ?? "none"] : publicEffect);
     effect.className = closes.checked && site !== "whole" ? "soft" : "bad";
     placing.hidden = kind.value === "add";
@@ -256,7 +260,7 @@ function shareForm(
     setText(inside, describeInside(privateInside));
   };
   kind.hidden = isFile(place);
-  closes.checked = true;
+  closes.checked = !isFixed;
   form.addEventListener("change", () => show(shown));
   form.addEventListener("submit", (event) => {
     event.preventDefault();
@@ -338,6 +342,24 @@ function shareItem(
     button("unshare", "End", `the share with ${label}`),
   );
   return element("li", {}, element("span", {}, element("b", {}, label), ` ${rights}`), buttons);
+}
+
+/** Says who can read a place in a ring with a site folder, where its top folder decides that. */
+function fixedAccessLine(place: string, site: string) {
+  const line = element("p", { class: "soft" });
+  const top = topOf(place);
+  const show = ({ isPrivate }: Facts) =>
+    setText(
+      line,
+      place === ""
+        ? `Visitors read only ${site} and the folders that you publish, but a link from here opens all files.`
+        : isPrivate
+        ? "It is private: only people with a link or a login can read it."
+        : place === site
+        ? "This is your site: everybody can read it without a link, also what is added."
+        : `It is in the public folder ${top}: everybody can read it without a link.`,
+    );
+  return { line, show };
 }
 
 /** Says who can read a place without a link. A folder has a switch for that. */

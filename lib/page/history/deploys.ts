@@ -1,5 +1,5 @@
 /** Deploys: previews that are not live yet, and those that were made live, with Undo. */
-import { home, publicUrl, ringUrl } from "../addresses.ts";
+import { home, isOutsideSite, publicUrl, ringUrl } from "../addresses.ts";
 import { authorOf } from "./authors.ts";
 import { beginCommand, send } from "../command.ts";
 import { copyLine } from "../controls/copy_line.ts";
@@ -108,7 +108,10 @@ export class Deploys {
         "div",
         { class: "buttons" },
         publish,
-        element("a", { ...open, href: this.#urlOf(preview) }, icon("out"), "Open"),
+        // No address of the site shows a private folder.
+        ...isOutsideSite(folder, this.#ring.status)
+          ? []
+          : [element("a", { ...open, href: this.#urlOf(preview) }, icon("out"), "Open")],
       ),
     );
     const time = element("time", { datetime: made }, formatMoment(Date.parse(made)));

@@ -37,7 +37,7 @@ export function showRights(
   { status, hasSecret }: Ring,
   { folder, isPrivate }: { folder: string; isPrivate: boolean },
 ): void {
-  const { rights, needsLogin } = status ?? {};
+  const { rights, needsLogin, site } = status ?? {};
   const { classList, dataset } = document.body;
   // In the document, as the parts that are loaded later have copies of this module. It stays when the link ends.
   if (status?.isLink) dataset.link = status.user;
@@ -48,4 +48,7 @@ export function showRights(
   classList.toggle("adding", isAdder(status));
   classList.toggle("owner", hasSecret === true && needsLogin !== true && rights === undefined);
   setText(find("access", HTMLElement), isPrivate ? "private" : "public");
+  const hint = find("site-hint", HTMLElement);
+  hint.hidden = site === undefined || folder !== "" || isGuest(status);
+  setText(hint, `Your site is in ${site}. What you add outside the public folders is private.`);
 }

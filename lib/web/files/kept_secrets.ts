@@ -1,6 +1,8 @@
 /**
  * Kept secrets: when the page opens a private folder, files such as `.env` and `*.kdbx` stay private. Only their names
  * count here. `ring public` also searches the contents (`lib/sync/access/opened_files.ts`).
+ *
+ * In a ring with a site folder, no file of a public folder is private. So a folder with secrets is not opened there.
  */
 import { aclOf, PrivateFolders } from "../../files/access/private_folders.ts";
 import { isInRing } from "../../files/backend.ts";
@@ -19,9 +21,12 @@ import { incompleteList } from "./listing.ts";
 /** How many records are read at a time. */
 const pageRecords = 1000;
 
+/** How many secrets a refusal names. */
+const namedMax = 5;
+
 /**
  * The lines that make the secrets in a folder private by themselves, by the names of these files and folders. There are
- * none if the folder is public already.
+ * none if the folder is public already. In a ring with a site folder, secrets are a problem.
  */
 export async function closeSecrets(
   backend: Backend,
@@ -29,15 +34,19 @@ export async function closeSecrets(
 ): Promise<ReadonlyMap<string, ListedFile> | Problem> {
   const lines = new Map<string, ListedFile>();
   const closed = await new PrivateFolders(backend, (name) => backend.look(name)).find(folder);
-  if (closed === undefined && isPublished(backend.privacy.now, folder)) return lines;
+  const privacy = backend.privacy.now;
+  if (closed === undefined && isPublished(privacy, folder)) return lines;
+  const exposed = new Set<string>();
   for (let after: string | undefined = ""; after !== undefined; await nextTurn()) {
     const page = await backend.list({ prefix: folder, after, limit: pageRecords });
     if (page === undefined) return incompleteList;
     for (const record of page) {
       const { name } = record;
-      const place = isOwnFile(name) || aclOf(record) ? undefined : findSecretPlace(name, folder);
+      const place = isOwnFile(name) ? undefined : findSecretPlace(name, folder);
       if (place === undefined) continue;
-      if (place !== name) lines.set(place, markerLine(place, "private"));
+      if (privacy.site !== undefined) exposed.add(place);
+      else if (aclOf(record)) continue;
+      else if (place !== name) lines.set(place, markerLine(place, "private"));
       else if (isInRing(record)) {
         const line = lineOfRecord(record);
         const more = withFacts(line.more, { acl: "private" });
@@ -50,5 +59,10 @@ export async function closeSecrets(
     }
     after = page[pageRecords - 1]?.name;
   }
-  return lines;
+  if (exposed.size === 0) return lines;
+  const names = [...exposed].slice(0, namedMax).map(quoteText).join(", ");
+  const more = exposed.size > namedMax ? ` and ${exposed.size - namedMax} more` : "";
+  const detail = `${folder} stays private, as everybody would read what may be secrets: ${names}${more}. ` +
+    "Move these to another folder first";
+  return { status: 409, detail };
 }

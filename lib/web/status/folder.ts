@@ -90,7 +90,7 @@ interface Access {
   readonly isPrivate?: true;
 }
 
-/** Says which entries of a folder are private, and whether the folder itself is. */
+/** Says which entries of a folder are private, and whether the folder itself is. With a site folder, names decide. */
 function accessIn(backend: Backend, folder: string) {
   const folders = new PrivateFolders(backend, (name) => backend.look(name));
   const privacy = backend.privacy.now;
@@ -100,7 +100,7 @@ function accessIn(backend: Backend, folder: string) {
   return {
     here,
     of: (entry: Entry): Access => {
-      const acl = entry.type === "file" ? factOf(entry, "acl") : undefined;
+      const acl = entry.type === "file" && privacy.site === undefined ? factOf(entry, "acl") : undefined;
       if (acl === "private") return { isPrivate: true };
       const name = folder + entry.name;
       if (acl !== undefined && (isPublished(privacy, name) || isPublishedAlone(privacy, name))) {

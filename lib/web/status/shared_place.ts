@@ -22,7 +22,8 @@ export interface SharedPlace {
 
 /** Finds the facts about a place; `undefined` if the server cannot list all files now. */
 export async function describePlace(backend: Backend, place: string): Promise<SharedPlace | undefined> {
-  const privateInside = isFolder(place) ? await findPrivateInside(backend, place) : [];
+  const hasMarks = backend.privacy.now.site === undefined;
+  const privateInside = hasMarks && isFolder(place) ? await findPrivateInside(backend, place) : [];
   if (privateInside === undefined) return undefined;
   if (isPrivatePlace(backend, place)) return { isPrivate: true, privateInside };
   const site = findSite(backend, place);

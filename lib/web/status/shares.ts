@@ -18,7 +18,7 @@ import { lineOfRecord } from "../../protocol/change_list.ts";
 import { type AccessKey, createKey, keyFileOf, keyNameError, passwordOf } from "../../protocol/own_files/access_key.ts";
 import { linkTimeOf } from "../../protocol/own_files/link_time.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
-import { privacyLines } from "../../protocol/own_files/privacy.ts";
+import { isTopFolder, privacyLines } from "../../protocol/own_files/privacy.ts";
 import { type Acl, withFacts } from "../../protocol/records/facts.ts";
 import { folderAbove, isHeadersFile, isOwnFile, nameError } from "../../protocol/records/name.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
@@ -192,8 +192,10 @@ export async function setAccess({ backend, secret, query }: ActionContext): Prom
   }
   const problem = await backend.privacy.learn();
   if (problem !== undefined) return problem;
+  // Other places cannot be opened in a ring with a site folder, whatever files they have.
+  const opens = acl !== "private" && (backend.privacy.now.site === undefined || isTopFolder(folder));
   const { withPrivateFlag = [] } = folder === "" && acl !== "private" ? backend.status() : {};
-  const secrets = acl === "private" ? new Map<string, ListedFile>() : await closeSecrets(backend, folder);
+  const secrets = opens ? await closeSecrets(backend, folder) : new Map<string, ListedFile>();
   if ("detail" in secrets) return secrets;
   return await change(backend, [...secrets.values(), ...aclLines(backend, folder, acl)]) ??
     jsonReply({

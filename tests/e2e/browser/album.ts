@@ -35,6 +35,11 @@ export async function startAlbum(flags: readonly string[] = []) {
     throw new Error(`${request}: ${answer.status} ${text}`);
   }
 
+  /** Runs a command as the owner. */
+  function run(words: readonly string[]) {
+    return machine.run([...words, ...server.clientFlags, "--secret-file", "ring.secret"]);
+  }
+
   /** Whether a visitor gets a path at the site's address. */
   async function isPublic(path: string): Promise<boolean> {
     return (await fetch(`${site}/${path}`, { method: "HEAD" })).ok;
@@ -69,6 +74,7 @@ export async function startAlbum(flags: readonly string[] = []) {
     line,
     site,
     ask,
+    run,
     isPublic,
     linkOf,
     open,

@@ -109,6 +109,22 @@ Deno.test({
 });
 
 Deno.test({
+  name: "a link that cannot make a new top folder private is asked first",
+  ...needsBrowser(),
+  fn: async () => {
+    await using album = await startAlbum();
+    await using guest = await album.open(await openBrowser(), await album.linkOf("share?folder=&kind=write"));
+    await guest.page.evaluate("location.hash = '#/files/New/'");
+    await guest.waitForText("#crumbs", "New");
+    await guest.page.setInputFiles("#choose-files-input", [chosenFile("a.txt", "a")]);
+    await guest.waitForText("#question-title", "New/ is public");
+    assertEquals(await album.filesIn("New/"), []);
+    await guest.page.click("#question-confirm");
+    await guest.waitForText("#toast-text", "1 file added. New/ is public.");
+  },
+});
+
+Deno.test({
   name: "the page asks before it deletes or moves the passwords of a site",
   ...needsBrowser(),
   fn: async () => {
