@@ -300,8 +300,13 @@ class History implements AsyncDisposable {
   }
 
   async #tryDoorsEarly(server: Server, turn: number): Promise<void> {
-    // Its page may have no port yet, so all requests go to the site's address.
-    const [people, names] = [this.#peopleAt(server), this.#knownNames.filter((name) => !isShadowed(name, this.model))];
+    // It may not know the site folder yet. Then the site's address has the ring's names, so one path can mean two files.
+    const { site } = this.model.privacy;
+    const known = this.#knownNames;
+    const names = known.filter((name) =>
+      !isShadowed(name, this.model) && !(site && isWithin(name, site) && known.includes(name.slice(site.length)))
+    );
+    const people = this.#peopleAt(server);
     const round = { server, model: this.model, setup: this.#setup, turn, people, names };
     const { sent, listed } = await hurry("all doors are tried", tryDoors(round));
     // A key that this server did not know yet has to connect again.
