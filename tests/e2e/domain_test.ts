@@ -126,8 +126,8 @@ testOnMachine(
       await Deno.mkdir(machine.path(name));
       await Deno.writeTextFile(machine.path(name, "index.html"), name);
     }
-    await run(first, "--sync", "shop", "--to", "shop/");
-    await run(first, "--sync", "shop", "--to", "old/");
+    // The folder of a deploy would stay without a domain, too.
+    for (const folder of ["shop/", "old/"]) await run(first, "--put", "shop/", "--to", folder);
     for (const server of [second, first]) {
       const { code, stdout, stderr } = await run(server, "--sync", "mia", "--yes");
       assertEquals(code, 0, stderr);

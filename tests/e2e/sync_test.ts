@@ -101,7 +101,7 @@ testOnRing(
     for (const flags of [[], ["--yes"], ["--dry-run"]]) {
       const refused = await server.runClient(["--sync", "site", ...flags]);
       assertEquals(refused.code, 1);
-      assertMatch(refused.stderr, /^ring: Nothing was synced, as "site" has no files to upload: .* ring delete \/$/m);
+      assertMatch(refused.stderr, /^ring: Nothing was synced, as "site" has no files to upload: .* ring delete NAME/m);
     }
     assertEquals(await names(server), ".env d");
     assertEquals((await server.runClient(["--delete", "/", "--yes"])).code, 0);
