@@ -1,4 +1,4 @@
-/** Types the commands of the manual: all of them into the parser, and those of three pages into a ring. */
+/** Types the commands of the manual: all of them into the parser, and those of four pages into a ring. */
 import { assert, assertEquals } from "@std/assert";
 import { changeFlags } from "../lib/cli/client/change_secret.ts";
 import { moveFiles } from "../lib/cli/client/move_command.ts";
@@ -95,17 +95,31 @@ testAsOwner("the steps for the loss of all servers keep the newer saves of a lap
     "Documents/same.txt": "same",
   };
   assertEquals(await heir.names(), [...Object.keys(texts), "www/index.html"]);
-  const statuses = await Promise.all(
-    ["index.html", ...Object.keys(texts)].map(async (path) =>
-      (await ask(Number(new URL(ring.server().web ?? "").port), `/${encodeReference(path)}`)).status
-    ),
-  );
-  assertEquals(statuses, [200, 404, 404, 404, 404, 404]);
+  const paths = ["index.html", ...Object.keys(texts)];
+  assertEquals(await statusesAt(heir, paths), [200, 404, 404, 404, 404, 404]);
   const backup = listBackups(owner.path("nas")).at(-1);
   for (const folder of [owner.home, backup]) {
     assertEquals(Object.keys(texts).map((name) => Deno.readTextFileSync(`${folder}/${name}`)), Object.values(texts));
   }
 }, { web: { site } });
+
+testAsOwner("a published folder has its own address until it is closed, and hides that of the site", async (owner) => {
+  owner.save({ "site/media/ours.txt": "", "media/a.jpg": "" });
+  await owner.run("sync ~/site/");
+  await owner.run("put ~/media");
+  const statuses: number[][] = [];
+  for (const words of commandsUnder("docs/private.md", "# Who can read").filter((words) => words.length > 1)) {
+    await owner.set(words.join(" "));
+    statuses.push(await statusesAt(owner, ["media/a.jpg", "media/ours.txt"]));
+  }
+  assertEquals(statuses, [[200, 404], [404, 200]]);
+}, { web: { site } });
+
+/** The statuses that a visitor gets at the site's address. */
+function statusesAt({ ring }: Owner, paths: readonly string[]): Promise<number[]> {
+  const port = Number(new URL(ring.server().web ?? "").port);
+  return Promise.all(paths.map(async (path) => (await ask(port, `/${encodeReference(path)}`)).status));
+}
 
 /** The commands in the code blocks of a page, each as its words after `ring`. */
 function commandsIn(page: string): string[][] {
