@@ -46,6 +46,13 @@ export const deployBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
+    name: "a deploy spares the files of others in the site's folder",
+    rule: "effect",
+    file: "lib/sync/deploy/spared_files.ts",
+    find: "const isSite = isInSite(prefix, privacy);",
+    replace: "const isSite = false;",
+  },
+  {
     name: "a deploy does not name the public files that it keeps",
     rule: "deploy",
     file: "lib/sync/deploy/spared_files.ts",

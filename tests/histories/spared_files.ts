@@ -4,7 +4,8 @@
  * 1. A deploy deletes the files that it had before, also unchanged, and that are gone.
  * 2. It spares all other files in the folder of an inner deploy, in a private ring, and in a place that is private, or
  *    that a mirror, a link or a program has made.
- * 3. It names the public files that it spares, and no file that it keeps becomes public.
+ * 3. In the site's folder, it spares only the folders of inner deploys and of mirrors.
+ * 4. It names the public files that it spares. Without a site folder, no file that it keeps becomes public.
  *
  * The model follows who has put each file. Where the manual leaves open whether a place is such a one, a deploy may
  * delete the file or spare it.
@@ -87,7 +88,8 @@ export function planDeletions(
   const inner = [...model.files.values()].flatMap(({ putBy = "" }) =>
     putBy.startsWith(`deploy ${to}`) && putBy !== `deploy ${to}` ? putBy.slice("deploy ".length) : []
   );
-  const claimed = [
+  const isInSite = model.privacy.site !== undefined && isWithin(to, model.privacy.site);
+  const claimed = isInSite ? inner : [
     ...inner,
     ...model.privacy.isPrivate ? [""] : [],
     ...model.rules.closedByRing,
@@ -98,9 +100,11 @@ export function planDeletions(
     const { putBy } = model.files.get(name) ?? {};
     // A mounted bucket stores no owners: all of the folder that the user has named is the deploy's.
     const counts = (place: string) => !name.startsWith(mountedFolder) || place.length > to.length;
-    const isClaimed = putBy === "person" || claimed.some((place) => isWithin(name, place) && counts(place));
+    const isClaimed = (putBy === "person" && !isInSite) ||
+      claimed.some((place) => isWithin(name, place) && counts(place));
     if (isDeploy(putBy) && `deploy ${to}`.startsWith(putBy ?? "")) deleted.push({ name });
     else if (isClaimed && putBy !== "either") spares.push(name);
+    else if (isInSite) deleted.push({ name, isOptional: isClaimed || mayBeMirrored(name, { scene, to }) });
     else deleted.push({ name, isOptional: putBy === "either" || mayBeClaimed(name, scene) });
   }
   return { deleted, spares };
@@ -123,11 +127,20 @@ function mayBeClaimed(name: string, { model, actor: { server: { store } } }: Sce
     folders.some((folder) => store.look(ownNames.markers + folder.slice(0, -1)) !== undefined);
 }
 
+/** Whether a file is in a folder below `to` that may be a mirror's or a deploy's: a mirror has marked it, or it has files of persons. */
+function mayBeMirrored(name: string, { scene, to }: { readonly scene: Scene; readonly to: string }): boolean {
+  const { model, actor: { server: { store } } } = scene;
+  return foldersOf([name]).filter((folder) => folder.length > to.length).some((folder) =>
+    store.look(ownNames.markers + folder.slice(0, -1))?.more?.includes("mirror") ||
+    model.files.values().some(({ name, putBy }) => isWithin(name, folder) && (putBy === "person" || putBy === "either"))
+  );
+}
+
 /** The files that a deploy has to keep, and has deleted, opened, or not mentioned. */
-export function* wrongDeletions({ intent, result, before, after, person }: Evidence): Generator<string> {
+export function* wrongDeletions({ intent, result, before, after, person, model }: Evidence): Generator<string> {
   const { spares = [], lacks = [] } = intent.deployed ?? {};
   const isPublic = (name: string, { files }: View) => files.get(name)?.readers.has("stranger") === true;
-  for (const name of lacks) {
+  for (const name of model.privacy.site === undefined ? lacks : []) {
     if (isPublic(name, after) && !isPublic(name, before)) yield `the deploy has kept ${name}, and opened it`;
   }
   for (const name of spares) {
