@@ -1,12 +1,12 @@
-/** apt takes packages from a private ring. */
+/** apt takes packages from a private folder. */
 import { assertEquals } from "@std/assert";
-import { needsProgram, webOrigin } from "../web_front.ts";
+import { needsProgram, pageOrigin } from "../web_front.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { makeFiles, runProgram } from "./program.ts";
 
 const secret = "ring-of-packages";
 
-testOnMachine("apt takes a package from a private ring", async (machine) => {
+testOnMachine("apt takes a package from a private folder, at the page's port", async (machine) => {
   const { directory: cwd } = machine;
   await makeFiles(cwd, {
     "secret": secret,
@@ -14,8 +14,9 @@ testOnMachine("apt takes a package from a private ring", async (machine) => {
       "Description: says nothing\n",
   });
   await Deno.chmod(`${cwd}/secret`, 0o600);
-  const servers = await machine.startRing(2, ["--private", "--secret-file", "secret"]);
-  const [first = "", second = ""] = servers.map(webOrigin);
+  const servers = await machine.startRing(2, ["--site", "www/", "--secret-file", "secret"]);
+  await Promise.all(servers.map((server) => server.waitForLine(/^page /)));
+  const [first = "", second = ""] = servers.map(pageOrigin);
   await runProgram(["dpkg-deb", "--build", "hello", "hello.deb"], { cwd });
   const { size } = await Deno.stat(`${cwd}/hello.deb`);
   const [sum = ""] = (await runProgram(["sha256sum", "hello.deb"], { cwd })).split(" ");
