@@ -94,7 +94,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "program", via: "restic", place: "backups/", content: "text19" },
   { do: "program", via: "terraform", place: "infra/", content: "text21" },
   { do: "sync", to: "", changed: { "index.html": "text17" }, same: [] },
-  { do: "delete", place: "_headers", via: "cli" },
+  { do: "private", place: "aaa/", via: "cli" },
   { do: "setSite", place: "www/" },
   { do: "move", place: "ggg/x.txt", to: "www/x.txt", via: "cli" },
   { do: "endSite" },
