@@ -14,7 +14,7 @@ import { type Content, contentsIn, encodePath, isWithin, mountedFolder, parentOf
 import { isWriterOf, type Person, visitors } from "./people.ts";
 import { pictureDoor } from "./photos.ts";
 import type { Setup } from "./script.ts";
-import type { Server } from "./servers.ts";
+import { resticFields, type Server } from "./servers.ts";
 
 /** The contents that a door has sent when it was asked for a file. */
 export interface Sent {
@@ -72,7 +72,6 @@ type Answered<Answer> = readonly [Person, Promise<Answer>];
 const previewsMax = 2;
 
 const html = { accept: "text/html" };
-const restic = { accept: "application/vnd.x.restic.rest.v2" };
 
 const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
   { name: "GET", isExact: true, ask: ({ server, person }, name) => server.get(person, encodePath(name)) },
@@ -104,7 +103,7 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
     name: "restic's GET at the page's origin",
     ask: ({ server, person }, name) =>
       server.hasSeparatePage &&
-      server.send(person, { method: "GET", path: encodePath(name), origin: "page", fields: restic }),
+      server.send(person, { method: "GET", path: encodePath(name), origin: "page", fields: resticFields }),
   },
   {
     name: "the address of the site folder",

@@ -31,6 +31,9 @@ const ip = Deno.build.os === "linux"
 /** How long a server is off at least, in milliseconds. After a shorter time, it would wait in real time. */
 const restartMs = 1100;
 
+/** The field by which servers recognize restic. */
+export const resticFields = { accept: "application/vnd.x.restic.rest.v2" };
+
 /** A request of S3. */
 export interface S3Request {
   readonly method: string;
@@ -177,7 +180,8 @@ export class Server {
 
   /** Sends a request of HTTP over the connection with the number `lane`. Without a lane and a body, it needs no socket. */
   async send(person: Person, request: HttpRequest, lane?: number): Promise<HttpAnswer> {
-    const sent = { ...this.#route(person, request), fields: { ...person.fields, ...request.fields } };
+    const routed = this.#route(person, request);
+    const sent = { ...routed, fields: { ...person.fields, ...routed.fields } };
     noteRequest(sent);
     const page = sent.origin === "page" ? this.#page : undefined;
     const answer = lane === undefined && sent.body === undefined
@@ -200,7 +204,10 @@ export class Server {
     if (site === undefined) return request;
     const isVisit = method === "GET" && person.name === person.visitor && published.some((at) => path.startsWith(at));
     if (!isVisit) return { ...request, origin: "page" };
-    return { ...request, path: path.startsWith(site) ? path.slice(site.length) : path };
+    if (path.startsWith(site)) return { ...request, path: path.slice(site.length) };
+    // The site's own file comes first at this path. restic's way of reading is left.
+    const isTaken = this.store.look(decodeURIComponent(site + path).normalize()) !== undefined;
+    return isTaken ? { ...request, origin: "page", fields: { ...fields, ...resticFields } } : request;
   }
 
   /** Sends a GET. */

@@ -234,7 +234,8 @@ async function carryOut(
   }
   const open = steps.filter((step) => obstacleTo(step) === undefined).map(stepOf);
   const [places, ruled] = [open.map(({ name }) => name), ruledFolders(open)];
-  const question = { places, ruled, before: await askReaders(context, [...places, ...ruled]) };
+  const opensNew = (options.status ?? await context.status()).site !== undefined;
+  const question = { places, ruled, opensNew, before: await askReaders(context, [...places, ...ruled]) };
   const results = send(context, open, { ...options, mode: "together", report: context });
   try {
     for await (const result of tally.attempted(results)) {

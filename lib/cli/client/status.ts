@@ -31,7 +31,7 @@ export function showStatus(context: ClientContext): Promise<Outcome> {
     const list = await readMirrorList(client, answer);
     for (const line of [...statusLines(answer), ...mirrorLines(list)]) context.print(line);
     const exposed = await findExposed(client, answer);
-    for (const place of exposed) context.note(exposedText(place));
+    for (const place of exposed) context.note(exposedText(place, answer));
     const { type: _type, status: _status, mirrorDigest: _digest, ...json } = answer;
     const mirrors = { mirroredFolders: list.mirrors, mirrorEvents: list.events, backups: list.backups };
     return {
@@ -47,12 +47,13 @@ async function findExposed(client: RingClient, status: StatusAnswer): Promise<re
   return isOwner && status.deployed !== undefined ? await client.findExposed() : [];
 }
 
-function exposedText(place: string): string {
+function exposedText(place: string, { site }: StatusAnswer): string {
   const what = place === "" || isFolderName(place)
     ? "the repository of restic in"
     : "the state of Terraform, with its passwords, in";
   const places = place === "" ? repositoryParts : [place];
-  return `Everybody can read ${what} ${place || "/"}; to close it: ring private ${places.map(shellWord).join(" ")}`;
+  const remedy = site === undefined ? `ring private ${places.map(shellWord).join(" ")}` : "move it to a private folder";
+  return `Everybody can read ${what} ${place || "/"}; to close it: ${remedy}`;
 }
 
 /** The lines of a status, for people. */
@@ -73,6 +74,8 @@ export function statusLines(answer: StatusAnswer): string[] {
       ? []
       : [`older    ${sizeText(pastBytes.versions)} in older versions of files`, `log      ${sizeText(pastBytes.log)}`]),
     ...(answer.dropped === undefined ? [] : [droppedLine(answer.dropped)]),
+    ...(answer.site === undefined ? [] : [`public   only ${answer.published?.join(" ")}`]),
+    ...(answer.site && answer.page ? [`programs ${answer.page}`] : []),
     `digest   ${digest.slice(0, digestDigits)}`,
     ...(certifiedUntil === undefined
       ? []

@@ -4,13 +4,14 @@
  *
  * 1. In a published folder, a write that asks for privacy is refused. A copy asks for nothing, and becomes public.
  * 2. Elsewhere, a request to open a file or an inner folder is refused.
- * 3. A folder is not published while it has files that somebody has marked as private.
+ * 3. A folder is not published while it has files that somebody has marked as private, or the data of programs.
  */
 import { isClosing, isMade, markerNameOf } from "../../protocol/own_files/marker.ts";
 import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { isPublished, onlyTopFolders, publishedPlaceOf } from "../../protocol/own_files/privacy.ts";
-import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { putByOf } from "../../protocol/records/origin.ts";
 import { isProgramFile } from "../../protocol/records/program_files.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { ListedFile, Privacy } from "../../ring/request.ts";
@@ -154,22 +155,28 @@ async function clearPublished(
     if (markers === undefined) return unlisted;
     const closed = markers.filter(({ name }) => !changed.has(name)).flatMap(({ name }) => placeOf(name) ?? [])
       .filter((place) => place.startsWith(folder));
-    const isPrivate = (file: ClientFile) =>
-      !changed.has(file.name) &&
-      (factOf(file, "acl") ?? (closed.some((at) => file.name.startsWith(at)) && "private")) === "private";
-    const found = folderOf(backend, folder).hasRecords || closed.length > 0
-      ? await listAll(backend, { prefix: folder }, isPrivate)
-      : [];
+    const isPrivate = (file: ClientFile) => !changed.has(file.name) && isMeantPrivate(file, closed);
+    const found = await listAll(backend, { prefix: folder }, isPrivate);
     if (found === undefined) return unlisted;
     const [first] = found;
     if (first !== undefined) {
-      const error = `${quoteText(first.name)} is marked as private, and everybody would read it in ${folder}: ` +
+      const error =
+        `${
+          quoteText(first.name)
+        } is private by a mark, or as the data of a program, and everybody would read it in ${folder}: ` +
         "move it to another folder first";
       return { status: 409, error };
     }
     for (const place of closed) cleared.push({ name: ownNames.markers + place.slice(0, -1) });
   }
   return cleared;
+}
+
+/** Whether a file is marked as private, is in one of the `closed` folders, or is the data of restic or Terraform. */
+function isMeantPrivate(file: ClientFile, closed: readonly string[]): boolean {
+  const acl = aclOf(file);
+  if (acl !== undefined) return acl === "private";
+  return closed.some((folder) => file.name.startsWith(folder)) || isProgramFile(file) || putByOf(file) === "program";
 }
 
 /** The records that pass a test; `undefined` if this server cannot list them now. */

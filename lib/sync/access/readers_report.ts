@@ -39,6 +39,8 @@ export interface ReadersQuestion {
   readonly closing?: readonly string[];
   /** The former names of moved files, by their new names. */
   readonly formerNames?: ReadonlyMap<string, string>;
+  /** Whether new files at its places count as opened: in a ring with a site folder, they may have been private before. */
+  readonly opensNew?: boolean;
   /** The sentence to add if some files are closed. */
   readonly advice?: string;
 }
@@ -160,7 +162,7 @@ function describe(report: Report, question: ReadersQuestion & { readonly after: 
 
 /** Sorts the files of an answer by what is to say about them. A `_headers` is no content, and is left out. */
 function sortFiles(
-  { before, after, places = [], closing = [], formerNames }: ReadersQuestion & { readonly after: ReaderMap },
+  { before, after, places = [], closing = [], formerNames, opensNew }: ReadersQuestion & { readonly after: ReaderMap },
 ): Record<"closed" | "opened" | "stillPublic" | "password" | "nobody", readonly string[]> {
   const [isSubject, isClosing] = [testOf(places), testOf(closing)];
   const earlier = (name: string) => before?.isKnown ? before.files.get(formerNames?.get(name) ?? name) : undefined;
@@ -180,7 +182,7 @@ function sortFiles(
     opened: namesOf((file) =>
       isOpened(file) ||
       (file.now === "everybody" && file.was === undefined && isSubject(file.name) &&
-        openedFolders.has(folderAbove(file.name)))
+        (opensNew === true || openedFolders.has(folderAbove(file.name))))
     ),
     stillPublic: namesOf(({ name, now }) => now === "everybody" && isClosing(name)),
     password: readBy("password"),

@@ -1,6 +1,7 @@
 /** Steps of programs that keep their data in the ring, beside the site. */
 import type { Actor, Result } from "../actor.ts";
 import { buckets, type Content, encodePath, isWithin, mountedFolder, textOf } from "../names.ts";
+import { resticFields } from "../servers.ts";
 import type { StepKind } from "./step.ts";
 import { commandNamed } from "./files.ts";
 
@@ -10,8 +11,6 @@ interface FirstFile {
   readonly name: string;
   readonly content: Content;
 }
-
-const restic = { accept: "application/vnd.x.restic.rest.v2" };
 
 /** How each program begins, the name of its file, and what becomes private. */
 const programs = {
@@ -28,7 +27,7 @@ const programs = {
     closes: "place",
     async begin(actor: Actor, { place, name, content }: FirstFile): Promise<Result> {
       // Without a name, the ring would take two such steps for one command.
-      const fields = { ...restic, ...commandNamed("restic") };
+      const fields = { ...resticFields, ...commandNamed("restic") };
       await actor.http({ method: "POST", path: `${place}?create=true`, fields });
       return actor.http({ method: "POST", path: name, fields, body: textOf(content) });
     },

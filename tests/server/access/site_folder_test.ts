@@ -71,6 +71,8 @@ testAsOwner("the site's address takes uploads only from a key that has nothing b
     assertEquals(status, 403);
     assertStringIncludes(text, `:${new URL(page).port}/`);
   }
+  // Programs send their key only after they were asked for it.
+  assertEquals((await visit(owner.ring.server(), { method: "PUT", target: "/a.txt", body: "a" })).status, 401);
   assertEquals(await owner.send({ method: "POST", target: "/_ring/tus/" }), 403);
   assertEquals(await owner.names(), []);
   assertEquals((await put(await owner.addKey({ name: "ci", read: [], write: ["www/"] }))).status, 201);
@@ -108,20 +110,34 @@ testAsOwner("a move into the site publishes and says so, whatever marks the file
   assertEquals(await statusesOf(owner, "/", "/inner/a.txt"), [200, 200]);
 }, withSite);
 
+testAsOwner("commands say where the site is, and that an undo publishes", async (owner) => {
+  owner.save({ "index.html": "start" });
+  assertStringIncludes((await owner.run("put ~/index.html")).output, "To publish it, add --to www/");
+  assertStringIncludes((await owner.run("status")).output, "public   only www/");
+  await owner.run("put ~/index.html --to www/");
+  await owner.run("delete www/index.html");
+  assertStringIncludes((await owner.run("undo")).output, "Everybody can now read 1 file");
+}, withSite);
+
 testAsOwner("another top folder is published by name, and keeps its address", async (owner) => {
   await fill(owner, { "media/a.txt": "a", "media/inner/b.txt": "b", "media/.env": "KEY=1" });
   await assertRejects(() => owner.set("public media/"), Error, '"media/.env" may be a secret');
   await atPage(owner, "DELETE /media/.env");
   await owner.set("private media/inner/");
-  await assertRejects(() => owner.set("public media/"), Error, '"media/inner/b.txt" is marked as private');
+  await assertRejects(() => owner.set("public media/"), Error, '"media/inner/b.txt" is private by a mark');
   await atPage(owner, "DELETE /media/inner/b.txt");
   await owner.set("public media/");
   assertEquals(await statusesOf(owner, "/media/a.txt"), [200]);
   // The marker of the empty folder is gone, so no mirror takes it for private.
   owner.save({ "inner/c.txt": "c" });
   await assertRejects(() => owner.mirrorOnce("~/inner --to media/inner/ --private"), Error, "cannot be private");
+  await fill(owner, { "www/media/a.txt": "of the site", "media/b.txt": "b" });
+  const texts = ["/media/a.txt", "/media/b.txt"].map(async (path) => (await visit(owner.ring.server(), path)).text);
+  assertEquals(await Promise.all(texts), ["of the site", "b"]);
   await owner.set("private media/");
-  assertEquals(await statusesOf(owner, "/media/a.txt"), [404]);
+  assertEquals(await statusesOf(owner, "/media/b.txt"), [404]);
+  await fill(owner, { [`backups/keys/${"0".repeat(64)}`]: "key" });
+  await assertRejects(() => owner.set("public backups/"), Error, "the data of a program");
 }, withSite);
 
 testAsOwner("the server refuses a deploy of the whole ring", async (owner) => {
