@@ -75,7 +75,7 @@ export interface StatusAnswer extends Privacy {
    * older version: its `isPrivate` is only its own flag.
    */
   readonly withPrivateFlag?: readonly string[];
-  /** In a private ring: the servers of older versions. They ignore the privacy of the ring, and follow their flag. */
+  /** In a private ring: the servers of older versions. They ignore the privacy of the ring, or its site folder. */
   readonly older?: readonly string[];
   /** Present, and true, if copies of private files stay private: the server is not of an older version. */
   readonly keepsPrivate?: true;

@@ -144,7 +144,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a server that is catching up takes private folders from its own disk",
     rule: "privacy",
     file: "lib/files/access/private_folders.ts",
-    find: "this.#backend.isCurrent || this.#ignoresMarks ? this.findHere(name) : this.#findElsewhere(name)",
+    find: "this.#backend.isCurrent ? this.findHere(name) : this.#findElsewhere(name)",
     replace: "this.findHere(name)",
   },
   {

@@ -1,5 +1,6 @@
 /** `ring status`: shows the servers of the ring, how much the connected server stores, the mirrors and the backups. */
 import type { RingClient } from "../../client/client.ts";
+import { withoutSiteText } from "../../protocol/own_files/privacy.ts";
 import { describeBackup, describeEvent, describeMirror, describeStuck, nameMirror } from "../../reports/mirrors.ts";
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { isFolderName } from "../../protocol/records/name.ts";
@@ -30,6 +31,7 @@ export function showStatus(context: ClientContext): Promise<Outcome> {
     const answer = await client.status();
     const list = await readMirrorList(client, answer);
     for (const line of [...statusLines(answer), ...mirrorLines(list)]) context.print(line);
+    for (const address of answer.site === undefined ? [] : answer.older ?? []) context.note(withoutSiteText(address));
     const exposed = await findExposed(client, answer);
     for (const place of exposed) context.note(exposedText(place, answer));
     const { type: _type, status: _status, mirrorDigest: _digest, ...json } = answer;

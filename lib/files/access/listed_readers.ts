@@ -23,7 +23,7 @@ const exposedMax = 100;
 
 /**
  * Finds what protects a file or a folder from visitors. In a private ring, the passwords of a site open only what is
- * published. With a site folder, the name and these passwords are all that counts: `rules` finds no marks there.
+ * published. With a site folder, the name and these passwords are all that counts: its public folders have no marks.
  */
 export function findProtection(name: string, { backend, rules, isPast = false }: {
   readonly backend: Pick<Backend, "privacy">;

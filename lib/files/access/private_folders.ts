@@ -11,7 +11,8 @@
  *   without any effect when such a folder was moved.
  *
  * A folder stays private when it is deleted: the tombstone of its marker keeps the permission, and `ring gc` keeps the
- * tombstone. In a ring with a site folder these marks play no part: {@linkcode PrivateFolders} finds none.
+ * tombstone. In a ring with a site folder, no public folder has such marks (`site_folder.ts`), unless a server of an older
+ * release has accepted one. That mark then counts, as its owner was told that the file is private.
  */
 import { BoundedMap } from "../../bounded_map.ts";
 import { isClosing, markerNameOf } from "../../protocol/own_files/marker.ts";
@@ -115,7 +116,6 @@ export class PrivateFolders {
    * nearest private folder, with a slash at its end. `undefined` if it is not private.
    */
   findHere(name: string): string | undefined {
-    if (this.#ignoresMarks) return undefined;
     const folder = this.#privateOf(name.slice(0, name.lastIndexOf("/") + 1));
     if (name.endsWith("/") || name === "") return folder;
     const acl = aclOf(this.#recordOf(name));
@@ -125,17 +125,13 @@ export class PrivateFolders {
 
   /** As {@linkcode findHere}, or the reason why the server cannot find out now. */
   find(name: string): string | undefined | Promise<string | Problem | undefined> {
-    return this.#backend.isCurrent || this.#ignoresMarks ? this.findHere(name) : this.#findElsewhere(name);
+    return this.#backend.isCurrent ? this.findHere(name) : this.#findElsewhere(name);
   }
 
   /** Whether a file has the permission `public-read`; `false` if the server cannot find out now. */
   isException(name: string): boolean | Promise<boolean> {
     if (this.#backend.isCurrent) return aclOf(this.#recordOf(name)) === "public-read";
     return this.#asked.get(name, () => this.#ask(name)).then((acl) => acl === "public-read");
-  }
-
-  get #ignoresMarks(): boolean {
-    return this.#backend.privacy.now.site !== undefined;
   }
 
   #privateOf(folder: string): string | undefined {

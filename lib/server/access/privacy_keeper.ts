@@ -20,6 +20,7 @@ import {
   publishedMax,
   publishedPlaceOf,
   siteFolderOf,
+  withoutSiteText,
 } from "../../protocol/own_files/privacy.ts";
 import { factsOf } from "../../protocol/records/facts.ts";
 import type { Address } from "../../ring/address.ts";
@@ -86,7 +87,7 @@ export class PrivacyKeeper implements Job {
     return {
       ...privacy,
       withPrivateFlag: [...own, ...addressesOf(({ hasFlag }) => hasFlag)],
-      older: addressesOf(({ isOlder }) => isOlder),
+      older: addressesOf(({ isOlder, keepsSite }) => privacy.site === undefined ? isOlder : !keepsSite),
     };
   }
 
@@ -174,7 +175,7 @@ export class PrivacyKeeper implements Job {
     const others = this.#options.driver.node.circle.flatMap(({ id }) => this.#others.get(id) ?? []);
     if (setsSite && failure !== undefined) return { status: 503, error: `${failure}; try again` };
     const older = setsSite ? others.find(({ keepsSite }) => !keepsSite) : undefined;
-    if (older !== undefined) return { status: 409, error: withoutSiteText(older) };
+    if (older !== undefined) return { status: 409, error: withoutSiteText(older.address) };
     const open = others.find(isOpen);
     return open && { status: 409, error: `Cannot make the ring private: ${openText(open)}` };
   }
@@ -264,7 +265,7 @@ export class PrivacyKeeper implements Job {
       this.#others.set(id, other);
       if (isOpen(other) && this.#backend.privacy.now.isPrivate) {
         log.warn(`The ring is private, but ${openText(other)}`);
-      } else if (!keepsSite && this.#backend.privacy.now.site !== undefined) log.warn(withoutSiteText(other));
+      } else if (!keepsSite && this.#backend.privacy.now.site !== undefined) log.warn(withoutSiteText(address));
     }));
     return results.flatMap((result, index) =>
       result.status === "rejected" ? `${live[index]?.address} does not answer: ${String(result.reason)}` : []
@@ -281,10 +282,6 @@ function closedBy(line: ListedFile): string | undefined {
   // Copies and backups name the marker that they replace.
   const place = placeOf(line.name);
   return place === line.name || line.replaces === undefined ? place : undefined;
-}
-
-function withoutSiteText({ address }: Other): string {
-  return `${address} runs an older version, which does not know site folders: update it`;
 }
 
 function isOpen({ isOlder, hasFlag }: Other): boolean {

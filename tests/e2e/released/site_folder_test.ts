@@ -169,4 +169,15 @@ testReleases("a ring gets a site folder under load, and every address answers as
   assertEquals((await run("list")).stdout, names);
   await assertAsBefore();
   assertMatch((await run("sync", "site/", "--yes")).stdout, /deleted www\/docs\/manual.txt/);
+
+  // An older server that joins accepts a request for privacy within the site. The file must not be public then.
+  const joining = ["--prev-port", `${home.server.port}`, "--secret-file", "household/secret", "--data", "older"];
+  const older = await machine.startServer(joining, { program: released.program });
+  await waitForRing([home.server, older, second]);
+  await eventually(async () => (await run("status")).stderr.includes("does not know site folders"));
+  const closing = ["private", "www/about.html", ...older.clientFlags, "--secret-file", "household/secret"];
+  assertEquals((await machine.run(closing, { program: released.program })).code, 0);
+  const answer = await fetch(webUrl(home.server, "about.html"));
+  await answer.body?.cancel();
+  assertEquals(answer.status, 401);
 }, { only: ["31be1fd9"] });
