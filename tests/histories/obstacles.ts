@@ -20,7 +20,8 @@ export function areUnhindered(
 ): boolean {
   const names = [...writes.flatMap(({ name, source }) => [name, source?.name ?? name]), ...places];
   const isInBucket = names.some((name) => name.startsWith(mountedFolder));
-  return !isInBucket && mayWrite(scene, names) && !hasTakenName(scene, writes) && fitsQuota(scene, writes);
+  return !isInBucket && !addsFormerName(scene, writes) && mayWrite(scene, names) && !hasTakenName(scene, writes) &&
+    fitsQuota(scene, writes);
 }
 
 /** Whether the ring still knows the state of these files since a time, in milliseconds since 1970. */
@@ -45,6 +46,16 @@ export function exists({ files, actor }: Scene, place: string): boolean {
   const markers = actor.server.store.scan({ prefix: ownNames.markers + name, limit: 99, tombstones: false });
   const names = [...files.keys(), ...markers.map((marker) => marker.name.slice(ownNames.markers.length))];
   return names.some((other) => other.normalize() === name.normalize() || isWithin(other, `${name}/`));
+}
+
+/** Whether a deploy adds a file to the site that an earlier one has put at the top of the ring, where it is private. */
+function addsFormerName({ model: { privacy }, files }: Scene, writes: readonly Write[]): boolean {
+  const { site } = privacy;
+  return site !== undefined && writes.some(({ name, content, putBy }) => {
+    const former = isWithin(name, site) && !files.has(name) ? files.get(name.slice(site.length)) : undefined;
+    return content !== undefined && putBy !== undefined && former !== undefined && privacy.hides(former.name) &&
+      (former.putBy === "deploy " || former.putBy === "either");
+  });
 }
 
 /** A guest needs the right for each name. The folder of a key is named in the folder above it. */

@@ -3,15 +3,16 @@
  * folder, so no write carries a permission along. One promise is left: what asks for privacy is never stored as public.
  *
  * 1. In a published folder, a write that asks for privacy is refused. A copy asks for nothing, and becomes public.
+ *    A deploy is refused if it adds a file that was private when deploys still went to the top of the ring.
  * 2. Elsewhere, a request to open a file or an inner folder is refused.
  * 3. A folder is not published while it has files that somebody has marked as private, or the data of programs.
  */
 import { isClosing, isMade, markerNameOf } from "../../protocol/own_files/marker.ts";
 import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { isPublished, onlyTopFolders, publishedPlaceOf } from "../../protocol/own_files/privacy.ts";
-import { withFacts } from "../../protocol/records/facts.ts";
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
-import { putByOf } from "../../protocol/records/origin.ts";
+import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
 import { isProgramFile } from "../../protocol/records/program_files.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { ListedFile, Privacy } from "../../ring/request.ts";
@@ -57,6 +58,8 @@ export async function planSiteChange(backend: Backend, change: SiteChange): Prom
     const write = decodeWrite(files, { index, here: newest(line.name), single });
     const isPublic = isPublished(privacy, place);
     if (isPublic && asksForPrivacy(write, single)) return refusePrivacy(place);
+    const former = isPublic ? findFormerName(backend, write, privacy) : undefined;
+    if (former !== undefined) return refuseFormerName(former);
     if (!isPublic && asksToOpen(write)) return { status: 409, error: onlyTopFolders(place) };
     if (place.endsWith("/")) {
       lines.push(markerIn(write, isPublic));
@@ -90,6 +93,23 @@ function asksForPrivacy({ line, intent, sources }: Write, single: NameOptions | 
   if (intent.type === "copy") return false;
   const isOfProgram = intent.type !== "restore" && sources.length === 0 && isProgramFile(line, single);
   return aclOf(line) === "private" || isOfProgram;
+}
+
+/** The private file that a deploy has put at the top of the ring, under the name that this deploy adds to the site. */
+function findFormerName(backend: Backend, { line, here }: Write, privacy: Privacy): string | undefined {
+  const { site = "" } = privacy;
+  const isAdded = line.sha256 !== undefined && (here === undefined || here.deleted);
+  const isDeploy = backend.privacy.now.site !== undefined && factOf(line, "putBy") === "sync";
+  if (!isAdded || !isDeploy || !line.name.startsWith(site)) return undefined;
+  const record = backend.look(line.name.slice(site.length));
+  return record && deployDepthOf(record) === 0 && !isPublished(privacy, record.name) ? record.name : undefined;
+}
+
+function refuseFormerName(name: string): Refused {
+  const error =
+    `This deploy would publish ${quoteText(name)}, which an earlier one has put as a private file. Take it ` +
+    "out of the local folder; or to publish it, delete the private file first";
+  return { status: 409, error };
 }
 
 function asksToOpen({ line, intent }: Write): boolean {

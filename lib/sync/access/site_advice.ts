@@ -55,6 +55,16 @@ function* describeDeploys({ site, moved, copied, published }: SitePlan, { files 
     if (!files.some((file) => isWithin(file.name, folder) && deployedFolderOf(file) === "")) continue;
     yield `${quoteText(folder)} is outside the site's folder: deploy it by itself, with \`--to ${shellWord(folder)}\``;
   }
+  const moving = new Set(leaving);
+  const closed = files.filter((file) =>
+    file.visitors === "nobody" && !moving.has(file) && deployedFolderOf(file) === ""
+  );
+  if (closed.length > 0) {
+    yield `Take these private files out of the local folder of your site${
+      namesText(closed.map(({ name }) => name))
+    }. ` +
+      "Until then, `ring sync` without --to is refused";
+  }
   const byHand = leaving.filter((file) => deployedFolderOf(file) === undefined).map(({ name }) => name);
   if (byHand.length === 0) return;
   yield `No deploy has put ${filesText(byHand)}, which \`ring sync\` will delete unless your folder has them` +
