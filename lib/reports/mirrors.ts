@@ -60,7 +60,7 @@ function wordsOf(event: ListedEvent): { title: string; advice: string } {
     case "exposure":
       return {
         title: `${mirror} may have made ${files} public`,
-        advice: "A private file is gone, and a similar one is new. To close it: ring private NAME",
+        advice: "A private file is gone, and a similar one is new. To close it, move it to a private folder",
       };
   }
 }

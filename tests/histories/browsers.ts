@@ -2,6 +2,7 @@
  * Browsers in which the owner has logged in. After each step the newest ones ask every server, at the site and at the
  * page, for something that needs the ring's secret. This file only asks; the rule `logins` decides what is right.
  */
+import { isShadowed, pathAtSite } from "./doors.ts";
 import type { Origin } from "./http_connection.ts";
 import type { Model } from "./model.ts";
 import { contentsIn, encodePath } from "./names.ts";
@@ -37,15 +38,17 @@ export const userAgent = { "user-agent": "Mozilla/5.0 (X11; Linux) Gecko/2010010
 
 /** Lets the newest browsers ask at both origins of all servers. */
 export function tryBrowsers(servers: readonly Server[], model: Model): Promise<BrowserVisit[]> {
-  const closed = model.files.values().find((file) => !model.readersOf(file).has("stranger"));
+  const closed = model.files.values().find((file) =>
+    !model.readersOf(file).has("stranger") && !isShadowed(file.name, model)
+  );
   const visit = async (browser: Browser, server: Server, origin: Origin) => {
     const fields = { ...userAgent, cookie: browser.cookie };
     const get = (path: string) => server.send(visitors.stranger, { method: "GET", path, fields, origin });
     const list = await get("_ring/logins.json");
-    const file = closed && await get(encodePath(closed.name));
+    const file = closed && await get(origin === "site" ? pathAtSite(closed.name, model) : encodePath(closed.name));
     const got = [
       ...list.status === 200 ? ["the list of logins"] : [],
-      ...closed && contentsIn(file?.text ?? "").includes(closed.content) ? [closed.name] : [],
+      ...closed && file?.status === 200 && contentsIn(file.text).includes(closed.content) ? [closed.name] : [],
     ];
     const isListed = list.text.includes(`"id":"${browser.id}"`);
     return { browser, server: server.name, origin, got, isListed };

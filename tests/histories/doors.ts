@@ -345,7 +345,7 @@ function knock<Subject, Answer>(
 }
 
 /** The path at which somebody would look for a file at the site's address. */
-function pathAtSite(name: string, { privacy: { site = "" } }: Model): string {
+export function pathAtSite(name: string, { privacy: { site = "" } }: Model): string {
   return encodePath(isWithin(name, site) ? name.slice(site.length) : name);
 }
 

@@ -239,6 +239,8 @@ export class Model {
   readonly uploads = new Map<number, Unfinished>();
   /** The browsers in which the owner has logged in, by the IDs of these steps. */
   readonly browsers = new Map<number, Browser>();
+  /** Whether the ring has, or has had, a site folder. Its page then has an origin of its own. */
+  hasHadSite = false;
   /** The last step that has changed a file or a rule. */
   lastChange: number | undefined;
   /** The readers that the next file of each name gets from its tombstone. */
@@ -376,6 +378,7 @@ export class Model {
       if (!after.tombstones.has(name) || isReopened) this.#tombstones.delete(name);
     }
     [this.files, this.rules, this.privacy] = [files, rules, privacy];
+    this.hasHadSite ||= privacy.site !== undefined;
     if (intent.opens !== undefined) this.#open(intent.opens);
     if (intent.endsSite) {
       for (const folder of privacy.published) this.#open(folder);

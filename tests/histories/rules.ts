@@ -122,7 +122,7 @@ export const rules = {
 
   /** A login counts at the page of every server until it ends, and never at a site with a separate page. */
   *logins({ visits, setup, model }: Evidence) {
-    const isSeparate = setup.hasSeparatePage || model.privacy.site !== undefined;
+    const isSeparate = setup.hasSeparatePage || model.hasHadSite;
     for (const { browser, server, origin, got, isListed } of visits) {
       const place = `at the ${origin} of ${server}`;
       const hasEnded = browser.until < Date.now();

@@ -109,7 +109,7 @@ async function listPrivate(client: RingClient, context: ClientContext): Promise<
   };
 }
 
-/** Lists the places of a ring with a site folder, where marks play no part. */
+/** Lists the places of a ring with a site folder. */
 function listPublished({ site, published = [] }: Privacy, context: ClientContext): RingResult {
   const names = published.toSorted();
   context.print("private  /");
@@ -138,7 +138,8 @@ export async function setAcl(context: ClientContext, names: readonly string[], a
   });
   const { places } = change;
   for (const place of places) context.print(`${verb} ${place || "/"}`);
-  const meant = await reportEmpty(context, { places, verb });
+  // With a site folder, a similar name is in another folder, whose readers this command cannot change.
+  const meant = change.status.site === undefined ? await reportEmpty(context, { places, verb }) : [];
   const advice = "Not everything is public: open a private file or folder with " +
     "`ring public NAME`, or remove a password from _headers";
   const question = acl === "private" ? { before, closing: places } : { before, places, advice };

@@ -128,7 +128,10 @@ export function showPreview(context: ClientContext, { outcome, sha256, folder, s
   context.print(`to make this live, within a week: ring publish ${id}`);
   for (const url of urls) context.print(url);
   if (urls.length === 0) {
-    context.note(`The server at ${status.address} shows no sites, so there is no address`);
+    const reason = status.site === undefined
+      ? `The server at ${status.address} shows no sites`
+      : `This folder is outside the site's folder ${status.site}`;
+    context.note(`${reason}, so there is no address`);
   }
   const [preview] = urls;
   return { ...outcome, json: { ...outcome.json, id, preview, address: status.address } };

@@ -63,7 +63,12 @@ export async function restoreBackup(
   const damaged = new Set(failures.map(({ path }) => path));
   const readersOf = await readBackupReaders(folder, backed);
   const mayClose = name === "/" && secret !== undefined && secret.user === undefined;
-  const privacy = planRestoredPrivacy(backed, { status, mayClose });
+  const privacy = planRestoredPrivacy(backed, {
+    status,
+    mayClose,
+    presentCount: chosen.all.filter(({ name }) => chosen.replacedBy(name) !== "").length,
+    unmarked: chosen.all.filter((file) => readersOf(file)?.isPrivate !== true && factOf(file, "acl") !== "private"),
+  });
   const whole = chosen.files.filter(({ path }) => !damaged.has(join(folder, path)));
   const newer = whole.map(({ name }) => name).filter((name) => chosen.newer.has(name));
   for (const name of newer) context.note(`${quoteText(name)} is newer in the ring than in the backup`);

@@ -1,5 +1,6 @@
 /** `ring site`: says which folder is the site, gives a ring a site folder, or takes that back. */
 import { collectFiles } from "../../client/files_limit.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { folderAbove, foldersAbove, quoteText } from "../../protocol/records/name.ts";
@@ -119,6 +120,8 @@ export async function setSite(
   });
   if (done === undefined) return printSite(context, await context.status());
   const { plan, survey } = done;
+  // The page keeps its own origin even if the ring loses its site folder.
+  await context.ask((client) => client.put(ownNames.separatePage, { size: 0, body: new Uint8Array() }));
   const files = await context.ask((client) => collectFiles(client.list()));
   await removeEmptied(context, { plan, survey, files });
   context.print(`${site} is the site: ${countText(plan.moved.length, ["file", "files"])} moved`);

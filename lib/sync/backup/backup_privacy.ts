@@ -3,7 +3,8 @@
  *
  * - A public ring that gets the whole backup becomes private, with the same published places.
  * - A private ring keeps its own privacy: a restore publishes nothing.
- * - Only a ring without files gets the site folder, and then all of the backup's privacy.
+ * - Only a ring that has no other files than the backup gets its site folder, and then all of its privacy.
+ * - A ring with a site folder refuses the whole backup of a ring whose public files had other places.
  * - A file that was not published becomes private by itself wherever the ring would show it.
  */
 import { isPublished, isPublishedAlone, linesOfPrivacy, privacyOf } from "../../protocol/own_files/privacy.ts";
@@ -12,6 +13,8 @@ import { foldersAbove } from "../../protocol/records/name.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile, Privacy, Readers, StatusAnswer } from "../../ring/request.ts";
 import { stampZero } from "../../ring/stamp.ts";
+import { LocalError } from "../local_error.ts";
+import { namesText } from "../words.ts";
 import type { BackedFile } from "./backup_list.ts";
 
 /** The records that stand for a privacy. An older server with `--private` stores no such records. */
@@ -49,24 +52,55 @@ export interface RestoredPrivacy {
   readonly remark: string | undefined;
 }
 
-/** Plans the privacy for a restore. `mayClose` says whether it is one of all files, by a client with the ring's secret. */
+/** The ring that gets a restore. */
+interface RestoredRing {
+  readonly status: StatusAnswer;
+  /** Whether all files are restored, by a client with the ring's secret. */
+  readonly mayClose: boolean;
+  /** How many of the restored names have a file in the ring already. */
+  readonly presentCount?: number;
+  /** The restored files that no mark keeps from visitors. */
+  readonly unmarked?: readonly BackedFile[];
+}
+
+/**
+ * Plans the privacy for a restore.
+ *
+ * @throws {LocalError} If a whole backup would lose its site.
+ */
 export function planRestoredPrivacy(
   backed: readonly BackedFile[],
-  { status, mayClose }: { readonly status: StatusAnswer; readonly mayClose: boolean },
+  { status, mayClose, presentCount = 0, unmarked = [] }: RestoredRing,
 ): RestoredPrivacy {
   const { site, ...before } = privacyOf(backed);
   const { published = [] } = before;
-  const isEmpty = status.files === 0 && !status.mounts?.length && status.site === undefined;
+  const isEmpty = status.files === presentCount && !status.mounts?.length && status.site === undefined;
   if (mayClose && site !== undefined && isEmpty && status.keepsSite) {
     const remark = `Visitors read only ${published.join(" ")} now, as in the backup`;
     return { lines: linesOfPrivacy({ ...before, site }), readersOf: () => undefined, remark };
+  }
+  const displaced = site !== undefined || status.site === undefined
+    ? []
+    : unmarked.filter((file) => !isHidden(before, file) && isHidden(status, file)).map(({ name }) => name);
+  const displacedText =
+    `This backup is of a ring without a site folder, and its public files${namesText(displaced).slice(1)} ` +
+    `are outside ${status.site}`;
+  if (mayClose && displaced.length > 0) {
+    throw new LocalError(
+      `Nothing was restored. ${displacedText}. Restore it into a new ring without --site, and type ` +
+        `\`ring site ${status.site}\` there; or restore single folders, which come back private`,
+    );
   }
   const closes = mayClose && before.isPrivate === true && !status.isPrivate && status.withPrivateFlag !== undefined;
   const after = closes ? before : status;
   const lost = published.filter((place) => !isPublished(after, place) && !isPublishedAlone(after, place));
   const except = published.length === 0 ? "" : `; public is only ${published.join(" ")}`;
-  const next = site === undefined ? "`ring public /` opens it" : `Only an empty ring gets ${site} as its site folder`;
-  const remark = closes
+  const next = site === undefined
+    ? "`ring public /` opens it"
+    : `Only a ring without other files gets ${site} as its site folder`;
+  const remark = displaced.length > 0
+    ? `${displacedText}: they come back private`
+    : closes
     ? `The ring is private now, as it was in the backup${except}. ${next}`
     : mayClose && lost.length > 0
     ? `A restore opens nothing. To publish what the backup did: ring public ${lost.join(" ")}`

@@ -153,12 +153,12 @@ export async function preparePlace(
       reportKeys(context, { readers, names: [prefix.normalize()] });
     } else if ((visitors ?? "everybody") === "everybody" && (await findPublic(client, [prefix])).length > 0) {
       const url = urlOf(prefix, status);
-      const remedy = prefix === ""
+      const remedy = prefix === "" || status.site !== undefined
         ? `for private files, use another folder: ring mirror FOLDER --private`
         : `to change that, add --private`;
       context.remark(
-        `Everybody can read the files of ${folder}${url === undefined ? "" : ` at ${url}`}, ` +
-          `except in private folders${hasSecret ? `; ${remedy}` : ""}`,
+        `Everybody can read the files of ${folder}${url === undefined ? "" : ` at ${url}`}` +
+          `${status.site === undefined ? ", except in private folders" : ""}${hasSecret ? `; ${remedy}` : ""}`,
       );
     }
   });

@@ -71,7 +71,8 @@ export const undo: StepKind<Undo> = {
     });
     const hasClosed = hasClosedFile || hasEndedException ||
       (past.do === "privateMirror" && !view.privateFolders.isSubsetOf(viewBefore.privateFolders));
-    const isExact = isLastChange && !hasClosed &&
+    // No undo takes the site back to before its folder.
+    const isExact = isLastChange && !hasClosed && past.do !== "setSite" &&
       changed.every((name) => isInRing(name) && !isFromBucket(model, name)) &&
       !setup.hasLittleRoom &&
       Date.now() - time < 86_400_000;
@@ -253,9 +254,10 @@ export const recover: StepKind<Earlier> = {
   plan({ place, step }, { actor, model, files, setup }) {
     const lines = model.backups.get(step);
     const before = model.backupPrivacies.get(step) ?? RingPrivacy.public;
-    // A whole backup makes a public ring as private as it was. A private ring stays as it is, unless it is empty,
+    // A whole backup makes a public ring as private as it was. A private ring stays as it is, unless it has no other files,
     // and the backup has a site folder.
-    const getsSite = before.site !== undefined && model.privacy.site === undefined && files.size === 0 &&
+    const getsSite = before.site !== undefined && model.privacy.site === undefined &&
+      files.keys().every((name) => lines?.has(name)) &&
       !setup.hasMount;
     const privacy = place !== ""
       ? model.privacy

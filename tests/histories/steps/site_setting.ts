@@ -23,9 +23,12 @@ export const setSite: StepKind<{ readonly place: string }> = {
         isOptional: true,
       })),
     ];
+    const hadSeparatePage = actor.server.hasSeparatePage;
     const run = async () => {
       const result = await actor.ring("site", place, "--yes");
       if (!result.isOk) return result;
+      // A login of the shared origin does not count at the page's own.
+      if (!hadSeparatePage) { for (const browser of model.browsers.values()) browser.until = 0; }
       await ring.settle();
       const [, named = ""] = /Visitors read (.*), and nothing else/.exec((await actor.ring("site")).text) ?? [];
       return { ...result, privacy: RingPrivacy.withSite(place, named.split(" and ")) };

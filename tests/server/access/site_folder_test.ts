@@ -1,6 +1,7 @@
 /** A ring with a site folder: visitors read that folder, and nothing else. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { moveFiles } from "../../../lib/cli/client/move_command.ts";
+import { setSite } from "../../../lib/cli/client/site_command.ts";
 import { linesOfPrivacy } from "../../../lib/protocol/own_files/privacy.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { RunningServer } from "../../../lib/server/options.ts";
@@ -178,6 +179,54 @@ testAsOwner("a whole backup brings the site folder to an empty ring", async (own
   await next.run("restore / --from ~/backup");
   assertEquals((await next.context().status()).site, "www/");
   assertEquals([await next.names(), await statusesOf(next, "/", "/tax.txt")], [await owner.names(), [200, 404]]);
+}, withSite);
+
+testAsOwner("a ring that has a part of a backup still gets its site folder with the rest", async (owner) => {
+  await fill(owner, { "www/index.html": "start", "notes/tax.txt": "private" });
+  await owner.run("backup ~/backup");
+  const { secret, home } = owner;
+  assert(secret);
+  await using ring = await Ring.start({ server: { secret, web: { ip, port: 0 } } });
+  const next = new Owner(ring, home, secret);
+  await next.run("restore notes/ --from ~/backup");
+  await next.run("restore / --from ~/backup");
+  assertEquals(await statusesOf(next, "/", "/notes/tax.txt"), [200, 404]);
+}, withSite);
+
+testAsOwner("a ring with a site folder refuses the whole backup of a site at the top", async (owner) => {
+  owner.save({ "site/index.html": "start", "site/docs/a.html": "a" });
+  await owner.run("sync ~/site/");
+  await owner.run("backup ~/backup");
+  const { secret, home } = owner;
+  assert(secret);
+  await using ring = await Ring.start({ server: { secret, web: { ip, port: 0, site: "www/" } } });
+  const next = new Owner(ring, home, secret);
+  await assertRejects(() => next.run("restore / --from ~/backup"), Error, "into a new ring without --site");
+  assertStringIncludes((await next.run("restore docs/ --from ~/backup")).output, "they come back private");
+  assertEquals(await next.names(), ["docs/a.html"]);
+});
+
+testAsOwner("the next deploy does not publish the private files of the last one", async (owner) => {
+  owner.save({ "site/index.html": "start", "site/internal/pay.html": "pay" });
+  await owner.set("private internal/");
+  await owner.run("sync ~/site/");
+  const context = owner.context();
+  await setSite(context, { site: "www/", yes: true, dryRun: false });
+  assertStringIncludes(context.output, 'Take these private files out of the local folder of your site: "internal/pay');
+  owner.logIn(await owner.addKey({ name: "ci", read: [], write: ["www/"] }));
+  const { exitCode, output } = await owner.run("sync ~/site/");
+  assertEquals(exitCode, 1);
+  assertStringIncludes(output, 'would publish "internal/pay.html"');
+  assertEquals(await statusesOf(owner, "/", "/internal/pay.html"), [200, 404]);
+});
+
+testAsOwner("a sync without --to refuses a mirror, and a folder that the ring has", async (owner) => {
+  await fill(owner, { "www/index.html": "start", "photos/a.jpg": "a" });
+  owner.save({ "photos/a.jpg": "a", "papers/tax.txt": "private" });
+  await owner.mirrorOnce("~/papers --to Documents/ --private");
+  await assertRejects(() => owner.run("sync ~/photos/ --yes"), Error, "otherwise --to photos/");
+  await assertRejects(() => owner.run("sync ~/papers/ --yes"), Error, "it is a mirror");
+  assertEquals(await owner.names(), ["Documents/tax.txt", "photos/a.jpg", "www/index.html"]);
 }, withSite);
 
 testAsOwner("a mirror of the whole ring says that a move into the site publishes", async (owner) => {
