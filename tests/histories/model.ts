@@ -385,7 +385,8 @@ export class Model {
       for (const { name } of [...files.values(), ...this.ended]) this.guarded.add(name);
     }
     if (intent.purges !== undefined) this.#purge(intent.purges);
-    this.#followPasswords(earlier, changed);
+    // A deploy notes itself in the records of its unchanged files.
+    this.#followPasswords(earlier, changed.filter((name) => !intent.deployed?.same.includes(name)));
     for (const file of files.values()) {
       const isPlain = file.readers.intersection(rules.readersAt(file.name)).has("stranger") &&
         !rules.opened.has(file.name);

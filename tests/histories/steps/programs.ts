@@ -28,8 +28,8 @@ const programs = {
     async begin(actor: Actor, { place, name, content }: FirstFile): Promise<Result> {
       // Without a name, the ring would take two such steps for one command.
       const fields = { ...resticFields, ...commandNamed("restic") };
-      await actor.http({ method: "POST", path: `${place}?create=true`, fields });
-      return actor.http({ method: "POST", path: name, fields, body: textOf(content) });
+      const made = await actor.http({ method: "POST", path: `${place}?create=true`, fields });
+      return made.isOk ? actor.http({ method: "POST", path: name, fields, body: textOf(content) }) : made;
     },
   },
   terraform: {

@@ -2,6 +2,7 @@
 import type { Write } from "../model.ts";
 import { leafOf, mountedFolder } from "../names.ts";
 import { RingPrivacy } from "../ring_privacy.ts";
+import { followLink } from "./access.ts";
 import type { StepKind } from "./step.ts";
 
 /** `ring site FOLDER/`. Each file that a visitor reads moves there, unless its folder is published by name. */
@@ -27,9 +28,10 @@ export const setSite: StepKind<{ readonly place: string }> = {
     const run = async () => {
       const result = await actor.ring("site", place, "--yes");
       if (!result.isOk) return result;
-      // A login of the shared origin does not count at the page's own.
+      // A login of the shared origin does not count at the page's own. Guests open their links again.
       if (!hadSeparatePage) { for (const browser of model.browsers.values()) browser.until = 0; }
       await ring.settle();
+      for (const guest of hadSeparatePage ? [] : model.guests.values()) await followLink(actor.server, guest);
       const [, named = ""] = /Visitors read (.*), and nothing else/.exec((await actor.ring("site")).text) ?? [];
       return { ...result, privacy: RingPrivacy.withSite(place, named.split(" and ")) };
     };
