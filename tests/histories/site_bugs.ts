@@ -11,11 +11,11 @@ export const siteBugs: readonly PlantedBug[] = [
     replace: "if (false)",
   },
   {
-    name: "a single file is opened in a ring with a site folder",
+    name: "a file that is moved into the site keeps its mark",
     rule: "site",
     file: "lib/files/access/site_folder.ts",
-    find: "if (!isPublic && asksToOpen(write))",
-    replace: "if (false)",
+    find: 'const acl = !isPublic && write.intent.type !== "copy" &&',
+    replace: "const acl =",
   },
   {
     name: "a backup forgets the site folder",

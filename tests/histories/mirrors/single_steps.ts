@@ -371,7 +371,8 @@ const keepWriting: MachineKind<{ readonly name: string; readonly contents: reado
     const { on, name, contents } = step;
     const { machines, machine } = scene;
     const isAble = () => machine.isWorking && machine.isOnline && !machine.slowLine && !machine.folder.isIgnored(name);
-    if (!isAble()) return undefined;
+    // A public mirror leaves out new hidden files.
+    if (!isAble() || (scene.setup.mirrors !== "private" && leafOf(name).startsWith("."))) return undefined;
     async function* turns() {
       // The mirror may still have to connect, or to find its folder.
       yield* machines.run(machine, { ms: 20_000 });
