@@ -203,10 +203,12 @@ export class PlaceRules {
     return new Set(inner.map(({ member }) => member));
   }
 
-  /** The visitors whom the passwords let in. The nearest `_headers` that has one for the file decides. */
-  byPassword(name: string): Readers {
+  /** The visitors whom the passwords let in. The nearest `_headers` that has one for the file decides, and last the site's. */
+  byPassword(name: string, site: string): Readers {
     if (this.hasPasswords(name)) return nobody;
-    const [nearest] = this.#passwordsAt(name).toSorted((a, b) => b.site.length - a.site.length);
+    const own = this.#passwordsAt(name).toSorted((a, b) => b.site.length - a.site.length);
+    const atSite = isWithin(name, site) ? [] : this.#passwordsAt(site + name).filter((one) => one.site === site);
+    const [nearest] = [...own, ...atSite];
     return nearest === undefined ? everybody : new Set([nearest.member]);
   }
 
@@ -253,7 +255,9 @@ export class Model {
 
   /** The visitors who may read a version now. */
   readersOf({ name, readers, isUnpublished }: Version): Readers {
-    if (this.privacy.site !== undefined) return this.privacy.hides(name) ? nobody : this.rules.byPassword(name);
+    if (this.privacy.site !== undefined) {
+      return this.privacy.hides(name) ? nobody : this.rules.byPassword(name, this.privacy.site);
+    }
     const isHidden = isUnpublished ? this.privacy.isPrivate : this.privacy.hides(name);
     return isHidden ? nobody : readers.intersection(this.rules.readersAt(name));
   }

@@ -140,8 +140,8 @@ export async function setAcl(context: ClientContext, names: readonly string[], a
   for (const place of places) context.print(`${verb} ${place || "/"}`);
   // With a site folder, a similar name is in another folder, whose readers this command cannot change.
   const meant = change.status.site === undefined ? await reportEmpty(context, { places, verb }) : [];
-  const advice = "Not everything is public: open a private file or folder with " +
-    "`ring public NAME`, or remove a password from _headers";
+  const opening = change.status.site === undefined ? "open a private file or folder with `ring public NAME`, or " : "";
+  const advice = `Not everything is public: ${opening}remove a password from _headers`;
   const question = acl === "private" ? { before, closing: places } : { before, places, advice };
   const readers = await reportReaders(context, question);
   for (const opening of openings) reportSecrets(context, opening);

@@ -11,7 +11,7 @@ import { isClosing, isMade, markerNameOf } from "../../protocol/own_files/marker
 import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { isPublished, onlyTopFolders, publishedPlaceOf } from "../../protocol/own_files/privacy.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
 import { isProgramFile } from "../../protocol/records/program_files.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
@@ -137,7 +137,10 @@ async function findLostPassword(backend: Backend, { files, privacy }: SiteChange
   for (const { name, readers } of limited) {
     if (turns.isOver) await turns.share();
     if (readers === undefined || isCovered(readers, await rules.passwordOf(name))) continue;
-    const error = `${quoteText(name)} has a password, and would lose it here: bring its _headers along`;
+    const remedy = folderOf(backend, name).hasRecords
+      ? "bring its _headers along"
+      : `a _headers in a bucket has no effect, so write the rule into ${privacy.site}_headers`;
+    const error = `${quoteText(name)} would lose its password: ${remedy}`;
     return { status: 409, error };
   }
   return undefined;
@@ -195,7 +198,8 @@ async function clearPublished(
 /** Whether a file is marked as private, is in one of the `closed` folders, or is the data of restic or Terraform. */
 function isMeantPrivate(file: ClientFile, closed: readonly string[]): boolean {
   const acl = aclOf(file);
-  if (acl !== undefined) return acl === "private";
+  // An upload marks a `_headers` with passwords, which no visitor gets anyway.
+  if (acl !== undefined) return acl === "private" && !isHeadersFile(file.name);
   return closed.some((folder) => file.name.startsWith(folder)) || isProgramFile(file) || putByOf(file) === "program";
 }
 

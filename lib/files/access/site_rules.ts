@@ -134,15 +134,20 @@ export class SiteRules {
     );
   }
 
-  /** As {@linkcode guardOf}, but ignores the permission `private`. */
+  /**
+   * As {@linkcode guardOf}, but ignores the permission `private`. The address of a site folder also shows the other
+   * published folders, so its `_headers` counts for them last.
+   */
   passwordOf(name: string, { outside }: { readonly outside?: string } = {}): FoundGuard {
-    return search(
-      name,
-      ({ folder, path }) =>
-        outside !== undefined && folder.startsWith(outside)
-          ? undefined
-          : andThen(this.#newestHeaders(folder), (headers) => protectionIn(headers, path)),
-    );
+    const find = ({ folder, path }: Place) =>
+      outside !== undefined && folder.startsWith(outside)
+        ? undefined
+        : andThen(this.#newestHeaders(folder), (headers) => protectionIn(headers, path));
+    const privacy = this.#backend.privacy.now;
+    const { site } = privacy;
+    if (site === undefined || name.startsWith(site) || !isPublished(privacy, name)) return search(name, find);
+    const findAtSite = ({ folder, path }: Place) => folder === "" ? find({ folder: site, path }) : undefined;
+    return andThen(search(name, find), (guard) => guard ?? search(name, findAtSite));
   }
 
   /** A reference to the passwords that a file has now. It stays valid when the file or the passwords change. */

@@ -87,11 +87,19 @@ async function addListed(remote: Remote, { readers, places }: Asking): Promise<v
   );
 }
 
-/** Adds the files of the mounted folders below these places. The list of a folder above them leaves those out. */
+/**
+ * Adds the files that the lists of these places leave out, although their passwords count: those of the mounted folders below
+ * them, and for a site folder those of the other published folders.
+ */
 export async function addMounted(remote: Remote, { readers, places }: Asking): Promise<void> {
   const folders = places.filter((place) => place === "" || isFolderName(place));
   if (folders.length === 0) return;
-  const { mounts = [] } = await remote.ask((client) => client.status());
+  const { mounts = [], site, published = [] } = await remote.ask((client) => client.status());
+  if (site !== undefined && folders.includes(site)) {
+    for (const folder of published.filter((one) => one !== site)) {
+      await addListed(remote, { readers, places: [folder] });
+    }
+  }
   for (const mount of mounts) {
     const isBelow = folders.some((folder) => folder !== mount && isWithin(mount, folder));
     if (isBelow) await addListed(remote, { readers, places: [mount] });

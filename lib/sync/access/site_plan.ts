@@ -267,19 +267,25 @@ function* findOtherReaders(survey: RingSurvey, { site, moved, copied, published 
     const guard = guardAmong(name, { headersIn: (folder) => rules.get(folder), closed: undefined });
     return guard && usersOf(guard).join();
   };
+  // The site's own rules count last for the other published folders.
+  const rulesAtSite = new Map(
+    rulesAfter.entries().filter(([folder]) => folder === site).map(([, rules]) => ["", rules]),
+  );
+  const loginsAfter = (name: string) =>
+    loginsOf(name, rulesAfter) ?? (topOf(name) === site ? undefined : loginsOf(name, rulesAtSite));
   const closed = closedFolders(survey).filter((folder) => tops.has(topOf(folder)));
-  const unprotected: string[] = [];
+  const differing: string[] = [];
   for (const { folder } of published) {
     if (!isOpen(folder)) closed.push(folder);
-    if (loginsOf(folder, survey.headers) !== loginsOf(folder, rulesAfter)) unprotected.push(folder);
+    if (loginsOf(folder, survey.headers) !== loginsAfter(folder)) differing.push(folder);
   }
   for (const { name, visitors, record } of survey.files) {
     if (!leaving.has(name) && !tops.has(topOf(name))) continue;
-    const logins = loginsOf(leaving.has(name) ? site + name : name, rulesAfter);
+    const logins = loginsAfter(leaving.has(name) ? site + name : name);
     // No server sends a `_headers` that is in a bucket.
     const isSecret = logins === "" || (isHeadersFile(name) && factOf(record, "mounted"));
     if (visitors === "nobody" && !isSecret) closed.push(name);
-    if (visitors !== "nobody" && logins !== loginsOf(name, survey.headers)) unprotected.push(name);
+    if (visitors !== "nobody" && logins !== loginsOf(name, survey.headers)) differing.push(name);
   }
   for (const [top, places] of Map.groupBy(outermost(closed), topOf)) {
     const user = published.find(({ folder }) => folder === top)?.user;
@@ -289,10 +295,11 @@ function* findOtherReaders(survey: RingSurvey, { site, moved, copied, published 
       : `${quoteText(top)} stays for ${user}, and can only be published as a whole, but this is private` +
         `${namesText(places)}. ${choices}, or close all with ${typed("private", [top])}`;
   }
-  for (const [top, places] of Map.groupBy(outermost(unprotected), topOf)) {
-    yield `The _headers at the top has the password of${namesText(places).slice(1)}, and will no longer apply there. ` +
-      `Write that rule into ${quoteText(top + headersName)} instead, without ${quoteText(top)} in its path`;
-  }
+  if (differing.length === 0) return;
+  yield `These would get other passwords${namesText(outermost(differing))}. ${
+    quoteText(site + headersName)
+  } takes the ` +
+    "place of the _headers at the top: write their rules there, with the paths of their addresses";
 }
 
 /** Finds the keys and links for the site's folder that would get past the password of a moved page. */

@@ -58,6 +58,15 @@ async function findGaps(
   const lacking = [...findUnused()].map((path) => folder + fixedStartOf(path));
   const inRing = lacking.length === 0 ? [] : await remote.ask((client) => listStarts(client, lacking));
   for (const name of inRing) if (!gone.has(name)) names.add(name);
+  const { site, published = [] } = lacking.length === 0 ? {} : await remote.status();
+  // The passwords of a site folder also count for the other published folders, at their addresses.
+  const starts = folder !== site
+    ? []
+    : [...findUnused()].map(fixedStartOf).filter((start) =>
+      published.some((other) => other !== site && start.startsWith(other))
+    );
+  const others = starts.length === 0 ? [] : await remote.ask((client) => listStarts(client, starts));
+  for (const name of others) names.add(folder + name);
   const gaps = Array.from(findUnused(), (path) => {
     const meant = findMeantAmong(fixedStartOf(path), names.values().map((name) => name.slice(folder.length)));
     return `protects no file: ${path} matches none${meant === undefined ? "" : `; did you mean /${meant}?`}`;

@@ -141,6 +141,29 @@ testAsOwner("another top folder is published by name, and keeps its address", as
   await assertRejects(() => owner.set("public backups/"), Error, "the data of a program");
 }, withSite);
 
+testAsOwner("the site's password counts for another published folder, at every door", async (owner) => {
+  await fill(owner, { "media/a.txt": "a" });
+  await owner.set("public media/");
+  owner.save({ "site/index.html": "start", "site/_headers": "/media/*\n  Basic-Auth: ada:secret\n" });
+  const { output } = await owner.run("sync ~/site/");
+  assertStringIncludes(output, 'A password in _headers opens 1 file: "media/a.txt"');
+  assert(!output.includes("protects no file"), output);
+  const overS3 = await visit(owner.ring.server(), { target: "/media/a.txt", headers: { "x-amz-date": "0" } });
+  assert(overS3.status >= 400);
+  assertEquals(await statusesOf(owner, "/", "/media/a.txt"), [200, 401]);
+  owner.save({ "site/_headers": undefined });
+  assertStringIncludes((await owner.run("sync ~/site/ --yes")).output, "Everybody can now read 1 file");
+}, withSite);
+
+testAsOwner("a folder whose _headers was put with a password can be published", async (owner) => {
+  owner.save({ "b/index.html": "start", "b/_headers": "/m/*\n  Basic-Auth: ada:secret\n" });
+  await owner.run("sync ~/b/ --to b/");
+  owner.save({ "b/_headers": "/n/*\n  Basic-Auth: ada:secret\n" });
+  await owner.run("put ~/b/_headers --to b/");
+  await owner.context().ask((client) => client.change(linesOfPrivacy({ isPrivate: true, site: "b/" })));
+  assertEquals(await statusesOf(owner, "/", "/_headers"), [200, 401]);
+});
+
 testAsOwner("the server refuses a deploy of the whole ring", async (owner) => {
   await fill(owner, { "tax.txt": "private" });
   const context = owner.context();

@@ -57,6 +57,11 @@ const resticKey = `keys/${"0".repeat(64)}`;
 
 const plans: readonly [string, Given, { moved?: string; copied?: string; empty?: string; published?: string }][] = [
   ["an empty ring needs nothing", { files: "" }, {}],
+  [
+    "a folder that stays keeps its password from the top",
+    { files: "-_headers +b/s/a", facts: { "b/s/a": object }, passwords: { "": "/b/s/*" } },
+    { moved: "_headers", published: "b/" },
+  ],
   ["only public files move", { files: "a d/b -d/c -e" }, { moved: "a d/b" }],
   ["pages move with their password", { files: "-_headers +m/a -_headers.gz", passwords: { "": "/m/*" } }, {
     moved: "_headers m/a",
@@ -168,19 +173,9 @@ const refusals: readonly [string, Given, RegExp][] = [
     /for a mirror/,
   ],
   [
-    "a password at the top for a folder that stays",
-    { files: "-_headers +b/s/a", facts: { "b/s/a": object }, passwords: { "": "/b/s/*" } },
-    /password of "b\/s\/a".*into "b\/_headers"/,
-  ],
-  [
-    "a password at the top for an empty mount",
-    { files: "-_headers", mounts: ["m/"], passwords: { "": "/m/*" } },
-    /into "m\/_headers"/,
-  ],
-  [
     "a password at the top for the www/ of a domain",
     { files: "-_headers +www/a", domains: ["www/"], passwords: { "": "/www/*" } },
-    /into "www\/_headers"/,
+    /other passwords: "www\/a". "www\/_headers" takes/,
   ],
   ["a public file beside the www/ of a domain", { files: "a www/b", domains: ["www/"] }, /`ring private a`/],
   ["two folders for one address", { files: "d/a www/d/b", domains: ["www/"] }, /"d\/" and "www\/d\/"/],
