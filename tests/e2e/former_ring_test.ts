@@ -122,3 +122,12 @@ testOnMachine("a trial that gets a secret is not called a new ring", async (mach
   assertMatch(again.stderr, /:4044 lacks the new secret/);
   assert(!again.stderr.includes("This is a new ring"), again.stderr);
 });
+
+testOnMachine("a server that makes a secret says who can read, unless a flag has decided that", async (machine) => {
+  const cases = [[[], true], [["--site", "www/"], false], [["--private"], false]] as const;
+  for (const [index, [flags, isOpen]] of cases.entries()) {
+    const server = await machine.startServer(["--advertise", "10.77.0.1", "--data", `data${index}`, ...flags]);
+    await server.stop("SIGTERM");
+    assertEquals(/Everybody who reaches this server can read.*--site www\//.test(server.stderr), isOpen, server.stderr);
+  }
+});

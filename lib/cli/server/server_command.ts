@@ -167,9 +167,9 @@ async function startWith(
   for (const secret of made) output.printSecret(secret, server);
   const { web } = command.options;
   const isOpen = web !== undefined && web.site === undefined && !web.isPrivate;
-  // A ring that has had other members has got this sentence with its secret.
-  if (isOpen && made.some(({ others }) => others === undefined)) {
-    log.info("Everybody who reaches this server can read its files. With --site www/, visitors read only that folder");
+  for (const { others } of isOpen ? made : []) {
+    const remedy = others === undefined ? "With --site www/" : "After `ring site www/`";
+    log.info(`Everybody who reaches this server can read its files. ${remedy}, visitors read only that folder`);
   }
   return server;
 }
