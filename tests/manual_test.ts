@@ -103,17 +103,21 @@ testAsOwner("the steps for the loss of all servers keep the newer saves of a lap
   }
 }, { web: { site } });
 
-testAsOwner("a published folder has its own address until it is closed, and hides that of the site", async (owner) => {
-  owner.save({ "site/media/ours.txt": "", "media/a.jpg": "" });
-  await owner.run("sync ~/site/");
-  await owner.run("put ~/media");
-  const statuses: number[][] = [];
-  for (const words of commandsUnder("docs/private.md", "# Who can read").filter((words) => words.length > 1)) {
-    await owner.set(words.join(" "));
-    statuses.push(await statusesAt(owner, ["media/a.jpg", "media/ours.txt"]));
-  }
-  assertEquals(statuses, [[200, 404], [404, 200]]);
-}, { web: { site } });
+testAsOwner(
+  "a published folder has its own address until it is closed, beside the files of the site",
+  async (owner) => {
+    owner.save({ "site/media/ours.txt": "", "media/a.jpg": "" });
+    await owner.run("sync ~/site/");
+    await owner.run("put ~/media");
+    const statuses: number[][] = [];
+    for (const words of commandsUnder("docs/private.md", "# Who can read").filter((words) => words.length > 1)) {
+      await owner.set(words.join(" "));
+      statuses.push(await statusesAt(owner, ["media/a.jpg", "media/ours.txt"]));
+    }
+    assertEquals(statuses, [[200, 200], [404, 200]]);
+  },
+  { web: { site } },
+);
 
 /** The statuses that a visitor gets at the site's address. */
 function statusesAt({ ring }: Owner, paths: readonly string[]): Promise<number[]> {

@@ -49,23 +49,26 @@ testWithNet("a link shows one folder, and nothing else, until the share ends", a
   assertEquals(await statusOf("/holiday/a.txt"), 401);
 });
 
-testWithNet("in a ring with a site folder, the page learns the readers from names, and not from marks", async () => {
-  await using site = await openSite({ secret: new Secret(secretText) }, { "www/a.txt": "", "b/c.txt": "" });
-  const marker = markerLine("www/in/", "private");
-  const lines = [...linesOfPrivacy({ isPrivate: true, site: "www/" }), marker, { ...marker, name: "www/marked.txt" }];
-  for (const { name: item, more = "" } of lines) {
-    const empty = { sha256: emptySha256, size: 0, contentType: "", body: new Uint8Array(0) };
-    await site.backend.request({ type: "PUT", item, more, ...empty });
-  }
-  const json = async (path: string) => JSON.parse((await site.ask({ target: `/_ring/${path}`, headers: owner })).text);
-  const publicIn = async (folder: string) => {
-    const entries: { name: string; isPrivate?: true }[] = (await json(`folder.json?name=${folder}`)).entries;
-    return entries.filter(({ isPrivate }) => !isPrivate).map(({ name }) => name);
-  };
-  assertEquals(await publicIn(""), ["www/"]);
-  assertEquals(await publicIn("www/"), ["a.txt", "in/", "marked.txt"]);
-  assertEquals((await json("shares.json?folder=www/")).place.privateInside, []);
-});
+testWithNet(
+  "in a ring with a site folder, the page shows what is public, also after marks of an older server",
+  async () => {
+    await using site = await openSite({ secret: new Secret(secretText) }, { "www/a.txt": "", "b/c.txt": "" });
+    const marker = markerLine("www/in/", "private");
+    const lines = [...linesOfPrivacy({ isPrivate: true, site: "www/" }), marker, { ...marker, name: "www/marked.txt" }];
+    for (const { name: item, more = "" } of lines) {
+      const empty = { sha256: emptySha256, size: 0, contentType: "", body: new Uint8Array(0) };
+      await site.backend.request({ type: "PUT", item, more, ...empty });
+    }
+    const json = async (path: string) =>
+      JSON.parse((await site.ask({ target: `/_ring/${path}`, headers: owner })).text);
+    const publicIn = async (folder: string) => {
+      const entries: { name: string; isPrivate?: true }[] = (await json(`folder.json?name=${folder}`)).entries;
+      return entries.filter(({ isPrivate }) => !isPrivate).map(({ name }) => name);
+    };
+    assertEquals(await publicIn(""), ["www/"]);
+    assertEquals(await publicIn("www/"), ["a.txt"]);
+  },
+);
 
 testWithNet("a link to look and add shows and takes files, and changes none", async () => {
   const { site, share } = await openShared();

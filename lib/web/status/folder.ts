@@ -100,7 +100,7 @@ function accessIn(backend: Backend, folder: string) {
   return {
     here,
     of: (entry: Entry): Access => {
-      const acl = entry.type === "file" && privacy.site === undefined ? factOf(entry, "acl") : undefined;
+      const acl = entry.type === "file" ? factOf(entry, "acl") : undefined;
       if (acl === "private") return { isPrivate: true };
       const name = folder + entry.name;
       if (acl !== undefined && (isPublished(privacy, name) || isPublishedAlone(privacy, name))) {
