@@ -278,7 +278,9 @@ function allowedIn({ person, name, version, preview }: Sent, model: Model): Cont
   if (version !== undefined && isWriterOf(person, name)) {
     return versions.filter((old) => !isBeforeLink(person, old)).map(({ content }) => content);
   }
-  const shown = [...model.files.values(), ...preview?.lines.values() ?? [], ...preview?.same ?? []];
+  // A preview keeps its files as they were, also for a link that is made later.
+  const unchanged = preview?.same.map((file) => ({ ...file, endedAt: Infinity })) ?? [];
+  const shown = [...model.files.values(), ...preview?.lines.values() ?? [], ...unchanged];
   return [
     // A server answers many addresses with a page: the start page of a folder, or the one for missing files.
     ...shown.filter((file) => file.name === name || file.name.endsWith(".html")),

@@ -47,7 +47,7 @@ export async function findLosingPassword(remote: Remote, pending: readonly Pendi
       headers.set(name, new SiteHeaders(decodeRules(await Deno.readFile(path))));
     }
     const opened = [...names].filter((name) =>
-      !isHeadersFile(name) && hasPassword(name, old) && !hasPassword(name, headers)
+      !changed.includes(name) && hasPassword(name, old) && !hasPassword(name, headers)
     );
     const plain = opened.filter((name) => !acls.get(name) && !places.values().some((place) => isWithin(name, place)));
     // A file that was opened by its name is public in a private place, too.
