@@ -190,8 +190,8 @@ export class SiteChanges {
 
   /**
    * The answer to a change that has files which cannot change with the others; `undefined` if there are none. With
-   * `isUploaded`, the contents must be in the staging area (`besideFolder`), unless the client has the ring's secret:
-   * otherwise it could read any file whose hash it knows.
+   * `isUploaded`, the contents must be in the staging area (`besideFolder`), unless the client has the ring's secret,
+   * or moves a file that it may write: otherwise it could read any file whose hash it knows.
    */
   async #refusalOf(
     files: readonly ListedFile[],
@@ -200,6 +200,12 @@ export class SiteChanges {
   ): Promise<FileAnswer | undefined> {
     const { backend } = this.#options;
     const findStaged = this.staged.finderFor(files, refusalToWrite);
+    const moves = new Set(
+      refusalToWrite && files.filter((file, index) => {
+        const old = files[index + 1];
+        return old?.moved && refusalToWrite(old.name) === undefined && this.#hasContent({ ...file, name: old.name });
+      }),
+    );
     const refused = await findRefused(files, (file) => {
       const { name, sha256 } = file;
       if (isPrivacyLine(file)) return refusalToWrite && onlyOwner;
@@ -210,7 +216,8 @@ export class SiteChanges {
       const { stamp, undoes } = (refusalToWrite && factOf(file, "restores")) ?? {};
       // An undo may change who reads other folders.
       if (stamp ?? undoes) return { status: 403, error: "An undo needs the ring's secret" };
-      const needsUpload = refusalToWrite && isUploaded && sha256 !== undefined && !this.#hasContent(file);
+      const needsUpload = refusalToWrite && isUploaded && sha256 !== undefined && !this.#hasContent(file) &&
+        !moves.has(file);
       if (needsUpload && findStaged(sha256) === undefined) {
         return { status: 409, error: `Upload the content of ${quoteText(name)} first` };
       }
