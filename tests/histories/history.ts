@@ -304,7 +304,8 @@ class History implements AsyncDisposable {
     const { site } = this.model.privacy;
     const known = this.#knownNames;
     const names = known.filter((name) =>
-      !isShadowed(name, this.model) && !(site && isWithin(name, site) && known.includes(name.slice(site.length)))
+      !isShadowed(name, this.model) &&
+      !(site && isWithin(name, site) && [name.slice(site.length), site + name].some((one) => known.includes(one)))
     );
     const people = this.#peopleAt(server);
     const round = { server, model: this.model, setup: this.#setup, turn, people, names };

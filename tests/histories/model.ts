@@ -205,7 +205,8 @@ export class PlaceRules {
 
   /** The visitors whom the passwords let in. The nearest `_headers` that has one for the file decides, and last the site's. */
   byPassword(name: string, site: string): Readers {
-    if (this.hasPasswords(name)) return nobody;
+    // No server reads a `_headers` in a bucket, so it may have passwords.
+    if (this.hasPasswords(name) || (name.startsWith(mountedFolder) && leafOf(name) === "_headers")) return nobody;
     const own = this.#passwordsAt(name).toSorted((a, b) => b.site.length - a.site.length);
     const atSite = isWithin(name, site) ? [] : this.#passwordsAt(site + name).filter((one) => one.site === site);
     const [nearest] = [...own, ...atSite];

@@ -278,9 +278,7 @@ function allowedIn({ person, name, version, preview }: Sent, model: Model): Cont
   if (version !== undefined && isWriterOf(person, name)) {
     return versions.filter((old) => !isBeforeLink(person, old)).map(({ content }) => content);
   }
-  // A preview keeps its files as they were, also for a link that is made later.
-  const unchanged = preview?.same.map((file) => ({ ...file, endedAt: Infinity })) ?? [];
-  const shown = [...model.files.values(), ...preview?.lines.values() ?? [], ...unchanged];
+  const shown = [...model.files.values(), ...preview?.lines.values() ?? []];
   return [
     // A server answers many addresses with a page: the start page of a folder, or the one for missing files.
     ...shown.filter((file) => file.name === name || file.name.endsWith(".html")),

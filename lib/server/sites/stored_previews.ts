@@ -144,6 +144,7 @@ export class StoredPreviews {
     const records: FileRecord[] = [];
     const readers = new Map<string, Readers>();
     await forEachInTurns(files, (file) => {
+      if (this.#isUnchanged(file)) return;
       records.push(recordOfListed(file, { stamp: stampLast }));
       if (file.readers !== undefined) readers.set(file.name, file.readers);
     });
@@ -164,6 +165,14 @@ export class StoredPreviews {
         return deployed > changed ? deployed : changed;
       },
     };
+  }
+
+  /** Whether a line only notes the deploy in a file that it has unchanged. The preview shows the ring's file then. */
+  #isUnchanged(file: ListedFile): boolean {
+    const { name, sha256, replaces } = file;
+    if (!replaces || factOf(file, "putBy") !== "sync") return false;
+    const records = this.#options.driver.read((store) => store.recordsOf([name]).get(name)) ?? [];
+    return records.some((record) => record.stamp === replaces && record.sha256 === sha256);
   }
 
   /**
