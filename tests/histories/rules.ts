@@ -282,7 +282,10 @@ function allowedIn({ person, name, version, preview }: Sent, model: Model): Cont
   return [
     // A server answers many addresses with a page: the start page of a folder, or the one for missing files.
     ...shown.filter((file) => file.name === name || file.name.endsWith(".html")),
-    ...preview?.earlier.filter((file) => file.name === name).map((file) => ({ ...file, endedAt: Infinity })) ?? [],
+    ...preview?.earlier.filter((file) => file.name === name || file.name.endsWith(".html")).map((file) => ({
+      ...file,
+      endedAt: Infinity,
+    })) ?? [],
     ...leafOf(name) === asset ? versions : [],
   ].filter((file) => !file.isPurged && model.mayRead(person, file)).map(({ content }) => content);
 }

@@ -14,6 +14,7 @@ import { Peers } from "../../lib/server/peers/peers.ts";
 import { batchWritesMax } from "../../lib/server/write_queue.ts";
 import { MemoryStore } from "../../lib/storage/memory_store.ts";
 import { StoreFailedError } from "../../lib/storage/store.ts";
+import { nextTurn } from "../../lib/turn.ts";
 import { eventually } from "../eventually.ts";
 import { countCalls, longestTurn } from "../longest_turn.ts";
 import { needs } from "../permission.ts";
@@ -339,4 +340,6 @@ Deno.test("Driver compares the list of a change as soon as it has the list", asy
   await stage("of a change", changeListType);
   await eventually(() => compared.length > 0);
   assertEquals(compared, ["of a change"]);
+  // On a busy machine, the comparison yields before it ends.
+  for (let turn = 0; turn < 3; turn++) await nextTurn();
 });
