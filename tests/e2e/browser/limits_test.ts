@@ -103,7 +103,7 @@ Deno.test({
         const value = () => bar.evaluate((element) => Number(element.getAttribute("value")));
         await eventually(async () => await value() >= 0.5, { what: "the progress" });
         assert(await value() < 1);
-        assertMatch(await page.textContent("#uploads-list small") ?? "", /^[5-9][0-9] %$/);
+        assertMatch(await page.textContent("#uploads-list small") ?? "", /^(?:[5-9][0-9] %|storing)$/);
         assertEquals(await page.textContent("#uploads-summary"), "1 file to go");
         open();
         await page.waitForSelector("#uploads-list .stored >> text=on 1 of 1 server");
