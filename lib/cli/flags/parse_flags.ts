@@ -325,7 +325,9 @@ export function nearest(word: string, candidates: readonly string[]): string | u
   const typed = word.toLowerCase();
   if (typed.length < 2) return undefined;
   const longer = candidates.find((candidate) => candidate.startsWith(typed) || typed.startsWith(`${candidate}-`));
-  if (longer !== undefined || typed.length === 2) return longer;
+  // `sit` means `site` rather than `site-url`.
+  const stem = candidates.find((candidate) => candidate.startsWith(typed) && longer?.startsWith(`${candidate}-`));
+  if (longer !== undefined || typed.length === 2) return stem ?? longer;
   const closest = closestString(typed, candidates, { compareFn: countMistakes });
   return countMistakes(typed, closest) <= Math.ceil(typed.length / 3) ? closest : undefined;
 }

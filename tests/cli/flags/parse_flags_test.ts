@@ -29,3 +29,7 @@ for (const [typed, meant] of cases) {
 Deno.test("nearest() suggests nothing if there are no candidates", () => {
   assertEquals(nearest("get", []), undefined);
 });
+
+Deno.test("the first letters of a flag suggest that flag, and not a longer one that begins with it", () => {
+  assertEquals(nearest("sit", ["site-url", "site"]), "site");
+});
