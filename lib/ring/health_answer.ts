@@ -1,0 +1,102 @@
+/** The health of a ring, and the facts of one server that it is worked out from (`lib/reports/health.ts`). */
+import type { MemberId } from "./membership/member.ts";
+
+/** The states of a server that last for a while, and whose beginning it remembers. */
+export const lastingStates = ["behind", "full", "clock", "copies", "certificate", "port"] as const;
+
+export type LastingState = typeof lastingStates[number];
+
+/** What a server knows only about itself. Times are in milliseconds since 1970. */
+export interface Condition {
+  /** When each of the states began that the server is in. */
+  readonly since: { readonly [State in LastingState]?: number };
+  /** How many files it has fetched since it began to catch up, in how many milliseconds. */
+  readonly progress?: { readonly files: number; readonly ms: number };
+  /** Present, and true, while it fetches a damaged file from another server. */
+  readonly isRepairing?: true;
+  /** The files whose content is damaged here, and that no other server has sent. `names` has the first few. */
+  readonly lost?: {
+    readonly since: number;
+    readonly lastAt: number;
+    readonly count: number;
+    readonly names: readonly string[];
+  };
+  /** When its database was last found to be damaged, and rebuilt from what was left. */
+  readonly rebuiltAt?: number;
+  /** How far its clock is from those of the others, if it refuses writes for that reason. */
+  readonly clock?: { readonly seconds: number; readonly side: "ahead of" | "behind" };
+  /** The number of `--min-copies`, if fewer servers are live. */
+  readonly minCopies?: number;
+  /** Its certificate of HTTPS, if that is missing (no `until`), or should have been renewed. */
+  readonly certificate?: { readonly hosts: string; readonly until?: number; readonly failure?: string };
+  /** The port that its links have, if another program has taken that, and the one that it uses instead. */
+  readonly port?: { readonly usual: number; readonly used: number };
+}
+
+/** The kinds of problems, the worst first. */
+export const problemKinds = [
+  "lost",
+  "gone",
+  "left",
+  "missing",
+  "full",
+  "clock",
+  "copies",
+  "apart",
+  "rebuilt",
+  "certificate",
+  "port",
+  "backup",
+  "mirror",
+  "dropped",
+  "behind",
+  "unknown",
+] as const;
+
+export type ProblemKind = typeof problemKinds[number];
+
+/** One thing that is wrong. Only `names` has names of files or folders, as others may read the rest. */
+export interface Problem {
+  /** Stays the same for as long as the problem lasts. */
+  readonly key: string;
+  /** One of {@linkcode problemKinds}, or a kind of a later release. */
+  readonly kind: string;
+  /** The server that it is about, if that is a single one. */
+  readonly server?: MemberId;
+  /** When it began, or was noticed, in milliseconds since 1970. */
+  readonly since: number;
+  /** What is wrong, without a full stop. */
+  readonly title: string;
+  /** What is at risk, in sentences. */
+  readonly risk: string;
+  /** What to do. Commands are in backticks. */
+  readonly steps: readonly string[];
+  readonly names?: readonly string[];
+  /** The ID for `ring status --dismiss`, if the owner may dismiss it. It changes when the problem gets worse. */
+  readonly id?: string;
+}
+
+/** Whether one server has everything. */
+export interface Holding {
+  readonly id: MemberId;
+  /**
+   * - `everything`: it knows that it has every file, and has found none of them damaged.
+   * - `part`: it is known to lack some.
+   * - `unknown`: it does not answer, is of an older release, or has not compared with a server that is gone.
+   */
+  readonly has: "everything" | "part" | "unknown";
+  /** The same for people: `catching up, 393 of 600, about 2 min left`. */
+  readonly text: string;
+}
+
+/** All is well if, and only if, `problems` is empty. */
+export interface Health {
+  /** The worst one is the first. */
+  readonly problems: readonly Problem[];
+  /** How many further problems the owner has dismissed. */
+  readonly dismissed: number;
+  /** All members, in the order of the status. */
+  readonly servers: readonly Holding[];
+  /** How many servers that answer are known to have the least safe file; absent if that is not known. */
+  readonly copies?: number;
+}
