@@ -224,7 +224,7 @@ export class Mirror {
     const { undeleted } = this.#books;
     const isOpen = (name: string) => !undeleted.has(name);
     const isEqual = !folder.changed.keys().some(isOpen) && !ring.changed.keys().some(isOpen) &&
-      this.#transfers.fileCount + folder.changedFolders.size + ring.markers.size === 0 &&
+      this.#transfers.fileCount + folder.changedFolders.size + ring.markers.size + ring.lost.size === 0 &&
       ring.isReady;
     const isUnsent = (name: string) => folder.isWriting(name) || !this.#books.isHeld(name);
     this.#stuck.refresh(due.waiting.filter((name) => folder.changed.has(name) && isUnsent(name)));

@@ -19,7 +19,7 @@ import { countText, namesText } from "../words.ts";
 import type { Alarm } from "./alarm.ts";
 import { checkRing, type RingCheck, serversOf } from "./known_servers.ts";
 import type { Notes } from "./notes.ts";
-import { isExecutable } from "./plan.ts";
+import { type Entry, isExecutable, seriesOf } from "./plan.ts";
 import { newestVersions } from "./ring_versions.ts";
 import type { MirrorState } from "./state.ts";
 
@@ -55,8 +55,6 @@ export class MirroredRing {
   readonly #notes: Notes;
   /** The files whose newer records were found by asking, so that nobody has seen what these have replaced. */
   readonly #unseen = new Set<string>();
-  /** Whether the server has lacked records of the state at the last comparison, while other servers were away. */
-  #isLagging = false;
   /** The folders whose files are in buckets: they take no part. */
   #mounts: StatusAnswer["mounts"] = [];
   #acceptsNewRing: boolean;
@@ -107,7 +105,7 @@ export class MirroredRing {
 
   /** Whether the server has had the state's record of a file, and has reported each change of it since. */
   hasShown(name: string): boolean {
-    return !this.#isLagging && !this.#unseen.has(name);
+    return !this.#unseen.has(name);
   }
 
   /** Notes that the state has the newest record of a file. */
@@ -128,7 +126,7 @@ export class MirroredRing {
 
   /** The digest of the ring after all changes that are known; empty if that is not known. */
   get digest(): string {
-    return this.#isLagging ? "" : this.#digest;
+    return this.#digest;
   }
 
   /** Notes that the mirror has changed the ring: the digest is not known until the server reports it again. */
@@ -219,7 +217,7 @@ export class MirroredRing {
   async compare(client: RingClient, { dryRun = false } = {}): Promise<void> {
     const status = await client.status();
     this.#comparisonCount++;
-    const { mirrorDigest: digest = status.digest, members, mounts } = status;
+    const { mirrorDigest: digest = status.digest, mounts } = status;
     const [path, prefix, state] = [this.#path, this.#prefix, this.#state];
     const check = { path, prefix, state, status, acceptsNewRing: this.#acceptsNewRing };
     if (await checkRing(client, check) === "new") {
@@ -231,12 +229,11 @@ export class MirroredRing {
     this.#noteServers(client, status, { dryRun });
     this.#acceptsNewRing = false;
     this.#mounts = mounts;
-    const isWhole = members.every(({ status }) => status === "alive");
     // The digest alone does not prove it: it returns to an earlier value if a file was added, deleted, and its tombstone dropped.
     const isKnown = digest === this.#state.fact("digest") && this.changed.size === 0;
-    if (!isKnown) await this.#compareAll(client, { isWhole, members });
+    if (!isKnown) await this.#compareAll(client, status);
     // An older server does not report markers, and an older mirror has not read them: the digest does not tell.
-    if (!dryRun) await this.#compareMarkers(client, { isWhole });
+    if (!dryRun) await this.#compareMarkers(client, status);
     this.#digest = digest;
     this.#isCompared = true;
     this.#alarm.ring();
@@ -253,10 +250,7 @@ export class MirroredRing {
     this.#remote.useServers([client.address, ...addresses]);
   }
 
-  async #compareAll(
-    client: RingClient,
-    { isWhole, members }: { isWhole: boolean } & Pick<StatusAnswer, "members">,
-  ): Promise<void> {
+  async #compareAll(client: RingClient, status: StatusAnswer): Promise<void> {
     const state = this.#state;
     const missing = new Set(state.names());
     const older = new Map<string, FileRecord>();
@@ -279,24 +273,23 @@ export class MirroredRing {
       const [record, { stamp = "" } = {}] = [older.get(name), state.find(name)];
       if (record !== undefined && newest !== undefined && newest.stamp >= stamp) {
         this.#noteFound(newest);
-      } else if (record === undefined && wasDeleted(newest, { stamp, isWhole })) {
+      } else if (record === undefined && wasDeleted(newest, { stamp, status })) {
         this.changed.set(name, { ...newest, deleted: true });
         this.#unseen.add(name);
       } else lost.push(name);
     }
-    this.#isLagging = !isWhole && lost.length > 0;
-    if (!isWhole || lost.length === 0) return;
+    // A server that is away may have these changes, but it may never return.
+    if (lost.length === 0) return;
     state.noteFact("ringRestored", "true");
     this.#notes.note(
       `The ring lacks the last changes of ${countText(lost.length, ["file", "files"])}, ` +
-        `as after a restore of its servers, and gets them again${namesText(lost)}`,
+        `as after the loss or the restore of a server, and gets them again${namesText(lost)}`,
     );
     for (const name of lost) {
-      const [record, { stamp = "" } = {}] = [older.get(name), state.find(name)];
-      // A server that has lost its own write was restored. The write of a former server may have been made apart.
-      const isRestored = members.some(({ id }) => id === stampOwner(stamp));
+      const record = older.get(name);
+      const isBase = record !== undefined && isBaseOf(record, { synced: state.find(name), status });
       this.#forget(name);
-      if (record !== undefined && isRestored) this.#goBackTo(record);
+      if (isBase) this.#goBackTo(record);
       else if (record !== undefined) this.#note(record);
     }
   }
@@ -312,7 +305,7 @@ export class MirroredRing {
     this.#state.noteFile(name, { sha256, stamp, facts, isExecutable: bit, isOwn: false });
   }
 
-  async #compareMarkers(client: RingClient, { isWhole }: { isWhole: boolean }): Promise<void> {
+  async #compareMarkers(client: RingClient, status: StatusAnswer): Promise<void> {
     const state = this.#state;
     const lost = new Map(state.folders().map((name) => [name, state.findFolder(name)?.stamp ?? ""]));
     const outdated = new Map(this.markers);
@@ -331,9 +324,12 @@ export class MirroredRing {
     );
     for await (const { name, newest } of newestVersions(client, markers)) {
       const folder = this.#folderOf({ name });
-      if (wasDeleted(newest, { stamp: lost.get(folder) ?? "", isWhole })) {
+      if (wasDeleted(newest, { stamp: lost.get(folder) ?? "", status })) {
         this.markers.set(folder, { stamp: newest.stamp, deleted: true });
-      } else if (isWhole) state.forgetFolder(folder); // The next scan finds the empty folder.
+      } else if (isWhole(status)) {
+        // The next scan marks the empty folder again. That could replace a private marker on a server that is away.
+        state.forgetFolder(folder);
+      }
     }
     for (const record of records) this.#noteMarker(record);
   }
@@ -392,13 +388,31 @@ export class MirroredRing {
 /**
  * Whether a name that the ring does not list was deleted after the mirror had its record with `stamp`: `ring gc` has
  * dropped the tombstone. Otherwise the ring was restored from a backup, or this server has not got the record yet.
- * `isWhole` tells that all servers are alive.
  */
 function wasDeleted(
   newest: FileRecord | undefined,
-  { stamp, isWhole }: { stamp: Stamp; isWhole: boolean },
+  { stamp, status }: { stamp: Stamp; status: StatusAnswer },
 ): newest is FileRecord {
-  return newest !== undefined && newest.stamp >= stamp && (isWhole || newest.deleted === true);
+  if (newest === undefined || newest.stamp < stamp) return false;
+  // Older releases do not tell which tombstones they have dropped.
+  const { completeness } = status;
+  return newest.deleted === true || (completeness ? newest.stamp <= completeness.collectedUpTo : isWhole(status));
+}
+
+function isWhole({ members }: StatusAnswer): boolean {
+  return members.every(({ status }) => status === "alive");
+}
+
+/**
+ * Whether a lost change was made on top of the older record that the ring still has. Otherwise the two were written at
+ * servers that were apart, and are a conflict. For the change of another machine, only its server is known.
+ */
+function isBaseOf(
+  record: FileRecord,
+  { synced, status }: { synced: Entry["synced"]; status: StatusAnswer },
+): boolean {
+  if (synced?.series === undefined) return status.members.some(({ id }) => id === stampOwner(synced?.stamp ?? ""));
+  return record.stamp <= synced.series.after || seriesOf(record)?.first === synced.series.first;
 }
 
 /** Closes a connection when `signal` is aborted, as it may be waiting for an answer. */

@@ -1,13 +1,12 @@
 /** A mirror goes on when servers die, lag, or are restored from a backup. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { eventually } from "../../eventually.ts";
 import { getText } from "../direct_client.ts";
 import { programIn, unpackProgram } from "../released/release.ts";
 import { waitForRing } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { MirroredFolder, versionsOf } from "./mirrored_folder.ts";
 
-testOnMachine("a mirror goes on with another server, and takes no file back from one that lags", async (machine) => {
+testOnMachine("a mirror goes on with another server, and sends its saves again to one that lags", async (machine) => {
   const [first, second] = await machine.startRing(2);
   assert(first !== undefined && second !== undefined);
   await using a = await MirroredFolder.start(machine, "a", { server: first });
@@ -26,8 +25,7 @@ testOnMachine("a mirror goes on with another server, and takes no file back from
   await starting;
   await a.isEqual();
   assertEquals([a.read("one.txt"), a.read("two.txt")], ["newer", "two"]);
-  await machine.startServer(["--port", `${second.port}`]);
-  await eventually(async () => await getText(lagging, "one.txt") === "newer");
+  assertEquals([await getText(lagging, "one.txt"), await getText(lagging, "two.txt")], ["newer", "two"]);
   assertEquals(await versionsOf(lagging, "one.txt"), ["newer", "old"]);
 });
 
