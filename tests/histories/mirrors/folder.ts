@@ -1,5 +1,7 @@
 /** The real folder of a machine, as its person reads, changes and copies it. */
+import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { ifFound } from "../../../lib/storage/data_directory.ts";
 import { type Content, contentOf, foldersOf, isWithin, textOf } from "../names.ts";
@@ -42,6 +44,9 @@ export function twinOf(name: string): string {
 
 /** A folder. Its names have composed accents, whatever the disk has, unless it has a name in both encodings. */
 export class Folder {
+  /** The last bytes at each path: comparing them takes less time than hashing. */
+  readonly #lastRead = new Map<string, { readonly bytes: Uint8Array; readonly content: Content }>();
+
   constructor(readonly root: string) {
     Deno.mkdirSync(root);
   }
@@ -55,25 +60,25 @@ export class Folder {
 
   get filesByPath(): ReadonlyMap<string, Content> {
     const paths = this.#paths("").filter((path) => path !== ignoreFile);
-    return new Map(paths.map((path) => [path, contentIn(Deno.readFileSync(this.#at(path)))]));
+    return new Map(paths.map((path) => [path, this.#contentAt(path)]));
   }
 
   /** The files in `.ring/replaced/`, in the order of its folders. */
   get replaced(): readonly Replaced[] {
     const aside = `${stateFolder}replaced/`;
-    if (this.typeOf(aside) === undefined) return [];
+    if (!existsSync(this.#at(aside))) return [];
     const days = Array.from(Deno.readDirSync(this.#at(aside)), ({ name }) => name).sort();
     return days.map((day) => `${aside}${day}/`).flatMap((day) =>
       this.#paths(day).map((path) => ({
         name: path.slice(day.length),
-        content: contentIn(Deno.readFileSync(this.#at(path))),
+        content: this.#contentAt(path),
       }))
     );
   }
 
   /** The lines of `.ringignore`: folders, and files at the top. */
   get ignored(): readonly string[] {
-    const text = ifFound(() => Deno.readTextFileSync(this.#at(ignoreFile))) ?? "";
+    const text = existsSync(this.#at(ignoreFile)) ? Deno.readTextFileSync(this.#at(ignoreFile)) : "";
     return text.split("\n").filter(Boolean).map((line) => line.slice(1).normalize());
   }
 
@@ -176,6 +181,14 @@ export class Folder {
     Deno.renameSync(this.root, `${Deno.makeTempDirSync({ dir: dirname(this.root) })}/old`);
     Deno.mkdirSync(this.root);
     this.overwrite(copy);
+  }
+
+  #contentAt(path: string): Content {
+    const [bytes, last] = [Deno.readFileSync(this.#at(path)), this.#lastRead.get(path)];
+    if (last !== undefined && Buffer.compare(bytes, last.bytes) === 0) return last.content;
+    const content = contentIn(bytes);
+    this.#lastRead.set(path, { bytes, content });
+    return content;
   }
 
   #write(path: string, { bytes, modified }: Copied): void {

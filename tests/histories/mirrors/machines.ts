@@ -12,6 +12,7 @@
  * One mirror runs at a time, in virtual time (`mirror_process.ts`), with the events that the history chooses
  * (`watched_disk.ts`).
  */
+import { existsSync } from "node:fs";
 import { isOwnFile } from "../../../lib/protocol/records/name.ts";
 import { isMirrorCommand, originOf } from "../../../lib/protocol/records/origin.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
@@ -87,8 +88,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
     this.destroyed = new DestroyedContents(ring, this.all);
     this.#intercepted.use(MirrorProcess.intercept());
     for (const name of ["statSync", "lstatSync"] as const) {
+      const missing = new Map<string | URL, Error>();
       this.#intercepted.use(replaceMethod(Deno, name, (stat) => (path) => {
-        const info = withoutTrace(() => stat(path));
+        const info = statQuickly(path, { stat, missing });
         const machine = this.all.find(({ folder }) => String(path).startsWith(folder.root));
         if (machine !== undefined && info.isFile) info.ctime = machine.disk.changeTimeOf(info.ino);
         return info;
@@ -314,12 +316,23 @@ export class Machines implements MirroredRing, AsyncDisposable {
   }
 }
 
-/** Mirrors look for many files that are not there. The stack traces of these errors take a twentieth of a history's time. */
-function withoutTrace<Result>(act: () => Result): Result {
+/**
+ * Mirrors look for many files that are not there, and making these errors takes a tenth of a history's time. So they have no
+ * stack trace, and `missing` keeps them for the next time.
+ */
+function statQuickly(
+  path: string | URL,
+  { stat, missing }: { stat: typeof Deno.statSync; missing: Map<string | URL, Error> },
+): Deno.FileInfo {
+  const known = missing.get(path);
+  if (known !== undefined && !existsSync(path)) throw known;
   const limit = Error.stackTraceLimit;
   Error.stackTraceLimit = 0;
   try {
-    return act();
+    return stat(path);
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) missing.set(path, error);
+    throw error;
   } finally {
     Error.stackTraceLimit = limit;
   }
