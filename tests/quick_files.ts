@@ -290,6 +290,7 @@ export const quickFiles = {
   "sync/mirror/nested_mirrors_test.ts": () => import("./sync/mirror/nested_mirrors_test.ts"),
   "sync/mirror/notes_test.ts": () => import("./sync/mirror/notes_test.ts"),
   "sync/mirror/offered_undo_test.ts": () => import("./sync/mirror/offered_undo_test.ts"),
+  "sync/mirror/older_contents_test.ts": () => import("./sync/mirror/older_contents_test.ts"),
   "sync/mirror/reporter_test.ts": () => import("./sync/mirror/reporter_test.ts"),
   "sync/mirror/ring_versions_test.ts": () => import("./sync/mirror/ring_versions_test.ts"),
   "sync/mirror/saves_test.ts": () => import("./sync/mirror/saves_test.ts"),

@@ -57,6 +57,11 @@ function wordsOf(event: ListedEvent): { title: string; advice: string } {
       };
     case "deletion":
       return { title: `${mirror} deleted ${files}`, advice: `To take this back: ring undo ${event.command ?? "ID"}` };
+    case "revert":
+      return {
+        title: `${mirror} gave ${files} the contents of older versions`,
+        advice: `To take this back: ring undo ${event.command ?? "ID"}`,
+      };
     case "exposure":
       return {
         title: `${mirror} may have made ${files} public`,

@@ -75,7 +75,9 @@ const reported = {
   stuck: listOf(objectOf({ name: readText, reason: readText }), stuckNamedMax),
   stuckCount: readCount,
 };
-const event = { id: readLabel, type: oneOf(["conflict", "deletion", "exposure"]), count: readCount, name: readText };
+const eventTypes = ["conflict", "deletion", "exposure", "revert"] as const;
+const event = { id: readLabel, type: oneOf(eventTypes), count: readCount, name: readText };
+const readReportedEvents = listOf(objectOf(event, { command: readLabel }), mirrorEventsMax);
 const source = { machine: readText, path: readText };
 
 /** Decodes the report in a WATCH. */
@@ -84,9 +86,9 @@ export const readMirrorReport = objectOf(
     path: readText,
     state: oneOf(states),
     ...reported,
-    events: listOf(objectOf(event, { command: readLabel }), mirrorEventsMax),
+    events: readReportedEvents,
   },
-  { machine: readText },
+  { machine: readText, laterEvents: readReportedEvents },
 );
 
 /** Decodes the report of a backup in a WATCH. */
@@ -109,7 +111,7 @@ const readEvent = objectOf(
 
 const readList = objectOf(
   { version: oneOf([1]), mirrors: listOf(readMirror, mirrorsMax), events: listOf(readEvent, mirrorEventsMax) },
-  { backups: listOf(readBackup, backupsMax) },
+  { backups: listOf(readBackup, backupsMax), laterEvents: listOf(readEvent, mirrorEventsMax) },
 );
 
 /** Shortens a text so that a report can have it. Keeps its start, which has the folders of a name, and its end. */
@@ -125,8 +127,8 @@ export function fitText(text: string): string {
 /** Decodes the file. A missing or damaged one, or one of a later version, is empty. */
 export function decodeMirrorList(text: string | undefined): MirrorList {
   try {
-    const { mirrors, events, backups = [] } = readList(JSON.parse(text ?? ""), "the list of mirrors");
-    return { mirrors, events, backups };
+    const { mirrors, events, backups = [], laterEvents = [] } = readList(JSON.parse(text ?? ""), "the list of mirrors");
+    return { mirrors, events: [...laterEvents, ...events].sort((a, b) => b.at - a.at), backups };
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof ProtocolError)) throw error;
     return emptyMirrorList;
@@ -134,7 +136,14 @@ export function decodeMirrorList(text: string | undefined): MirrorList {
 }
 
 export function encodeMirrorList(list: MirrorList): string {
-  return `${JSON.stringify({ version: 1, ...list })}\n`;
+  return `${JSON.stringify({ version: 1, ...list, ...splitEvents(list.events) })}\n`;
+}
+
+/** The fields for events in a report or a list. Release 0.9.0 rejects unknown types in `events`, but skips unknown fields. */
+export function splitEvents<Event extends MirrorEvent>(
+  all: readonly Event[],
+): { events: readonly Event[]; laterEvents?: readonly Event[] } {
+  return { events: [], ...Object.groupBy(all, ({ type }) => type === "revert" ? "laterEvents" : "events") };
 }
 
 /** A mirror whose connection has ended. */

@@ -71,12 +71,15 @@ export class MirrorKeeper implements Job {
     return this.#connected.has(session);
   }
 
-  handleReport({ events, ...report }: MirrorReport, { session, client, key, folder }: Reporter): void {
+  handleReport(
+    { events, laterEvents = [], ...report }: MirrorReport,
+    { session, client, key, folder }: Reporter,
+  ): void {
     const now = Date.now();
     const source = { machine: report.machine ?? client, path: report.path, ...optional("key", key) };
     const mirror = { ...report, ...source, folder: fitText(folder), seenAt: now };
     this.#connected.set(session, { ...mirror, server: this.#self });
-    const fresh = events.map((event) => ({ ...event, ...source, at: now })).reverse();
+    const fresh = [...events, ...laterEvents].map((event) => ({ ...event, ...source, at: now })).reverse();
     this.#events = withEvents(this.#events, fresh).slice(0, mirrorEventsMax);
     void this.#jobs.wake(this);
   }

@@ -31,7 +31,7 @@ const goneMsMax = 60_000;
 const eventMsMax = 5000;
 
 /** If at least this many files change, they are sent as one change. */
-export const togetherMin = 8;
+const togetherMin = 8;
 
 /**
  * How many new files that were found together are hashed before the first are sent: this number, or an eighth of all. A
@@ -187,6 +187,15 @@ export class DueNames {
     const isOverdue = (ages.at(-1) ?? 0) >= (isQuick ? goneMsMax : 2 * waitMs);
     const ripe = isOverdue ? gone.filter((entry) => ageOf(entry) >= waitMs) : [];
     return { ripe, leftMs: waitMs - (ages[0] ?? Infinity) };
+  }
+
+  /** Whether more changes are likely to follow: many files have changed, or one has got an older date, as from a backup. */
+  get expectsMore(): boolean {
+    const { folder, tree, state } = this.#parts;
+    const names = folder.changed.keys().filter((name) => !this.#books.isHeld(name)).take(togetherMin).toArray();
+    const isOlder = (name: string) =>
+      (tree.findFacts(name)?.modified ?? Infinity) < (state.findFile(name)?.facts.modified ?? -Infinity);
+    return names.length === togetherMin || names.some(isOlder);
   }
 
   /** Whether files of the folder are about to be sent or deleted. Those that may take long do not count. */

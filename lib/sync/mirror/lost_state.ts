@@ -7,8 +7,6 @@
  *    newer content, and does not take the ring back.
  * 4. A file that is older than a purge of its name is neither sent nor deleted: it may be the purged one, or a save that
  *    the ring never had.
- *
- * If a backup is only guessed (`restored_files.ts`), the third rule does not apply, and the fourth holds for any deletion.
  */
 import { DatabaseSync } from "node:sqlite";
 import type { RingClient } from "../../client/client.ts";
@@ -185,7 +183,6 @@ export async function withOlderVersions(
   { parts: { remote, state, ring, folder }, books }: { parts: MirrorParts; books: Bookkeeping },
 ): Promise<readonly Entry[]> {
   if (state.fact("restored") === "") return entries;
-  const isGuessed = state.fact("restored") === "guessed";
   const unknown = entries.filter(({ local, synced, remote }) =>
     synced === undefined && local?.sha256 !== remote?.sha256
   );
@@ -193,7 +190,7 @@ export async function withOlderVersions(
     const item = ring.nameInRing(entry.name);
     // A file with an event was saved after the backup was restored.
     const isScanned = folder.changed.get(entry.name) === -Infinity;
-    return [entry, await withOlderVersion(client, entry, { item, isScanned, isGuessed })] as const;
+    return [entry, await withOlderVersion(client, entry, { item, isScanned })] as const;
   };
   const found = new Map(await Array.fromAsync(remote.each(unknown, { act })));
   return entries.flatMap((entry) => {
@@ -211,8 +208,8 @@ export async function withOlderVersions(
 async function withOlderVersion(
   client: RingClient,
   entry: Entry,
-  { item, isScanned, isGuessed }: { item: string; isScanned: boolean; isGuessed: boolean },
-): Promise<Entry | "purged" | "deleted"> {
+  { item, isScanned }: { item: string; isScanned: boolean },
+): Promise<Entry | "purged"> {
   const { local } = entry;
   if (local === undefined) return entry;
   const { sha256 } = local;
@@ -220,10 +217,6 @@ async function withOlderVersion(
   const newest = entry.remote ?? await findNewest(client, item);
   const remote = entry.remote ?? (newest?.deleted ? newest : undefined);
   const version = remote && await findVersion(client, item, (one) => one.sha256 === sha256);
-  if (version !== undefined && isGuessed) {
-    const isOld = isScanned && remote?.deleted && local.modified < stampMillis(remote.stamp);
-    return isOld ? "deleted" : entry;
-  }
   if (version !== undefined) {
     return { ...entry, remote, synced: { sha256, stamp: version.stamp, isExecutable: isExecutable(version) } };
   }

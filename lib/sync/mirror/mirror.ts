@@ -16,10 +16,10 @@ import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
 import { countText, namesText } from "../words.ts";
 import { withAncestry } from "./ancestry.ts";
-import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
+import { Bookkeeping, type Content, type MirrorParts } from "./bookkeeping.ts";
 import { databaseOf, findDatabaseConflicts, findOpenLogs, findOpenText, isOwnLog } from "./database_logs.ts";
 import { DoubtedFiles } from "./doubted_files.ts";
-import { type Due, DueNames, togetherMin } from "./due_names.ts";
+import { type Due, DueNames } from "./due_names.ts";
 import { doubtFolders, prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
 import { ExposedFiles } from "./exposed_files.ts";
 import { FolderChanges } from "./folder_changes.ts";
@@ -29,7 +29,6 @@ import { type Plan, planMirror } from "./plan.ts";
 import { closeLost, notePlacePrivacy } from "./private_folders.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
 import { Reporter } from "./reporter.ts";
-import { findOlder, forgetRestored } from "./restored_files.ts";
 import { RingChanges } from "./ring_changes.ts";
 import { isSameFile } from "./state.ts";
 import { StuckFiles } from "./stuck_files.ts";
@@ -39,13 +38,6 @@ import { UnsentFiles } from "./unsent_files.ts";
 /** Many files are changed together when nothing has changed for `togetherRestMs`, or after `togetherMsMax`. */
 const togetherRestMs = 300;
 const togetherMsMax = 10_000;
-
-/**
- * A file that has got an older date may come from a backup, whose other files follow. The mirror waits until nothing has
- * changed for `olderRestMs`, or for `olderMsMax`.
- */
-const olderRestMs = 1000;
-const olderMsMax = 60_000;
 
 /** A turn looks at all files that wait for a transfer. With many, the loop pauses for a millisecond for each of so many. */
 const pausedFiles = { min: 2000, perMs: 200 };
@@ -79,8 +71,6 @@ export class Mirror {
   #connection: unknown;
   /** The time at which many files began to change, by the monotonic clock. */
   #togetherSince = 0;
-  /** The time at which files began to get older dates. */
-  #olderSince = Infinity;
   /** The stuck files when the user was told that the others are equal; `undefined` at the start, and after a failure. */
   #toldExceptions: string | undefined;
   /** Whether the mirror has started, or has planned files, since both sides were equal last. */
@@ -198,8 +188,7 @@ export class Mirror {
     await closeLost(this.#parts);
     await receiveFolders(this.#parts);
     const now = clock.now();
-    const unplanned = folder.changed.keys().filter((name) => !this.#books.isHeld(name));
-    if (unplanned.drop(togetherMin - 1).next().done) this.#togetherSince = now;
+    if (!this.#names.expectsMore) this.#togetherSince = now;
     const leftMs = togetherRestMs - folder.restMs(now);
     if (leftMs > 0 && now > this.#togetherSince && now < this.#togetherSince + togetherMsMax) {
       return leftMs;
@@ -207,9 +196,6 @@ export class Mirror {
     const due = await this.#names.collect(now);
     // The disk may have been taken away meanwhile.
     if (!folder.isThere) return 0;
-    const olderMs = this.#waitForOlder(due.contents);
-    if (olderMs > 0) return olderMs;
-    if (await forgetRestored(due.contents, this.#parts)) return 0;
     if (due.entries.length > 0) await this.#carryOut(await this.#plan(due));
     this.#hasWorked ||= due.entries.length > 0;
     // Downloads and replaced files may take room only for a moment.
@@ -244,15 +230,6 @@ export class Mirror {
     state.noteFact("digest", this.#books.leftInRing.size + undeleted.size === 0 ? ring.digest : "");
     if (ring.connection !== undefined) this.#tellEqual([...stuck.keys()]);
     return writer.hasReplaced || this.#stuck.hasUndecided ? lookMs.busy : lookMs.atRest;
-  }
-
-  /** The milliseconds that all changes have to wait because files have got older dates. */
-  #waitForOlder(contents: Contents): number {
-    const { state, folder, clock } = this.#parts;
-    const now = clock.now();
-    const leftMs = findOlder(contents, state).length > 0 ? olderRestMs - folder.restMs(now) : 0;
-    this.#olderSince = leftMs > 0 ? Math.min(this.#olderSince, now) : Infinity;
-    return now < this.#olderSince + olderMsMax ? leftMs : 0;
   }
 
   /** Compares all files of both sides again if `.ringignore` has changed: other files may take part now. */

@@ -5,7 +5,7 @@
 import { randomUUID } from "node:crypto";
 import type { RingClient } from "../../client/client.ts";
 import { optional } from "../../protocol/field.ts";
-import { fitText, mirrorEventsMax, stuckNamedMax } from "../../protocol/own_files/mirror_list.ts";
+import { fitText, mirrorEventsMax, splitEvents, stuckNamedMax } from "../../protocol/own_files/mirror_list.ts";
 import type { MirrorEvent, MirrorReport } from "../../ring/request.ts";
 import { hostName } from "../host_name.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
@@ -66,7 +66,7 @@ export class Reporter {
     if (!isNews && isSame(report, sent?.report)) return;
     this.#sent = { client, at: now, report };
     // The answer comes after that of the WATCH which waits on this connection.
-    client.watch(place.prefix, "", { mirror: report }).then(
+    client.watch(place.prefix, "", { mirror: { ...report, ...splitEvents(report.events) } }).then(
       () => this.#events = this.#events.filter((event) => !report.events.includes(event)),
       // That WATCH fails, too, and its error is printed. The next connection gets a new report.
       () => {},

@@ -16,7 +16,7 @@ import { reportPrivate } from "../report.ts";
 import { closeFolders, planPrivate } from "../send/private_places.ts";
 import { type Changed, type Result, send, type SendOptions } from "../send/send.ts";
 import type { Step } from "../send/step.ts";
-import { countText, numberText, sizeText } from "../words.ts";
+import { countText, namesText, numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { databaseOf, filesOfDatabase, isLog, isOwnLog, rewritesOfDatabases } from "./database_logs.ts";
@@ -24,7 +24,7 @@ import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { Put, RingStep } from "./plan.ts";
 import { closeRenamed } from "./private_folders.ts";
 import { stepsToSend } from "./ring_steps.ts";
-import { askEach, listVersions } from "./ring_versions.ts";
+import { askEach, findVersion, listVersions } from "./ring_versions.ts";
 import { TaskQueue } from "./task_queue.ts";
 import { type Batch, cutBatches, type Group, groupSteps, type Transfers } from "./transfers.ts";
 
@@ -34,12 +34,17 @@ const losersAtOnceMax = 16;
 /** How many bytes at the end of a file are compared with the last printed line. */
 const tailBytes = 4096;
 
+/** From this number of files on, a return to older contents is an event. Editors and settings go back in one file all day. */
+const revertedMin = 2;
+
 /** The plan that a batch is a part of. */
 interface Command {
   readonly remote: Remote;
   readonly contents: Contents;
   /** How many new files all its batches have. Its undo would delete them, also in this folder. */
   readonly addedCount: number;
+  /** The steps of all its batches that replace a content. The first batch that succeeds takes them for its report. */
+  readonly replacing: Put[];
 }
 
 /** Changes the ring as the folder has changed. */
@@ -92,7 +97,9 @@ export class RingChanges {
     const names = conflicts.map(({ name }) => name).join(", ");
     const addedCount =
       steps.filter((step) => step.type === "put" && step.replaces === "" && step.from === undefined).length;
-    return { remote: remote.another(`mirror ${path}${names && conflictText}${names}`), contents, addedCount };
+    const replacing = steps.filter((step) => step.type === "put").filter((step) => isWorthUndo(step));
+    const what = `mirror ${path}${names && conflictText}${names}`;
+    return { remote: remote.another(what), contents, addedCount, replacing };
   }
 
   /**
@@ -175,7 +182,7 @@ export class RingChanges {
   /** Carries out one batch. Only renamed files go `alone`. */
   async #carryOut(
     planned: readonly RingStep[],
-    { remote, contents, addedCount, mode }: Command & Pick<SendOptions, "mode">,
+    { remote, contents, addedCount, replacing, mode }: Command & Pick<SendOptions, "mode">,
   ): Promise<void> {
     const { path, report, tree, place: { prefix, isPrivate } } = this.#parts;
     const unkept = await this.#keepLosers(planned);
@@ -234,6 +241,29 @@ export class RingChanges {
       report.print(`${path}: ${counts}${undo}`);
     }
     await this.#reconsider(steps, failed);
+    if (done.length > 0) await this.#noteReverted(replacing.splice(0), remote);
+  }
+
+  /** Reports the files to which a command gives the contents of older versions. A backup may have been copied by mistake. */
+  async #noteReverted(puts: readonly Put[], remote: Remote): Promise<void> {
+    const { ring, notes, report } = this.#parts;
+    if (puts.length < revertedMin) return;
+    const findOlder = (client: RingClient, { name, sha256, replaces }: Put) =>
+      findVersion(
+        client,
+        ring.nameInRing(name),
+        (one) => one.sha256 === sha256 && one.size > 0 && one.stamp < replaces,
+      );
+    const found = await remote.ask((client) => Array.fromAsync(askEach(puts, (put) => findOlder(client, put))));
+    const names = found.flatMap(([{ name }, version]) => version ? [name] : []).sort();
+    const { length: count, 0: name = "" } = names;
+    if (count < revertedMin) return;
+    const command = remote.commandId;
+    notes.noteEvent({ type: "revert", name, count, ...optional("command", command) });
+    report.note(
+      `${numberText(count)} files have got the contents of older versions${namesText(names)}; ` +
+        `to take this back: ring undo ${command}`,
+    );
   }
 
   /** Notes the files that a command has deleted, and not only moved. */

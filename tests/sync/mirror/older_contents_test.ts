@@ -1,0 +1,83 @@
+/** A save is a save, whatever its date. Older contents are passed on, and reported with their undo. */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { decodeMirrorList, emptyMirrorList, encodeMirrorList } from "../../../lib/protocol/own_files/mirror_list.ts";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { eventually } from "../../eventually.ts";
+import { folderTexts } from "./folder_texts.ts";
+import { PlayedMirrors } from "./played_mirrors.ts";
+
+/** Saves files with a date long ago. */
+function saveOld(owner: Owner, texts: Record<string, string>): void {
+  owner.save(texts);
+  for (const name in texts) Deno.utimeSync(owner.path(name), new Date("2020-01-01"), new Date("2020-01-01"));
+}
+
+const good = { "a/plan.txt": "good plan", "a/list.txt": "good list" };
+const spoilt = { "a/plan.txt": "spoilt plan", "a/list.txt": "spoilt list" };
+
+testAsOwner(
+  "files that are copied back from a stick stay, and ring status has one event with their undo",
+  async (owner) => {
+    saveOld(owner, good);
+    await owner.mirrorOnce("~/a");
+    owner.save(spoilt);
+    assert(!/older versions/.test(await owner.mirrorOnce("~/a")));
+    await using mirror = await owner.mirror("~/a");
+    saveOld(owner, good);
+    await mirror.says(/2 files have got the contents of older versions: "list.txt", "plan.txt"/);
+    assertEquals(folderTexts(owner, "a"), { "plan.txt": "good plan", "list.txt": "good list" });
+    const events = await eventually(async () =>
+      (await owner.run("status")).output.match(/.*contents of older.*/g) ?? false
+    );
+    assertEquals(events.length, 1);
+    const [, undo = ""] = /gave 2 files .* ring (undo \w+)/.exec(events.join()) ?? [];
+    await owner.run(`${undo} --yes`);
+    await mirror.says(/: 2 got/);
+    assertEquals(folderTexts(owner, "a"), { "plan.txt": "spoilt plan", "list.txt": "spoilt list" });
+  },
+);
+
+testAsOwner(
+  "a backup without .ring is passed on, with the files that it lacks and those that it brings back",
+  async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    const backup = { ...good, "a/deleted.txt": "deleted" };
+    saveOld(owner, backup);
+    await mirrors.pass(1000);
+    owner.save({ ...spoilt, "a/deleted.txt": undefined, "a/added.txt": "added" });
+    await mirrors.pass(5000);
+    await mirrors.a.stop();
+    saveOld(owner, backup);
+    owner.save({ "a/added.txt": undefined });
+    await mirrors.a.start(0);
+    await mirrors.pass(5000);
+    assertEquals(folderTexts(owner, "b"), {
+      "plan.txt": "good plan",
+      "list.txt": "good list",
+      "deleted.txt": "deleted",
+    });
+    assertMatch(mirrors.a.output, /2 files have got the contents of older versions/);
+  },
+);
+
+testAsOwner("new contents with older dates, and one older content, are no event", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save(spoilt);
+  await mirrors.pass(1000);
+  for (const texts of [good, { "a/plan.txt": "spoilt plan", "a/list.txt": "third list" }]) {
+    saveOld(owner, texts);
+    await mirrors.pass(1000);
+  }
+  assertEquals(folderTexts(owner, "b"), { "plan.txt": "spoilt plan", "list.txt": "third list" });
+  assert(!/older versions|Conflict/.test(mirrors.a.output), mirrors.a.output);
+});
+
+Deno.test("the list keeps a revert out of the field that release 0.9.0 reads", () => {
+  const event = { machine: "laptop", path: "/docs", count: 2, name: "a" };
+  const events = (["conflict", "revert", "deletion"] as const).map((type, index) => (
+    { ...event, type, id: type, at: 3 - index }
+  ));
+  const text = encodeMirrorList({ ...emptyMirrorList, events });
+  assertEquals(JSON.parse(text).events, [events[0], events[2]]);
+  assertEquals(decodeMirrorList(text).events, events);
+});
