@@ -22,9 +22,9 @@ import { sendAll } from "../send/send.ts";
 import type { Upload } from "../send/step.ts";
 import { dateText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
-import { noteLoser } from "./exposed_files.ts";
 import { databaseEndings } from "./database_logs.ts";
 import { copyChecked } from "./local_bodies.ts";
+import { hasPrivate, noteCopy } from "./private_folders.ts";
 
 /** The longest name of a file on most disks, and the longest ending that a copy keeps, in bytes. */
 const nameBytesMax = 255;
@@ -167,7 +167,7 @@ export class ConflictCopies {
     const { writer } = this.#parts;
     const { copy, isThere } = await this.#chooseName(name, loser);
     if (isThere) return copy;
-    noteLoser(this.#parts, { name, sha256: loser.sha256 });
+    const isPrivate = await hasPrivate([name], this.#parts);
     const path = writer.newTemporaryPath();
     try {
       const dated = { ...record, modified: loser.modified };
@@ -180,6 +180,7 @@ export class ConflictCopies {
     await writer.syncFolder(parentOf(copy));
     this.#books.planAgain(copy);
     this.#parts.notes.noteEvent({ type: "conflict", name, count: 1 });
+    if (isPrivate) noteCopy(copy, this.#parts);
     return copy;
   }
 

@@ -14,7 +14,7 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { markerNameOf } from "../../protocol/own_files/marker.ts";
+import { markerLine, markerNameOf } from "../../protocol/own_files/marker.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersOf, isOwnFile, isWithin, nameError, parentOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -24,7 +24,7 @@ import type { MirrorParts } from "./bookkeeping.ts";
 import { obstacles } from "./local_tree.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { RingStep } from "./plan.ts";
-import { closeRenamed, noteMarker } from "./private_folders.ts";
+import { noteMarker, placesToClose } from "./private_folders.ts";
 import type { Renaming } from "./renamed_folders.ts";
 
 /** How long a folder must be empty, or gone, before the ring is changed, in milliseconds. */
@@ -49,6 +49,7 @@ export async function receiveFolders(parts: MirrorParts): Promise<void> {
     try {
       if (!takesPart(name, parts)) state.forgetFolder(name);
       else if (marker.deleted) {
+        noteMarker(name, marker, parts);
         state.forgetFolder(name);
         const isRemovable = !awaited.has(name) && tree.look(name).type === "folder";
         if (isRemovable && removeUpwards(name, parts)) report.printFile(`deleted ${name}/`);
@@ -234,9 +235,15 @@ async function mark(names: readonly string[], parts: MirrorParts): Promise<void>
   }
   const { places } = place.isPrivate ? { places: [] } : await selection.findListed(names.map((name) => `${name}/`));
   const isListed = (name: string) => places.some((place) => isWithin(ring.nameInRing(`${name}/`), place));
-  const closed = await closeRenamed(names.map((name) => `${name}/`), parts);
-  await changeEach(names.filter((name) => !isListed(name) && !closed.has(name)), parts, async (client, name) => {
+  const added = names.filter((name) => !state.hasFolder(name)).map((name) => `${name}/`);
+  const closed = await placesToClose({ names: added }, parts);
+  await changeEach(names.filter((name) => !isListed(name)), parts, async (client, name) => {
     try {
+      const folder = ring.nameInRing(`${name}/`);
+      const above = closed.find((place) => isWithin(folder, place));
+      if (above !== undefined) await client.change([markerLine(above, "private")]);
+      // The ring reports the new marker.
+      if (above === folder) return;
       const empty = { size: 0, body: new Uint8Array(), replaces: "" };
       const { stamp = "", status } = await client.put(markerOf(name, parts), empty);
       state.noteFolder(name, { stamp, isOwn: status !== 412 });

@@ -21,12 +21,11 @@ import { databaseOf, findDatabaseConflicts, findOpenLogs, findOpenText, isOwnLog
 import { DoubtedFiles } from "./doubted_files.ts";
 import { type Due, DueNames } from "./due_names.ts";
 import { doubtFolders, prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
-import { ExposedFiles } from "./exposed_files.ts";
 import { FolderChanges } from "./folder_changes.ts";
 import { LastingDeletions } from "./lasting_deletions.ts";
 import { withOlderVersions } from "./lost_state.ts";
 import { type Plan, planMirror } from "./plan.ts";
-import { closeLost, notePlacePrivacy } from "./private_folders.ts";
+import { closeLost, noteMissingFiles, noteMissingPlaces, notePlacePrivacy, tellPublished } from "./private_folders.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
 import { Reporter } from "./reporter.ts";
 import { RingChanges } from "./ring_changes.ts";
@@ -62,7 +61,6 @@ export class Mirror {
   readonly #lasting: LastingDeletions;
   readonly #ringChanges: RingChanges;
   readonly #folderChanges: FolderChanges;
-  readonly #exposed: ExposedFiles;
   readonly #unsent: UnsentFiles;
   readonly #stuck: StuckFiles;
   readonly #reporter: Reporter;
@@ -86,7 +84,6 @@ export class Mirror {
     this.#lasting = new LastingDeletions(parts, this.#books);
     this.#ringChanges = new RingChanges(parts, shared);
     this.#folderChanges = new FolderChanges(parts, shared);
-    this.#exposed = new ExposedFiles(parts);
     this.#unsent = new UnsentFiles(parts);
     this.#stuck = new StuckFiles(parts, { books: this.#books, unsent: this.#unsent });
     this.#reporter = new Reporter(parts);
@@ -186,6 +183,7 @@ export class Mirror {
     if (!hasRules) return lookMs.busy;
     assertPlaceExists(this.#parts);
     await closeLost(this.#parts);
+    noteMissingPlaces(this.#parts);
     await receiveFolders(this.#parts);
     const now = clock.now();
     if (!this.#names.expectsMore) this.#togetherSince = now;
@@ -205,7 +203,6 @@ export class Mirror {
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
     await this.#books.save();
     this.#doubted.settle();
-    await this.#exposed.warn();
     const foldersMs = await sendFolders(this.#parts, this.#names);
     const { undeleted } = this.#books;
     const isOpen = (name: string) => !undeleted.has(name);
@@ -267,7 +264,8 @@ export class Mirror {
     const databases = findDatabaseConflicts(whole, this.#parts);
     for (const name of databases) await this.#folderChanges.keepDatabase(name);
     if (databases.length > 0) return alarm.ring();
-    const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(this.#exposed.withOldNames(whole.ring)) };
+    const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(whole.ring) };
+    await noteMissingFiles({ steps: plan.ring, entries }, this.#parts);
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
     if (await this.#ringChanges.beginRenamed(plan.ring, contents)) return alarm.ring();
     for (const { name, record } of plan.notes) {
@@ -286,7 +284,7 @@ export class Mirror {
       }
     }
     if (plan.held.length > 0) this.#bringBack(plan.held);
-    await this.#exposed.noteSteps(plan.ring);
+    await tellPublished(plan.ring, this.#parts);
     await prepareFolders(plan.ring, this.#parts);
     await this.#folderChanges.begin(plan.folder, contents);
     for (const name of plan.open) {

@@ -1,51 +1,110 @@
 /**
- * Keeps a private folder private when it is renamed on this machine, or when the servers have lost its permission. Only
- * rings without a site folder need this.
+ * Keeps private files private in a public mirror. Only rings without a site folder need this: in the others, the place of a
+ * file decides who can read it.
  *
- * The ring does that itself when it moves the files. But the folder may be empty, its files may have changed, or another
- * mirror may have moved them first. So the mirror remembers the inode of each private folder, and closes the new name before
- * it sends anything there. If a new folder has got the inode of a deleted one, it is closed by mistake, which loses nothing.
+ * The ring keeps a file private that is moved with its content. But a file that is renamed and changed looks like a
+ * deleted one and a new one. So while something private is missing, and for an hour after, new files and folders are stored
+ * as private.
  */
-import { isClosing, markerLine } from "../../protocol/own_files/marker.ts";
+import type { RingClient } from "../../client/client.ts";
+import { isClosing } from "../../protocol/own_files/marker.ts";
+import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { factOf } from "../../protocol/records/facts.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import { ifFound } from "../../storage/data_directory.ts";
 import { planAccess } from "../access/access_plan.ts";
-import { findPublic } from "../public_places.ts";
+import { LocalError } from "../local_error.ts";
+import { findPublic, isProtected } from "../public_places.ts";
 import { sendAll } from "../send/send.ts";
-import { shellWord } from "../words.ts";
+import { namesText, shellWord } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
+import type { Entry, Put, RingStep } from "./plan.ts";
 
-/** The names of the private folders, by their identities on this disk. */
-type Known = Record<string, string>;
+/** How long new files are stored as private after something private was missing, in milliseconds. */
+const closingMs = 3_600_000;
 
 /** Notes the marker of a folder that is here. */
-export function noteMarker(name: string, marker: Pick<FileRecord, "more">, parts: MirrorParts): void {
-  const identity = parts.place.isPrivate ? undefined : identityOf(name, parts);
-  if (identity === undefined) return;
-  const { [identity]: _, ...others } = readKnown(parts);
-  writeKnown(isClosing(marker) ? { ...others, [identity]: name } : others, parts);
+export function noteMarker(name: string, marker: Pick<FileRecord, "more" | "deleted">, parts: MirrorParts): void {
+  if (parts.place.isPrivate) return;
+  const others = readKnown(parts).filter((other) => other !== name);
+  writeKnown(isClosing(marker) && !marker.deleted ? [...others, name] : others, parts);
 }
 
-/** Closes the renamed private folders above some names. Returns these folders. */
-export async function closeRenamed(names: readonly string[], parts: MirrorParts): Promise<ReadonlySet<string>> {
-  const { remote, ring, report } = parts;
+/** Notes the conflict copy of a private file. The ring never has the copy, and so cannot tell that it is private. */
+export function noteCopy(name: string, parts: MirrorParts): void {
+  writeKnown([...readKnown(parts), name], parts);
+}
+
+/** Looks for private folders and conflict copies that are missing. */
+export function noteMissingPlaces(parts: MirrorParts): void {
   const known = readKnown(parts);
-  const closed = new Set<string>();
-  for (const folder of Object.keys(known).length === 0 ? [] : new Set(names.flatMap(foldersOf))) {
-    const identity = identityOf(folder, parts) ?? "";
-    const former = known[identity] ?? folder;
-    if (former === folder) continue;
-    // With a site folder, a folder has the readers of its new place.
-    if ((await remote.status()).site !== undefined) continue;
-    const place = ring.nameInRing(`${folder}/`);
-    ring.noteOwnChange();
-    await remote.another(`private ${place}`).ask((client) => client.change([markerLine(place, "private")]));
-    writeKnown({ ...readKnown(parts), [identity]: folder }, parts);
-    report.note(`${folder}/ is private, as it was ${former}/ before; to open it: ring public ${shellWord(place)}`);
-    closed.add(folder);
-  }
-  return closed;
+  const left = known.filter((name) => !isGone(name, parts));
+  if (left.length === known.length) return;
+  noteMissing(parts);
+  writeKnown(left, parts);
+}
+
+/** Looks for private files that are missing. Call this before the `steps` for the `entries` are carried out. */
+export async function noteMissingFiles(
+  { steps, entries }: { readonly steps: readonly RingStep[]; readonly entries: readonly Entry[] },
+  parts: MirrorParts,
+): Promise<void> {
+  const { folder, state } = parts;
+  if (parts.place.isPrivate) return;
+  const moved = new Set(steps.map((step) => step.type === "put" ? step.from ?? step.oldName : undefined));
+  // A deletion waits longer than a new file.
+  const names = steps.some(isAddition) ? [...folder.changed.keys()] : entries.map(({ name }) => name);
+  const gone = names.filter((name) => !moved.has(name) && state.findFile(name) && !parts.tree.findFacts(name));
+  if (await hasPrivate(gone, parts)) noteMissing(parts);
+}
+
+/** Whether a step puts a content whose origin is not known under a new name. */
+export function isAddition(step: RingStep): step is Put {
+  return step.type === "put" && step.replaces === "" && (step.from ?? step.oldName) === undefined;
+}
+
+/**
+ * The places of the ring that have to be private for some new files or folders, and tells the user. The name of a folder
+ * ends in a slash. A file in a new folder makes that folder private, as it may be a renamed one. The ring
+ * decides about the folders that get `moved` files.
+ */
+export async function placesToClose(
+  { names, moved = [] }: { readonly names: readonly string[]; readonly moved?: readonly string[] },
+  parts: MirrorParts,
+): Promise<readonly string[]> {
+  const { remote, ring, state, clock, notes } = parts;
+  const isRecent = clock.date() < Number(state.fact("missing") || -Infinity) + closingMs;
+  if (names.length === 0 || !isRecent || !await needsClosing(parts)) return [];
+  const filled = new Set(moved.flatMap(foldersOf));
+  const isNew = (folder: string) => !filled.has(folder) && !state.hasFolder(folder) && !state.findFolder(folder)?.stamp;
+  const placeOf = (name: string) => {
+    const folder = foldersOf(name).find(isNew);
+    return ring.nameInRing(folder === undefined ? name : `${folder}/`);
+  };
+  const places = await remote.ask((client) => findPublic(client, [...new Set(names.map(placeOf))]));
+  const [first] = places;
+  if (first === undefined) return [];
+  notes.note(
+    `Something private is missing, and may have been renamed. So for an hour, all that is new is stored as private${
+      namesText(places)
+    }; to open it: ring public ${shellWord(first)}`,
+  );
+  return places;
+}
+
+/** In a ring with a site folder, a move into a public folder publishes. Only a mirror of the whole ring can make one. */
+export async function tellPublished(steps: readonly RingStep[], parts: MirrorParts): Promise<void> {
+  const { remote, place, report, notes } = parts;
+  const moved = steps.filter((step) => step.type === "put").filter(({ from, oldName }) => from ?? oldName);
+  if (place.isPrivate || place.prefix !== "" || moved.length === 0) return;
+  const status = await remote.status();
+  const names = moved.filter(({ name, from, oldName }) =>
+    status.site !== undefined && isPublished(status, name) && !isPublished(status, from ?? oldName ?? name)
+  ).map(({ name }) => name);
+  const [name] = names;
+  if (name === undefined) return;
+  report.note(`Everybody can read what was moved or copied into a public folder${namesText(names)}`);
+  notes.noteEvent({ type: "exposure", name, count: names.length });
 }
 
 /** Notes whether the mirrored folder itself is private. Call this only while both sides are equal. */
@@ -57,12 +116,12 @@ export async function notePlacePrivacy({ remote, place, state }: MirrorParts): P
 
 /** Closes the private folders again after the servers have lost files, before these are sent again. */
 export async function closeLost(parts: MirrorParts): Promise<void> {
-  const { remote, ring, place, state, report } = parts;
+  const { remote, ring, place, state, tree, report } = parts;
   if (state.fact("ringRestored") === "") return;
-  const inner = Object.entries(readKnown(parts)).filter(([identity, name]) => identityOf(name, parts) === identity);
+  const inner = readKnown(parts).filter((name) => tree.look(name).type === "folder");
   const closed = [
     ...state.fact("closed") ? [place.prefix] : [],
-    ...inner.map(([, name]) => ring.nameInRing(`${name}/`)),
+    ...inner.map((name) => ring.nameInRing(`${name}/`)),
   ];
   for (const open of await remote.ask((client) => findPublic(client, closed))) {
     const name = open || "/";
@@ -75,16 +134,40 @@ export async function closeLost(parts: MirrorParts): Promise<void> {
   state.noteFact("ringRestored", "");
 }
 
-function identityOf(name: string, { tree }: MirrorParts): string | undefined {
-  if (name === "" || tree.look(name).type !== "folder") return undefined;
-  const { ino, birthtime } = ifFound(() => Deno.lstatSync(tree.pathOf(name))) ?? {};
-  return ino ? `${ino} ${birthtime?.getTime()}` : undefined;
+async function needsClosing({ place, remote }: MirrorParts): Promise<boolean> {
+  if (place.isPrivate) return false;
+  const { site, changes, keepsPrivate } = await remote.status();
+  return site === undefined && changes !== undefined && keepsPrivate === true;
 }
 
-function readKnown({ state }: MirrorParts): Known {
-  return JSON.parse(state.fact("privateFolders") || "{}");
+/** Whether one of these files is private by a mark or a password, or was when it was deleted. */
+export async function hasPrivate(names: readonly string[], parts: MirrorParts): Promise<boolean> {
+  const { remote, ring } = parts;
+  if (names.length === 0 || !await needsClosing(parts)) return false;
+  const act = async (client: RingClient, name: string) =>
+    factOf(ring.find(name) ?? {}, "acl") === "private" || await isProtected(client, ring.nameInRing(name));
+  return (await Array.fromAsync(remote.each(names, { act }))).includes(true);
 }
 
-function writeKnown(known: Known, { state }: MirrorParts): void {
-  state.noteFact("privateFolders", Object.keys(known).length === 0 ? "" : JSON.stringify(known));
+function isGone(name: string, { tree }: MirrorParts): boolean {
+  try {
+    return tree.look(name).type === "absent";
+  } catch (error) {
+    // The search for files reports it.
+    if (error instanceof LocalError) return false;
+    throw error;
+  }
+}
+
+function noteMissing({ state, clock }: MirrorParts): void {
+  state.noteFact("missing", String(clock.date()));
+}
+
+/** The private folders and conflict copies. Older releases have stored them in an object, by their inodes. */
+function readKnown({ state }: MirrorParts): readonly string[] {
+  return Object.values(JSON.parse(state.fact("privateFolders") || "[]"));
+}
+
+function writeKnown(names: readonly string[], { state }: MirrorParts): void {
+  state.noteFact("privateFolders", names.length === 0 ? "" : JSON.stringify(names));
 }

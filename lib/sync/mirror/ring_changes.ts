@@ -22,7 +22,7 @@ import { ConflictCopies } from "./conflict_copies.ts";
 import { databaseOf, filesOfDatabase, isLog, isOwnLog, rewritesOfDatabases } from "./database_logs.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { Put, RingStep } from "./plan.ts";
-import { closeRenamed } from "./private_folders.ts";
+import { isAddition, placesToClose } from "./private_folders.ts";
 import { stepsToSend } from "./ring_steps.ts";
 import { askEach, findVersion, listVersions } from "./ring_versions.ts";
 import { TaskQueue } from "./task_queue.ts";
@@ -195,19 +195,20 @@ export class RingChanges {
       for (const { name } of steps) this.#books.postpone(name, new LocalError(publicText(prefix)));
       return;
     }
-    const uploads = steps.filter((step) => step.type === "put").filter(({ from }) => from === undefined);
-    try {
-      await closeRenamed(uploads.map(({ name }) => name), this.#parts);
-    } catch (error) {
-      if (!(error instanceof RingError)) throw error;
-      return await this.#reconsider(steps, new Map(steps.map(({ name }) => [name, error])));
-    }
     for (const step of steps) {
       if (step.type === "put" && (step.from ?? step.name) !== step.name) this.#moves.set(step.name, step);
     }
     const listed = await this.#parts.selection.findListed(puts);
-    const privateParts = await planPrivate(remote, listed);
-    await closeFolders(remote, privateParts);
+    const names = steps.filter(isAddition).map(({ name }) => name);
+    const moved = steps.filter((step) => step.type === "put" && step.from !== undefined).map(({ name }) => name);
+    const closed = await placesToClose({ names, moved }, this.#parts);
+    const privateParts = await planPrivate(remote, { ...listed, places: [...listed.places, ...closed] });
+    try {
+      await closeFolders(remote, privateParts);
+    } catch (error) {
+      if (!(error instanceof RingError)) throw error;
+      return await this.#reconsider(steps, new Map(steps.map(({ name }) => [name, error])));
+    }
     const sent = await stepsToSend(steps, { ...this.#parts, remote, contents, kept: this.#books.contents });
     const options: SendOptions = areRenamed ? { mode, report } : { mode, report, privateParts };
     const failed = new Map<string, unknown>();

@@ -55,12 +55,12 @@ type FactName =
   /** The place: see `mirrored_place.ts`. */
   | "from"
   | "private"
-  /** The private folders in a public mirror: see `private_folders.ts`. */
+  /** The private folders and conflict copies in a public mirror: see `private_folders.ts`. */
   | "privateFolders"
   /** Whether the folder of a public mirror was private when both sides were equal last. */
   | "closed"
-  /** The contents of the last conflict copies, and the names of their files: see `exposed_files.ts`. */
-  | "losers"
+  /** When something private was missing last, in milliseconds since 1970: see `private_folders.ts`. */
+  | "missing"
   /** Whether the servers have lost files, and perhaps permissions. */
   | "ringRestored"
   /** The path of the folder at the last start. */

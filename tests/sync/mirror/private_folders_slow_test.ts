@@ -1,5 +1,6 @@
 /** A private folder in a public mirror stays private, however it is renamed. */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { listPrivateFolders } from "../../../lib/sync/public_places.ts";
 import { eventually } from "../../eventually.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
@@ -18,10 +19,11 @@ testAsOwner("a renamed private folder stays private if it was empty, or all its 
   await owner.mirrorOnce("~/a --to site/");
   rename(owner, "a/full", "a/new");
   rename(owner, "a/empty", "a/later");
-  owner.save({ "a/new/one": "changed", "a/later/two": "new", "a/other/three": "3" });
+  owner.save({ "a/new/one": "changed", "a/later/two": "new" });
   await using _ = await owner.mirror("~/a");
-  await waitForNames(owner, "site/later/two site/new/one site/open site/other/three");
-  await owner.assertFiles({ private: ["site/later/two", "site/new/one"], public: ["site/open", "site/other/three"] });
+  await waitForNames(owner, "site/later/two site/new/one site/open");
+  await owner.assertFiles({ private: ["site/later/two", "site/new/one"], public: ["site/open"] });
+  assertEquals(await owner.context().ask((client) => listPrivateFolders(client, "site/new")), new Set(["site/new/"]));
 });
 
 testAsOwner("a private folder and a private file stay private if two mirrors rename them at once", async (owner) => {
@@ -76,8 +78,43 @@ testAsOwner("a private file stays private if it is edited, and its public folder
   owner.save({ "a/old/edited": "5", "a/old/closed": "6", "a/old/sub/closed": "7" });
   rename(owner, "a/old", "a/new");
   await mirrors.pass(30_000);
-  await owner.assertFiles({ private: ["new/closed"], public: ["new/edited", "new/open", "new/sub/closed"] });
+  await owner.assertFiles({ private: ["new/closed", "new/edited", "new/sub/closed"], public: ["new/open"] });
 });
+
+testAsOwner("new files are private while a private file is missing, and for an hour after", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  await owner.mark("hr/");
+  owner.save({ "a/hr/salary": "100", "a/hr/moved": "1", "a/hr/stays": "2", "a/old": "3", "a/page": "4" });
+  await mirrors.pass(3000);
+  // Neither an exact move nor the deletion of a public file starts the hour.
+  rename(owner, "a/hr/moved", "a/moved");
+  owner.save({ "a/old": undefined, "a/before": "5" });
+  await mirrors.pass(10_000);
+  owner.save({ "a/hr/salary": undefined, "a/pay": "200", "a/page": "6" });
+  await mirrors.pass(10_000);
+  assertMatch(mirrors.a.output, /stored as private: "pay"; to open it: ring public pay/);
+  await mirrors.a.stop();
+  await mirrors.a.start(mirrors.a.now);
+  await mirrors.pass(25 * 60_000);
+  owner.save({ "a/within": "7" });
+  await mirrors.pass(6 * 60_000);
+  owner.save({ "a/after": "8" });
+  await mirrors.pass(3000);
+  await owner.assertFiles({ private: ["hr/stays", "moved", "pay", "within"], public: ["after", "before", "page"] });
+});
+
+for (const files of [{}, { "a/in/same": "1", "a/in/edited": "2" }]) {
+  testAsOwner(`a renamed private folder of ${Object.keys(files).length} files is private for good`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    await owner.mark("in/");
+    owner.save(files);
+    await mirrors.pass(3000);
+    rename(owner, "a/in", "a/new");
+    if ("a/in/edited" in files) owner.save({ "a/new/edited": "3" });
+    await mirrors.pass(30_000);
+    assertEquals(await owner.context().ask((client) => listPrivateFolders(client, "new")), new Set(["new/"]));
+  });
+}
 
 testAsOwner("a link ends when a mirror renames its folder, and makes a new one of that name", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);

@@ -1,16 +1,8 @@
 /** Nothing stays behind in silence. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { systemClock } from "../../../lib/clock.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { eventually } from "../../eventually.ts";
-
-/** A clock that runs twenty times as fast. */
-const fast: Clock = {
-  ...systemClock,
-  now: () => 20 * performance.now(),
-  date: () => Date.now(),
-  sleep: (ms, signal) => systemClock.sleep(ms / 20, signal),
-};
 
 async function untilStatus(owner: Owner, text: RegExp): Promise<void> {
   await eventually(async () => text.test((await owner.run("status")).output), { what: `${text}` });
@@ -66,20 +58,4 @@ testAsOwner("a file that a program keeps writing is stuck until it is closed", a
     });
   }
   await mirror.says(/not sent yet[^]*put app.log[^]*equal with the ring$/m);
-});
-
-testAsOwner("a private file that comes back renamed and changed gets a warning", async (owner) => {
-  owner.save({ "a/hr/salary.txt": "100", "a/hr/moved.txt": "moved", "a/old.txt": "old" });
-  await owner.mark("hr/");
-  await owner.mirrorOnce("~/a");
-  owner.save({ "a/old.txt": undefined, "a/new.txt": "new" });
-  Deno.renameSync(owner.path("a/hr/moved.txt"), owner.path("a/moved.txt"));
-  {
-    await using mirror = await owner.mirror("~/a", { clock: fast });
-    assert(!/The private file/.test(mirror.output), mirror.output);
-  }
-  owner.save({ "a/hr/salary.txt": undefined, "a/pay.txt": "200", "a/hr/notes.txt": "closed" });
-  await using mirror = await owner.mirror("~/a", { clock: fast });
-  await mirror.says(/private file hr\/salary.txt is gone.* new: "pay.txt"\. .*ring private pay.txt/);
-  await untilStatus(owner, /may have made 1 file public/);
 });
