@@ -176,6 +176,15 @@ export class Bookkeeping {
     this.#parts.folder.changed.set(name, this.#parts.clock.now());
   }
 
+  /** Forgets that both sides have had a file, and plans its name again: the ring's file counts as a new one. */
+  forget(name: string): void {
+    const { ring, state } = this.#parts;
+    const record = ring.find(name);
+    if (record !== undefined) ring.changed.set(name, record);
+    state.forget(name);
+    this.planAgain(name);
+  }
+
   /** Lets a file wait that could not be transferred, so that others go on. One that has changed is only planned again. */
   postpone(name: string, error: unknown): void {
     if (error instanceof FileChangedError) this.planAgain(name);
@@ -193,6 +202,11 @@ export class Bookkeeping {
     const ms = before === undefined ? postponedMsMin : Math.min(2 * before, postponedMsMax);
     this.#postponed.set(name, { at: this.#parts.clock.now(), ms, reason });
     this.#parts.notes.note(reason);
+  }
+
+  /** Whether the last try for a name has failed. */
+  hasFailed(name: string): boolean {
+    return this.#postponed.has(name);
   }
 
   /** The files that wait after a failure, and the reasons. */

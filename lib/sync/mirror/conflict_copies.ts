@@ -116,13 +116,8 @@ export class ConflictCopies {
    * Returns `undefined` if the folder has none of these files.
    */
   async keepDatabase(name: string): Promise<string | undefined> {
-    const { tree, writer, ring, state, notes } = this.#parts;
-    for (const file of databaseEndings.map((ending) => name + ending)) {
-      const record = ring.find(file);
-      if (record !== undefined) ring.changed.set(file, record);
-      state.forget(file);
-      this.#books.planAgain(file);
-    }
+    const { tree, writer, ring, notes } = this.#parts;
+    for (const ending of databaseEndings) this.#books.forget(name + ending);
     // Otherwise the files would count as deleted after a crash.
     await this.#books.save();
     const found = databaseEndings.filter((ending) => tree.findFacts(name + ending));

@@ -12,11 +12,19 @@ import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
 import { contentOf } from "../receive_pieces.ts";
+import { countText, namesText } from "../words.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import { doubtFolders } from "./empty_folders.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
-import type { Entry } from "./plan.ts";
+import type { Doubt, Entry, FolderStep } from "./plan.ts";
 import { isSameFile } from "./state.ts";
+
+/** The evidence of each doubt, as a sentence about the folder. */
+const evidence: Readonly<Record<Doubt, string>> = {
+  copy: "is a copy that may be incomplete",
+  cut: "was not written to its end, as after a power failure or an incomplete copy",
+  rules: `has new rules in ${ignoreFileName}`,
+};
 
 /** While these stay the same, a missing file counts as deleted by a person. */
 interface Circumstances {
@@ -29,11 +37,8 @@ interface Circumstances {
 
 /** The doubted files of one mirror. */
 export class DoubtedFiles {
-  /**
-   * The files that were missing or short. Until they were dealt with, they are not deleted in the ring, and do not replace
-   * a whole file. A short file may be renamed meanwhile, and a missing one may arrive in part.
-   */
-  readonly names = new Set<string>();
+  /** The files that were missing or short. A short file may be renamed later, and a missing one may arrive in part. */
+  readonly #raised = new Map<string, Doubt>();
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
   readonly #stateFile: string;
@@ -83,46 +88,43 @@ export class DoubtedFiles {
     }
     if (isCopy) state.noteFact("copied", state.lastWrite());
     const isDoubted = isCopy || rules !== this.#seen.rules;
+    const doubt = isCopy ? "copy" : "rules";
     if (isDoubted) doubtFolders(this.#parts);
     for (const name of isDoubted ? folder.changed.keys() : []) {
       const synced = state.findFile(name);
       if (synced === undefined) continue;
       const size = tree.findFacts(name)?.size;
-      if (size === undefined || (isCopy && size < synced.facts.size)) this.names.add(name);
+      if (size === undefined || (isCopy && size < synced.facts.size)) this.#raised.set(name, doubt);
     }
     // A file that is being sent gets into the state only when its transfer ends.
     for (const name of isDoubted ? this.#books.heldNames() : []) {
       if (tree.findFacts(name) !== undefined) continue;
-      this.names.add(name);
+      this.#raised.set(name, doubt);
       this.#books.planAgain(name);
     }
     this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
   }
 
-  /** The entries for the planner. A file that is cut off loses a conflict against the whole one. */
-  async correct(entries: readonly Entry[], contents: Contents): Promise<readonly Entry[]> {
-    if (this.names.size === 0) return entries;
-    // Only the state shows that a file was renamed, and has to stay private.
-    const present = new Set(contents.values().map(({ sha256 }) => sha256));
-    const corrected: Entry[] = [];
+  /** Adds the doubts to the entries for the planner. */
+  async mark(entries: readonly Entry[], contents: Contents): Promise<readonly Entry[]> {
+    const marked: Entry[] = [];
     for (const entry of entries) {
-      const { name, local, synced } = entry;
-      const content = contents.get(name);
-      const isCut = local !== undefined && this.#isShort(name, content) &&
-        !present.has(synced?.sha256 ?? "") && await this.#mayBeCut(entry, content);
-      corrected.push(isCut ? { ...entry, synced: undefined, local: { ...local, modified: 0 } } : entry);
+      const doubt = await this.#findDoubt(entry, contents.get(entry.name));
+      marked.push(doubt === undefined ? entry : { ...entry, doubt });
     }
-    return corrected;
+    return marked;
   }
 
-  #isShort(name: string, content: Content | undefined): boolean {
-    const synced = this.names.has(name) ? this.#parts.state.findFile(name) : undefined;
-    return synced !== undefined && (content?.facts.size ?? 0) < synced.facts.size;
+  async #findDoubt(entry: Entry, content: Content | undefined): Promise<Doubt | undefined> {
+    const raised = this.#raised.get(entry.name);
+    if (raised === undefined || content === undefined) return raised;
+    const isShort = content.facts.size < (this.#parts.state.findFile(entry.name)?.facts.size ?? 0);
+    return isShort && await this.#mayBeCut(entry, content) ? "cut" : undefined;
   }
 
   /** Whether a shorter file may be cut off: it is the start of the ring's file, or the ring's file has changed and cannot tell. */
-  async #mayBeCut({ synced, remote }: Entry, content: Content | undefined): Promise<boolean> {
-    if (content === undefined || remote === undefined || remote.sha256 !== synced?.sha256) {
+  async #mayBeCut({ synced, remote }: Entry, content: Content): Promise<boolean> {
+    if (remote === undefined || remote.sha256 !== synced?.sha256) {
       return true;
     }
     return await this.#parts.remote.ask(async (client) => {
@@ -137,11 +139,28 @@ export class DoubtedFiles {
     });
   }
 
+  /** Tells the user which of these steps a doubt has decided. Call this before they are carried out. */
+  noteSteps(steps: readonly FolderStep[]): void {
+    const { report, path } = this.#parts;
+    const fresh = steps.filter(({ name, doubt }) => doubt !== undefined && !this.#books.hasFailed(name));
+    for (const [doubt, group] of Map.groupBy(fresh, ({ doubt }) => doubt)) {
+      if (doubt === undefined) continue;
+      const missing = group.filter(({ sha256 }) => sha256 === undefined);
+      // The evidence may be gone after a restart: a folder is no longer empty when its first file is back.
+      for (const { name } of missing) this.#books.forget(name);
+      if (missing.length > 0) doubtFolders(this.#parts);
+      const files = countText(group.length, ["file stays", "files stay"]);
+      const names = namesText(group.map(({ name }) => name));
+      const advice = missing.length > 0 ? "; to delete them, use ring delete" : "";
+      report.note(`${path} ${evidence[doubt]}, so ${files} as in the ring${names}${advice}`);
+    }
+  }
+
   /** Drops the files that were dealt with. Call this after the state was saved. */
   settle(): void {
     const { folder, state } = this.#parts;
-    for (const name of this.names) if (!folder.changed.has(name)) this.names.delete(name);
-    if (this.names.size > 0) return;
+    for (const name of this.#raised.keys()) if (!folder.changed.has(name)) this.#raised.delete(name);
+    if (this.#raised.size > 0) return;
     state.noteFact("trusted", JSON.stringify(this.#seen));
   }
 }

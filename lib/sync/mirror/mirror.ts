@@ -150,13 +150,12 @@ export class Mirror {
   /** Plans the due names. Returns their entries as the planner has seen them. */
   async #plan({ waiting, leftCount, ...due }: Due): Promise<Planned> {
     const known = await withOlderVersions(due.entries, { parts: this.#parts, books: this.#books });
-    const checked = await withAncestry(await this.#doubted.correct(known, due.contents), this.#parts);
+    const checked = await withAncestry(await this.#doubted.mark(known, due.contents), this.#parts);
     const entries = checked.map((entry) =>
       entry.remote && findOpenLogs(entry.name, this.#parts).length > 0 ? { ...entry, isOpen: true } : entry
     );
     const plan = planMirror(entries, {
       leftCount,
-      doubted: this.#doubted.names,
       copied: this.#parts.state.fact("copied"),
       waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),
     });
@@ -283,6 +282,7 @@ export class Mirror {
         this.#settle(name, { content: contents.get(name), stamp: remote?.stamp });
       }
     }
+    this.#doubted.noteSteps(plan.folder);
     if (plan.held.length > 0) this.#bringBack(plan.held);
     await tellPublished(plan.ring, this.#parts);
     await prepareFolders(plan.ring, this.#parts);
@@ -313,10 +313,7 @@ export class Mirror {
   #bringBack(names: readonly string[]): void {
     const { report, path, ring, state, folder } = this.#parts;
     const files = countText(names.length, ["file", "files"]);
-    const what = names.every((name) => this.#doubted.names.has(name))
-      ? `${path} lacks ${files}${namesText(names)}. Perhaps nobody has deleted them, so they come back`
-      : `All ${files} of ${path} were gone, and come back`;
-    report.note(`${what} from the ring; to delete them, use ring delete`);
+    report.note(`All ${files} of ${path} were gone, and come back from the ring; to delete them, use ring delete`);
     doubtFolders(this.#parts);
     for (const name of names) {
       const record = ring.find(name);

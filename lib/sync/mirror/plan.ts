@@ -6,14 +6,15 @@
  *
  * 1. If only one side has changed a file, the other side gets the change.
  * 2. A changed file wins over a deletion.
- * 3. Of two changed files the one with the newer date wins. The other one is kept (`conflict_copies.ts`). An empty file
- *    of the folder never wins: a power failure leaves such files.
+ * 3. Of two changed files the one with the newer date wins. The other one is kept (`conflict_copies.ts`). A file of the
+ *    folder that is empty or cut off never wins: a power failure leaves such files.
  * 4. A server that was away knows only older records. They change nothing.
  * 5. The side that has changed the executable bit decides about it, also if the other side has changed the content.
  * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names its
  *    `Series`. If the ring's record was written without knowing this folder's last write, that write counts as a change again.
  * 7. The files of an open database get no steps if one of them would be replaced, deleted, or in a conflict. Only their
  *    moves stay: these succeed if the whole folder is renamed (`renamed_folders.ts`), which keeps the files open.
+ * 8. A doubted name deletes nothing in the ring. A content that the ring has had loses; any other is a conflict.
  *
  * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does nothing,
  * and the name is planned again. The three trees are from Dropbox's Nucleus, and so are the random histories that test them.
@@ -25,7 +26,10 @@ import type { Replaceable, Series } from "../../ring/request.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import { databaseOf, isConflict } from "./database_logs.ts";
 
-/** One name in the three trees. */
+/** The evidence that a change in the folder may be nobody's work: see `doubted_files.ts`. */
+export type Doubt = "copy" | "cut" | "rules";
+
+/** One name in the three trees. All fields are observations. */
 export interface Entry {
   readonly name: string;
   /** The file in the folder. `modified` is its date, in milliseconds since 1970. */
@@ -42,6 +46,7 @@ export interface Entry {
   readonly remote?: FileRecord | undefined;
   /** Whether the name belongs to a database that a program on this machine has open (`database_logs.ts`). */
   readonly isOpen?: boolean;
+  readonly doubt?: Doubt | undefined;
 }
 
 /** A step that changes the ring. */
@@ -76,18 +81,20 @@ export type RingStep =
   };
 
 /** A step that changes the folder, if the folder still has the content `sha256` at `name`; or no file, if that is absent. */
-export type FolderStep = {
-  readonly type: "get";
-  readonly name: string;
-  readonly sha256?: string | undefined;
-  readonly record: FileRecord;
-  /** Present, and true, if the file of the folder loses a conflict: it has to be kept first. */
-  readonly keep?: true;
-  /** Present if only the folder has changed the executable bit: the new content gets this bit. */
-  readonly isExecutable?: boolean;
-  /** A file with the wanted content that the same plan erases: it is moved, and nothing is downloaded. */
-  readonly from?: string;
-} | { readonly type: "erase"; readonly name: string; readonly sha256: string; readonly record: FileRecord };
+export type FolderStep =
+  & { /** Present if a doubt has decided the step. */ readonly doubt?: Doubt }
+  & ({
+    readonly type: "get";
+    readonly name: string;
+    readonly sha256?: string | undefined;
+    readonly record: FileRecord;
+    /** Present, and true, if the file of the folder loses a conflict: it has to be kept first. */
+    readonly keep?: true;
+    /** Present if only the folder has changed the executable bit: the new content gets this bit. */
+    readonly isExecutable?: boolean;
+    /** A file with the wanted content that the same plan erases: it is moved, and nothing is downloaded. */
+    readonly from?: string;
+  } | { readonly type: "erase"; readonly name: string; readonly sha256: string; readonly record: FileRecord });
 
 /** Both sides are equal already: only the third tree changes. */
 export interface NoteStep {
@@ -107,7 +114,7 @@ export interface Plan {
   readonly ring: readonly RingStep[];
   readonly folder: readonly FolderStep[];
   readonly notes: readonly NoteStep[];
-  /** Files that are gone from the folder, and stay in the ring: all files are gone, or these are doubted. */
+  /** Files that are gone from the folder, and stay in the ring: all files are gone. */
   readonly held: readonly string[];
   /** The databases whose files wait until they are closed. */
   readonly open: ReadonlySet<string>;
@@ -118,23 +125,26 @@ export const heldMin = 10;
 
 /**
  * Plans the steps for some names. `leftCount` is the number of files that the folder still has, with all other names.
- * The names in `waiting` have changed, too, but get no steps yet. The files in `doubted` may be missing although nobody
- * has deleted them. If the folder is a copy, the original has made the writes up to the stamp `copied`.
+ * The names in `waiting` have changed, too, but get no steps yet. If the folder is a copy, the original has made the writes up to the stamp `copied`.
  */
 export function planMirror(
   entries: Iterable<Entry>,
-  { leftCount, waiting = [], doubted, copied = "" }: {
+  { leftCount, waiting = [], copied = "" }: {
     leftCount: number;
     waiting?: readonly Entry[];
-    doubted?: ReadonlySet<string>;
     copied?: Stamp;
   },
 ): Plan {
   const all = [...entries];
   const open = new Set<string>();
   const waits = ({ name }: Step) => open.has(databaseOf(name));
-  const steps = all.flatMap((entry) => {
-    const step = decideStep(entry, copied);
+  const decided = all.map((entry) => ({ entry, step: decideStep(entry, copied) }));
+  const sent = new Set(
+    decided.flatMap(({ entry, step }) => step?.type === "put" && entry.doubt !== "cut" ? step.sha256 : []),
+  );
+  const steps = decided.flatMap(({ entry, step: usual }) => {
+    // A renamed file is not gone, and only its move keeps it private.
+    const step = sent.has(entry.synced?.sha256 ?? "") ? usual : withDoubt(usual, entry);
     if (entry.isOpen && step !== undefined && needsClosed(step)) open.add(databaseOf(entry.name));
     return step ?? [];
   }).filter((step) => step.type === "erase" || !waits(step));
@@ -144,7 +154,7 @@ export function planMirror(
   // Files that are put under another name were moved, and are not gone.
   const contents = new Set(put.map(({ sha256 }) => sha256));
   const gone = remove.filter(({ sha256 }) => !contents.has(sha256));
-  const held = gone.length >= heldMin && leftCount === 0 ? gone : gone.filter(({ name }) => doubted?.has(name));
+  const held = gone.length >= heldMin && leftCount === 0 ? gone : [];
   const isHeld = new Set<Step>(held);
   const gets = withMoves(get, erase);
   const sources = new Set(gets.map(({ from }) => from));
@@ -211,8 +221,25 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
   if (there === undefined) return synced?.sha256 === undefined ? put : { ...put, undeletes: true };
   const hasOnlyNewBit = there.sha256 === synced?.sha256 && isExecutable(there) !== wasExecutable;
   if (hasOnlyNewBit) return { ...put, isExecutable: isExecutable(there) };
-  const isNewer = here !== emptySha256 && (local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
-  return isNewer ? { ...put, loser: there } : { type: "get", name, sha256: here, record: there, keep: true };
+  return decideConflict(put, { entry, there });
+}
+
+/** Decides between the content of `put` and the file of the ring. */
+function decideConflict(put: Put, { entry, there }: { entry: Entry; there: FileRecord }): Put | Get {
+  const { name, sha256 } = put;
+  const mayWin = sha256 !== emptySha256 && entry.doubt !== "cut";
+  const isNewer = (entry.local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
+  return mayWin && isNewer ? { ...put, loser: there } : { type: "get", name, sha256, record: there, keep: true };
+}
+
+/** The rule for doubts. `step` is the one that the name would get without a doubt. */
+function withDoubt(step: Step | undefined, entry: Entry): Step | undefined {
+  const { name, doubt, local, remote } = entry;
+  if (doubt === undefined || step === undefined || remote === undefined || local?.sha256 === remote.sha256) return step;
+  if (step.type === "remove") return { type: "get", name, record: remote, doubt };
+  if (step.type !== "put" || remote.deleted) return step;
+  const decided = decideConflict(step, { entry, there: remote });
+  return decided.type === "get" ? { ...decided, doubt } : decided;
 }
 
 /**

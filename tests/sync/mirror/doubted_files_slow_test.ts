@@ -13,7 +13,7 @@ testAsOwner("an incomplete copy of a folder gets the missing files", async (owne
   await assertRejects(() => owner.run("mirror ~/b --dry-run"), Error, "lacks its .ringignore");
   owner.save({ "b/.ringignore": "" });
   Deno.renameSync(owner.path("b/tax/a.txt"), owner.path("b/moved.txt"));
-  assertMatch(await owner.mirrorOnce("~/b"), /lacks 1 file: "photos\/1.jpg"/);
+  assertMatch(await owner.mirrorOnce("~/b"), /is a copy .* 1 file stays as in the ring: "photos\/1.jpg"/);
   const read = (name: string) => Deno.readTextFileSync(owner.path(name));
   assertEquals([read("b/photos/1.jpg"), read("b/cut.txt")], ["2", "whole"]);
   await owner.assertFiles({ public: ["1.txt", "cut.txt", "photos/1.jpg"], private: ["moved.txt"] });
