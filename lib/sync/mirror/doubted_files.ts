@@ -23,6 +23,7 @@ import { isSameFile } from "./state.ts";
 const evidence: Readonly<Record<Doubt, string>> = {
   copy: "is a copy that may be incomplete",
   cut: "was not written to its end, as after a power failure or an incomplete copy",
+  emptied: "is suddenly empty",
   rules: `has new rules in ${ignoreFileName}`,
 };
 

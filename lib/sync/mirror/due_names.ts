@@ -13,7 +13,7 @@ import { withDatabaseLogs } from "./database_logs.ts";
 import { makeRoom, respellFolders } from "./empty_folders.ts";
 import { type FoundFile, obstacles } from "./local_tree.ts";
 import { choiceFor, type LeftOut } from "./notes.ts";
-import { type Entry, heldMin } from "./plan.ts";
+import type { Entry } from "./plan.ts";
 import { type FileFacts, isSameFile, sizeAndDate, type SyncedFile } from "./state.ts";
 import { TaskQueue } from "./task_queue.ts";
 import { batchBytesMax, type Transfers } from "./transfers.ts";
@@ -29,6 +29,9 @@ const goneMsMax = 60_000;
 
 /** How long a changed file waits for its event, if the ring has reported its name first, in milliseconds. */
 const eventMsMax = 5000;
+
+/** If at least this many files are gone, and none is left, their deletion is doubted. */
+export const emptiedMin = 10;
 
 /** If at least this many files change, they are sent as one change. */
 const togetherMin = 8;
@@ -46,8 +49,6 @@ export interface Due {
   readonly contents: Contents;
   /** The changed names that are not due yet. Files that are due may have had these names. */
   readonly waiting: readonly string[];
-  /** For the planner: 0 if all files of the folder are gone. */
-  readonly leftCount: number;
   /** The time until more names are due, in milliseconds. */
   readonly nextMs: number;
 }
@@ -159,18 +160,19 @@ export class DueNames {
     else this.#noteArrivals(due, contents);
     const found = { contents, waiting };
     const { ripe, leftMs } = this.#findRipe(gone, now);
+    const withDoubts = (deleted: readonly Entry[]) =>
+      this.#isEmptied(gone, contents) ? deleted.map((entry): Entry => ({ ...entry, doubt: "emptied" })) : deleted;
     if (gone.length === 0 || (leftMs <= 0 && !expectsMove && !folder.hasEvents)) {
-      return { ...found, entries: [...entries, ...gone], nextMs, leftCount: this.#countLeft(gone) };
+      return { ...found, entries: [...entries, ...withDoubts(gone)], nextMs };
     }
     if (leftMs > 0) nextMs = Math.min(nextMs, leftMs);
     if (ripe.length > 0 && !expectsMove) {
       const rest = [...new Set(gone).difference(new Set(ripe))];
-      const leftCount = this.#countLeft(gone) === 0 ? 0 : Infinity;
-      const all = [...withoutDeletions(entries, { gone: rest, waits: "none" }), ...ripe];
-      return { ...found, entries: all, nextMs, leftCount };
+      const all = [...withoutDeletions(entries, { gone: rest, waits: "none" }), ...withDoubts(ripe)];
+      return { ...found, entries: all, nextMs };
     }
     const rest = withoutDeletions(entries, { gone, waits: expectsMove ? "moves" : "many" });
-    return { ...found, entries: rest, nextMs, leftCount: Infinity };
+    return { ...found, entries: rest, nextMs };
   }
 
   /**
@@ -405,15 +407,18 @@ export class DueNames {
   }
 
   /**
-   * How many files are left; 0 if all are gone. Files that have come after the first one was gone do not count, nor do
-   * hidden ones, which `rm -rf *` leaves.
+   * Whether the folder is suddenly empty. Files that have come after the first one was gone do not count, nor do hidden
+   * ones, which `rm -rf *` leaves. Renamed files are not lost, nor are those that the ring has changed.
    */
-  #countLeft(entries: readonly Entry[]): number {
-    const { state } = this.#parts;
-    if (entries.length < heldMin) return state.fileCount - entries.length;
-    const gone = new Set(entries.map(({ name }) => name));
-    const isLeft = (name: string) => !gone.has(name) && !name.startsWith(".") && !this.#arrived.has(name);
-    return state.names().some(isLeft) ? state.fileCount - gone.size : 0;
+  #isEmptied(gone: readonly Entry[], contents: Contents): boolean {
+    if (gone.length < emptiedMin) return false;
+    const present = new Set(contents.values().map(({ sha256 }) => sha256));
+    const lost = gone.filter(({ synced, remote }) =>
+      remote?.sha256 === synced?.sha256 && !present.has(synced?.sha256 ?? "")
+    );
+    const names = new Set(gone.map(({ name }) => name));
+    const isLeft = (name: string) => !names.has(name) && !name.startsWith(".") && !this.#arrived.has(name);
+    return lost.length >= emptiedMin && !this.#parts.state.names().some(isLeft);
   }
 }
 

@@ -20,7 +20,7 @@ import { Bookkeeping, type Content, type MirrorParts } from "./bookkeeping.ts";
 import { databaseOf, findDatabaseConflicts, findOpenLogs, findOpenText, isOwnLog } from "./database_logs.ts";
 import { DoubtedFiles } from "./doubted_files.ts";
 import { type Due, DueNames } from "./due_names.ts";
-import { doubtFolders, prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
+import { prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
 import { FolderChanges } from "./folder_changes.ts";
 import { LastingDeletions } from "./lasting_deletions.ts";
 import { withOlderVersions } from "./lost_state.ts";
@@ -148,14 +148,13 @@ export class Mirror {
   }
 
   /** Plans the due names. Returns their entries as the planner has seen them. */
-  async #plan({ waiting, leftCount, ...due }: Due): Promise<Planned> {
+  async #plan({ waiting, ...due }: Due): Promise<Planned> {
     const known = await withOlderVersions(due.entries, { parts: this.#parts, books: this.#books });
     const checked = await withAncestry(await this.#doubted.mark(known, due.contents), this.#parts);
     const entries = checked.map((entry) =>
       entry.remote && findOpenLogs(entry.name, this.#parts).length > 0 ? { ...entry, isOpen: true } : entry
     );
     const plan = planMirror(entries, {
-      leftCount,
       copied: this.#parts.state.fact("copied"),
       waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),
     });
@@ -283,7 +282,6 @@ export class Mirror {
       }
     }
     this.#doubted.noteSteps(plan.folder);
-    if (plan.held.length > 0) this.#bringBack(plan.held);
     await tellPublished(plan.ring, this.#parts);
     await prepareFolders(plan.ring, this.#parts);
     await this.#folderChanges.begin(plan.folder, contents);
@@ -307,19 +305,5 @@ export class Mirror {
       state.noteFile(name, { ...synced, facts, isOwn: synced.isOwn || isOwnLog(name, { facts, synced }) });
     }
     this.#books.settle(name, stamp);
-  }
-
-  /** Downloads files again that may be missing by accident. */
-  #bringBack(names: readonly string[]): void {
-    const { report, path, ring, state, folder } = this.#parts;
-    const files = countText(names.length, ["file", "files"]);
-    report.note(`All ${files} of ${path} were gone, and come back from the ring; to delete them, use ring delete`);
-    doubtFolders(this.#parts);
-    for (const name of names) {
-      const record = ring.find(name);
-      state.forget(name);
-      folder.changed.delete(name);
-      if (record !== undefined) ring.changed.set(name, record);
-    }
   }
 }

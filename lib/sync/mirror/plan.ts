@@ -27,7 +27,7 @@ import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import { databaseOf, isConflict } from "./database_logs.ts";
 
 /** The evidence that a change in the folder may be nobody's work: see `doubted_files.ts`. */
-export type Doubt = "copy" | "cut" | "rules";
+export type Doubt = "copy" | "cut" | "emptied" | "rules";
 
 /** One name in the three trees. All fields are observations. */
 export interface Entry {
@@ -114,26 +114,19 @@ export interface Plan {
   readonly ring: readonly RingStep[];
   readonly folder: readonly FolderStep[];
   readonly notes: readonly NoteStep[];
-  /** Files that are gone from the folder, and stay in the ring: all files are gone. */
-  readonly held: readonly string[];
   /** The databases whose files wait until they are closed. */
   readonly open: ReadonlySet<string>;
 }
 
-/** If at least this many files are gone, and none is left, their deletion counts as an accident. */
-export const heldMin = 10;
-
 /**
- * Plans the steps for some names. `leftCount` is the number of files that the folder still has, with all other names.
- * The names in `waiting` have changed, too, but get no steps yet. If the folder is a copy, the original has made the writes up to the stamp `copied`.
+ * Plans the steps for some names. The names in `waiting` have changed, too, but get no steps yet. If the folder is a copy, the original has made the writes up to the stamp `copied`.
  */
 export function planMirror(
   entries: Iterable<Entry>,
-  { leftCount, waiting = [], copied = "" }: {
-    leftCount: number;
+  { waiting = [], copied = "" }: {
     waiting?: readonly Entry[];
     copied?: Stamp;
-  },
+  } = {},
 ): Plan {
   const all = [...entries];
   const open = new Set<string>();
@@ -151,21 +144,15 @@ export function planMirror(
   const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(steps, ({ type }) => type) as {
     [Type in Step["type"]]?: Extract<Step, { type: Type }>[];
   };
-  // Files that are put under another name were moved, and are not gone.
-  const contents = new Set(put.map(({ sha256 }) => sha256));
-  const gone = remove.filter(({ sha256 }) => !contents.has(sha256));
-  const held = gone.length >= heldMin && leftCount === 0 ? gone : [];
-  const isHeld = new Set<Step>(held);
   const gets = withMoves(get, erase);
   const sources = new Set(gets.map(({ from }) => from));
   return {
     ring: [
       ...withOldNames(withMoves(put, remove), [...waiting, ...all]),
-      ...remove.filter((step) => !isHeld.has(step)),
+      ...remove,
     ],
     folder: [...gets, ...erase.filter((step) => !waits(step) || sources.has(step.name))],
     notes: note,
-    held: held.map(({ name }) => name),
     open,
   };
 }

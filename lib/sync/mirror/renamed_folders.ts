@@ -13,7 +13,8 @@ import { LocalError } from "../local_error.ts";
 import { shellWord } from "../words.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
 import { ownFolder } from "./local_tree.ts";
-import { type FolderStep, heldMin } from "./plan.ts";
+import { emptiedMin } from "./due_names.ts";
+import type { FolderStep } from "./plan.ts";
 
 /** The old and the new name of a folder. */
 export interface Renaming {
@@ -100,7 +101,7 @@ export function assertPlaceExists({ path, place, tree, ring, state, selection }:
   };
   let allGone: boolean | undefined;
   const areAllGone = () =>
-    allGone ??= state.fileCount >= heldMin &&
+    allGone ??= state.fileCount >= emptiedMin &&
       state.names().every((name) => ring.changed.get(name)?.deleted || selection.reasonForFile(name));
   const [, end] =
     ring.changed.entries().find(([name, record]) =>

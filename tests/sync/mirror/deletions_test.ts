@@ -50,7 +50,7 @@ testAsOwner("a folder that is empty or gone deletes nothing in the ring", async 
   owner.save({ "a/many": undefined, "b/many": undefined });
   await b.start(0);
   await mirrors.pass(30_000);
-  assertMatch(a.output, /All 20 files of \S+ were gone, and come back from the ring/);
+  assertMatch(a.output, /is suddenly empty, so 20 files stay as in the ring/);
   mirrors.assertTexts({ ...manyTexts("a/many", 20), ...manyTexts("b/many", 20) });
   // The disk of the folder is taken away, and comes back.
   Deno.renameSync(owner.path("b"), owner.path("away"));

@@ -7,7 +7,7 @@ import { withFacts } from "../../../lib/protocol/records/facts.ts";
 import { emptySha256, type FileRecord } from "../../../lib/ring/file_record.ts";
 import type { Series } from "../../../lib/ring/request.ts";
 import { Random } from "../../../lib/simulator/random.ts";
-import { type Entry, heldMin, type Plan, planMirror, type Step } from "../../../lib/sync/mirror/plan.ts";
+import { type Entry, type Plan, planMirror, type Step } from "../../../lib/sync/mirror/plan.ts";
 import { stampAt } from "../../storage/sample.ts";
 
 /** How many histories are played. */
@@ -17,7 +17,7 @@ const histories = 2000;
 const historiesToFindMax = 5000;
 
 /** Plans like `planMirror`, perhaps with a planted bug. */
-type Planner = (entries: readonly Entry[], left: { leftCount: number }) => Plan;
+type Planner = (entries: readonly Entry[]) => Plan;
 
 /** The ring: the newest record of each name, and every content that it has ever had. */
 class Ring {
@@ -78,7 +78,7 @@ class Folder {
       synced: this.state.get(name),
       remote: this.view.get(name),
     }));
-    const { ring, folder, notes } = this.plan(entries, { leftCount: this.files.size });
+    const { ring, folder, notes } = this.plan(entries);
     const steps = [...notes, ...ring, ...folder];
     const end = random === undefined ? steps.length : random.integer(steps.length + 1);
     for (const [index, step] of steps.slice(0, end).entries()) {
@@ -290,27 +290,26 @@ Deno.test("only a write of another mirror's series can have overlooked a folder'
       local: { sha256: "x", modified: 1 },
       synced: { sha256: "x", stamp: stampAt(2), series: own },
       remote: { name: "a", stamp: stampAt(3), sha256: "y", size: 1, contentType: "", modified: 2, more },
-    }], { leftCount: 1 });
+    }]);
     assertEquals(step?.type === "get" && step.keep === true, expected, more);
   }
 });
 
 /** Changes what the planner knows of each name. */
 function blind(change: (entry: Entry) => Entry): Planner {
-  return (entries, left) => planMirror(entries.map(change), left);
+  return (entries) => planMirror(entries.map(change));
 }
 
 /** Changes the steps that the planner has made. */
 function distort(change: (step: Step) => Step | undefined): Planner {
-  return (entries, left) => {
-    const { ring, folder, notes, held } = planMirror(entries, left);
+  return (entries) => {
+    const { ring, folder, notes } = planMirror(entries);
     const steps = [...ring, ...folder, ...notes].flatMap((step) => change(step) ?? []);
     return {
       open: new Set(),
       ring: steps.filter((step) => step.type === "put" || step.type === "remove"),
       folder: steps.filter((step) => step.type === "get" || step.type === "erase"),
       notes: steps.filter((step) => step.type === "note"),
-      held,
     };
   };
 }
@@ -354,20 +353,17 @@ for (const [bug, plan] of Object.entries(plantedBugs)) {
   });
 }
 
-Deno.test("a folder that has lost all files deletes nothing in the ring", () => {
-  const entries = Array.from({ length: heldMin }, (_, index): Entry => {
-    const [name, stamp, sha256] = [`${index}`, "1", "x"];
-    const remote = { name, stamp, sha256, size: 1, contentType: "" };
-    return { name, synced: { sha256, stamp }, remote };
-  });
-  const empty = planMirror(entries, { leftCount: 0 });
-  assertEquals([empty.ring.length, empty.held.length], [0, heldMin]);
-  const partial = planMirror(entries, { leftCount: 1 });
-  assertEquals([partial.ring.length, partial.held.length], [heldMin, 0]);
-  // All files were renamed: they are not gone.
-  const renamed = entries.map(({ name }) => ({ name: `new${name}`, local: { sha256: "x", modified: 1 } }));
-  const moved = planMirror([...entries, ...renamed], { leftCount: 0 });
-  assertEquals([moved.ring.length, moved.held.length], [2 * heldMin, 0]);
+Deno.test("a doubted name deletes nothing in the ring, unless its file was renamed", () => {
+  const remote = { name: "old", stamp: "1", sha256: "x", size: 1, contentType: "" };
+  const missing = { name: "old", synced: remote, remote };
+  const typesOf = (...entries: Entry[]) => {
+    const { ring, folder } = planMirror(entries);
+    return [...ring, ...folder].map(({ type }) => type);
+  };
+  assertEquals(typesOf(missing), ["remove"]);
+  assertEquals(typesOf({ ...missing, doubt: "emptied" }), ["get"]);
+  const renamed = { name: "new", local: { sha256: "x", modified: 1 } };
+  assertEquals(typesOf({ ...missing, doubt: "emptied" }, renamed), ["put", "remove"]);
 });
 
 Deno.test("a renamed file is moved in the other folders, and not downloaded", () => {
@@ -381,7 +377,7 @@ Deno.test("a renamed file is moved in the other folders, and not downloaded", ()
       remote: { ...old, stamp: "2", sha256: "", deleted: true },
     },
     { name: "new", remote: { name: "new", ...file, stamp: "2" } },
-  ], { leftCount: 1 });
+  ]);
   assertEquals(plan.folder.map((step) => [step.type, step.type === "get" && step.from]), [
     ["get", "old"],
     ["erase", false],
@@ -399,7 +395,7 @@ Deno.test("a renamed file has its old name in the plan, unless the ring can move
   ];
   for (const [entry, expected] of cases) {
     const renamed = { name: "new", local: { sha256: "x", modified: 1 } };
-    const plan = planMirror([renamed, { name: "old", synced: old, ...entry }], { leftCount: 1 });
+    const plan = planMirror([renamed, { name: "old", synced: old, ...entry }]);
     const [step] = plan.ring;
     assertEquals(step?.type === "put" && step.oldName, expected, JSON.stringify(entry));
   }
@@ -423,7 +419,7 @@ Deno.test("if only the executable bit differs, the side that has changed it wins
       local: { sha256: "x", modified: 1, isExecutable: here },
       synced: before === undefined ? undefined : { sha256: "x", stamp: "1", isExecutable: before },
       remote: { name: "a", stamp: "2", sha256: "x", size: 1, contentType: "", more },
-    }], { leftCount: 1 });
+    }]);
     const types = [...ring, ...folder, ...notes].map(({ type }) => type);
     assertEquals(types, [expected], `${[before, here, there]}`);
   }
@@ -434,6 +430,6 @@ Deno.test("an empty file does not win a conflict, even with the newer date", () 
     name: "a",
     local: { sha256: emptySha256, modified: 2 },
     remote: { name: "a", stamp: "1", sha256: "x", size: 1, contentType: "", modified: 1 },
-  }], { leftCount: 1 });
+  }]);
   assertEquals([ring, folder.map(({ type }) => type)], [[], ["get"]]);
 });
