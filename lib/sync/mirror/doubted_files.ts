@@ -17,7 +17,7 @@ import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.
 import { doubtFolders } from "./empty_folders.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import type { Doubt, Entry, FolderStep } from "./plan.ts";
-import { isSameFile } from "./state.ts";
+import { type FileFacts, isSameFile } from "./state.ts";
 
 /** The evidence of each doubt, as a sentence about the folder. */
 const evidence: Readonly<Record<Doubt, string>> = {
@@ -117,10 +117,15 @@ export class DoubtedFiles {
   }
 
   async #findDoubt(entry: Entry, content: Content | undefined): Promise<Doubt | undefined> {
+    const { folder, state } = this.#parts;
     const raised = this.#raised.get(entry.name);
-    if (raised === undefined || content === undefined) return raised;
-    const isShort = content.facts.size < (this.#parts.state.findFile(entry.name)?.facts.size ?? 0);
-    return isShort && await this.#mayBeCut(entry, content) ? "cut" : undefined;
+    if (content === undefined) return raised;
+    const before = state.findFile(entry.name)?.facts;
+    if (before === undefined || content.facts.size >= before.size) return undefined;
+    // A power failure comes before a start, so only the first scan can find its damage.
+    const isScanned = folder.changed.get(entry.name) === -Infinity;
+    if (isScanned && isDamaged(content.facts, { before, wasInterrupted: state.wasInterrupted })) return "cut";
+    return raised !== undefined && await this.#mayBeCut(entry, content) ? "cut" : undefined;
   }
 
   /** Whether a shorter file may be cut off: it is the start of the ring's file, or the ring's file has changed and cannot tell. */
@@ -164,4 +169,18 @@ export class DoubtedFiles {
     if (this.#raised.size > 0) return;
     state.noteFact("trusted", JSON.stringify(this.#seen));
   }
+}
+
+/**
+ * Whether a power failure has shortened a file, rather than a program that saved it. `before` are its facts in the state. A
+ * program can shorten a file and keep its date, too, but then the change time is a later one.
+ */
+export function isDamaged(
+  { size, modified, changed }: FileFacts,
+  { before, wasInterrupted }: { readonly before: FileFacts; readonly wasInterrupted: boolean },
+): boolean {
+  if (size >= before.size) return false;
+  // Dates in whole seconds can be the same for two saves.
+  const hasOldDate = modified === before.modified && (wasInterrupted || modified % 1000 !== 0);
+  return size === 0 ? wasInterrupted || hasOldDate : hasOldDate && changed <= before.changed;
 }

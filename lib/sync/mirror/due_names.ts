@@ -246,10 +246,7 @@ export class DueNames {
         return skipped;
       }
       const local = { sha256, modified: facts.modified, isExecutable };
-      // A power failure comes before a start, so only a scan can find its damage.
-      const isLost = synced !== undefined && folder.changed.get(name) === -Infinity &&
-        isDamaged(facts, { before: synced.facts, wasInterrupted: state.wasInterrupted });
-      return { type: "due", content, entry: { name, local, remote, synced: isLost ? undefined : last } };
+      return { type: "due", content, entry: { name, local, remote, synced: last } };
     }
     const entry = { name, synced: last, remote };
     // A folder has taken the place of the file, or only the case of its name has changed.
@@ -420,20 +417,6 @@ export class DueNames {
     const isLeft = (name: string) => !names.has(name) && !name.startsWith(".") && !this.#arrived.has(name);
     return lost.length >= emptiedMin && !this.#parts.state.names().some(isLeft);
   }
-}
-
-/**
- * Whether a power failure has shortened a file, rather than a program that saved it. `before` are its facts in the state. A
- * program can shorten a file and keep its date, too, but then the change time is a later one.
- */
-export function isDamaged(
-  { size, modified, changed }: FileFacts,
-  { before, wasInterrupted }: { readonly before: FileFacts; readonly wasInterrupted: boolean },
-): boolean {
-  if (size >= before.size) return false;
-  // Dates in whole seconds can be the same for two saves.
-  const hasOldDate = modified === before.modified && (wasInterrupted || modified % 1000 !== 0);
-  return size === 0 ? wasInterrupted || hasOldDate : hasOldDate && changed <= before.changed;
 }
 
 /** Limits the hashing of new files in one turn. Files that were found at different times do not wait for each other. */
