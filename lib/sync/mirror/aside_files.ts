@@ -1,5 +1,5 @@
 /**
- * The folder `.ring/replaced`: it keeps the files that have left a mirror without a proof (`proofs.ts`). Each day has a
+ * The folder `.ring/replaced`: it keeps the files that have left a mirror without a proof (`proofs.ts`), or in doubt. Each day has a
  * few folders there, such as `2026-12-19` and `2026-12-19 2`, and a later folder has the later copy of a name.
  *
  * A copy ends for three reasons only: it is 30 days old, its name gets a fourth copy, or the disk is short of room.
@@ -153,9 +153,7 @@ export class AsideFiles {
     return [
       ...line(
         added,
-        (files) =>
-          `The ring shows no version of ${files} that it has replaced or deleted, so ${folder} keeps a copy ` +
-          `for ${asideDays} days`,
+        (files) => `The mirror has replaced or deleted ${files}, and ${folder} keeps a copy for ${asideDays} days`,
       ),
       ...line(
         surplus,

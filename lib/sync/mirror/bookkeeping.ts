@@ -64,7 +64,7 @@ export class Bookkeeping {
   readonly contents = new KeptContents();
   /** The files of the ring that a rule leaves out although the user has not chosen that, and the reasons. */
   readonly leftInRing = new Map<string, string>();
-  /** The files from a backup that wait for the user, as they were deleted since (`lost_state.ts`). */
+  /** The files that wait for the user, as they may have been purged. */
   readonly undeleted = new Set<string>();
   /** The names that a transfer has, with their entries in the changes of both sides at its planning. */
   readonly #held = new Map<
@@ -86,6 +86,7 @@ export class Bookkeeping {
   /** Keeps a name from being planned until {@linkcode release}. */
   hold(name: string): void {
     const { folder, ring } = this.#parts;
+    this.undeleted.delete(name);
     this.#held.set(name, { changedAt: folder.changed.get(name), record: ring.changed.get(name) });
   }
 
@@ -189,6 +190,12 @@ export class Bookkeeping {
   postpone(name: string, error: unknown): void {
     if (error instanceof FileChangedError) this.planAgain(name);
     else this.#wait(name, this.#parts.notes.explain(name, error));
+  }
+
+  /** Lets a file wait for the user, as it may have been purged. */
+  withhold(name: string): void {
+    this.undeleted.add(name);
+    this.#wait(name, `${name} is not sent, as it was purged in the ring: delete it, or save it again to send it`);
   }
 
   /** Lets a file wait that cannot be saved or deleted in the folder. */

@@ -1,13 +1,20 @@
 /**
- * Finds the files that may be missing or cut off although nobody has deleted or changed them:
+ * Finds the changes in the folder that may be nobody's work. It only sets `Entry.doubt`: the planner has the one rule.
  *
- * - The folder is a copy, with its state. The copy may have ended early.
- * - `.ringignore` has changed. Files may have been removed while they were ignored, to make room.
+ * | doubt     | evidence                                              | names                                |
+ * | --------- | ----------------------------------------------------- | ------------------------------------ |
+ * | `noState` | the state is new                                      | all files that are there at first    |
+ * | `copy`    | the file of the state is not the one of the last run  | missing files                        |
+ * | `rules`   | `.ringignore` has changed                             | missing files                        |
+ * | `emptied` | all files are gone (`due_names.ts`)                   | missing files                        |
+ * | `cut`     | a copy or a power failure has left a part of a file   | that file                            |
  *
- * The state remembers these circumstances, and notes new ones only when the doubted files were dealt with.
+ * The state keeps the evidence until the doubted files were dealt with, so a restart finds the same doubts.
  */
 import { createHash } from "node:crypto";
+import type { RingClient } from "../../client/client.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { stampMillis } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
@@ -17,6 +24,7 @@ import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.
 import { doubtFolders } from "./empty_folders.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import type { Doubt, Entry, FolderStep } from "./plan.ts";
+import { findNewest, findPurge, findVersion } from "./ring_versions.ts";
 import { type FileFacts, isSameFile } from "./state.ts";
 
 /** The evidence of each doubt, as a sentence about the folder. */
@@ -24,6 +32,7 @@ const evidence: Readonly<Record<Doubt, string>> = {
   copy: "is a copy that may be incomplete",
   cut: "was not written to its end, as after a power failure or an incomplete copy",
   emptied: "is suddenly empty",
+  noState: "has no state from an earlier run",
   rules: `has new rules in ${ignoreFileName}`,
 };
 
@@ -45,6 +54,7 @@ export class DoubtedFiles {
   readonly #stateFile: string;
   /** The circumstances at the last call of {@linkcode collect}. */
   #seen: Circumstances;
+  #hasCollected = false;
 
   constructor(parts: MirrorParts, books: Bookkeeping) {
     this.#books = books;
@@ -89,6 +99,10 @@ export class DoubtedFiles {
     }
     if (isCopy) state.noteFact("copied", state.lastWrite());
     const isDoubted = isCopy || rules !== this.#seen.rules;
+    if (!this.#hasCollected && state.fact("restored") !== "") {
+      for (const name of folder.changed.keys()) if (state.find(name) === undefined) this.#raised.set(name, "noState");
+    }
+    this.#hasCollected = true;
     const doubt = isCopy ? "copy" : "rules";
     if (isDoubted) doubtFolders(this.#parts);
     for (const name of isDoubted ? folder.changed.keys() : []) {
@@ -106,19 +120,39 @@ export class DoubtedFiles {
     this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
   }
 
-  /** Adds the doubts to the entries for the planner. */
+  /** Adds the doubts to the entries for the planner, and the past of the doubted contents. */
   async mark(entries: readonly Entry[], contents: Contents): Promise<readonly Entry[]> {
     const marked: Entry[] = [];
     for (const entry of entries) {
       const doubt = await this.#findDoubt(entry, contents.get(entry.name));
       marked.push(doubt === undefined ? entry : { ...entry, doubt });
     }
-    return marked;
+    const differing = marked.filter(({ doubt, local, remote }) => doubt && local && local.sha256 !== remote?.sha256);
+    const act = async (client: RingClient, entry: Entry) => [entry, await this.#withPast(client, entry)] as const;
+    const found = new Map(await Array.fromAsync(this.#parts.remote.each(differing, { act })));
+    return marked.map((entry) => found.get(entry) ?? entry);
+  }
+
+  /** Looks for the content of a file among its versions, and for a later purge of its name. */
+  async #withPast(client: RingClient, entry: Entry): Promise<Entry> {
+    const { sha256, modified = 0 } = entry.local ?? {};
+    const name = this.#parts.ring.nameInRing(entry.name);
+    // `ring gc` may have dropped the tombstone.
+    const remote = entry.remote ?? await findNewest(client, name);
+    if (remote === undefined) return entry;
+    const isListed = entry.remote !== undefined || remote.deleted;
+    if (isListed && await findVersion(client, name, (one) => one.sha256 === sha256)) {
+      return { ...entry, remote, past: "had" };
+    }
+    const purge = await findPurge(client, name);
+    return purge === undefined || stampMillis(purge.stamp) < modified ? entry : { ...entry, past: "purged" };
   }
 
   async #findDoubt(entry: Entry, content: Content | undefined): Promise<Doubt | undefined> {
     const { folder, state } = this.#parts;
     const raised = this.#raised.get(entry.name);
+    // The first upload of a file ends this doubt, also if the file is saved or deleted meanwhile.
+    if (raised === "noState") return entry.synced === undefined ? raised : undefined;
     if (content === undefined) return raised;
     const before = state.findFile(entry.name)?.facts;
     if (before === undefined || content.facts.size >= before.size) return undefined;
@@ -166,8 +200,9 @@ export class DoubtedFiles {
   settle(): void {
     const { folder, state } = this.#parts;
     for (const name of this.#raised.keys()) if (!folder.changed.has(name)) this.#raised.delete(name);
-    if (this.#raised.size > 0) return;
-    state.noteFact("trusted", JSON.stringify(this.#seen));
+    const left = new Set(this.#raised.values());
+    if (!left.delete("noState")) state.noteFact("restored", "");
+    if (left.size === 0) state.noteFact("trusted", JSON.stringify(this.#seen));
   }
 }
 

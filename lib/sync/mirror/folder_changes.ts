@@ -107,7 +107,9 @@ export class FolderChanges {
     };
     using _ = remote.keepConnection();
     const prove = (steps: readonly FolderStep[]) => {
-      const names = steps.map(({ name }) => name).filter((name) => contents.has(name) && tree.findFacts(name));
+      const names = steps.filter(({ name, doubt }) => !doubt && contents.has(name) && tree.findFacts(name)).map((
+        { name },
+      ) => name);
       return findProven(names, { contents, parts: this.#parts });
     };
     const erase = async (steps: readonly Erase[], { isAlone }: { isAlone: boolean }) => {

@@ -3,25 +3,18 @@
  *
  * 1. If the folder itself is gone, perhaps with its disk, the mirror waits until it is back with its state.
  * 2. Otherwise a backup was restored, or `.ring` was deleted. The mirror begins a new state, for the same place and ring.
- * 3. Until both sides are equal again, a file with the content of an older version counts as that version. So it gets the
- *    newer content, and does not take the ring back.
- * 4. A file that is older than a purge of its name is neither sent nor deleted: it may be the purged one, or a save that
- *    the ring never had.
+ *    Without the old one, all files are doubted (`doubted_files.ts`).
  */
 import { DatabaseSync } from "node:sqlite";
-import type { RingClient } from "../../client/client.ts";
-import { stampMillis } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { realPath } from "../../system/files.ts";
 import { WatchedTree } from "../folder/watched_tree.ts";
 import { exists } from "../folder/write_file.ts";
 import { LocalError } from "../local_error.ts";
-import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
+import type { MirrorParts } from "./bookkeeping.ts";
 import { makeOwnFolder } from "./folder_writer.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import { type MirroredPlace, notePlace, placeIn } from "./mirrored_place.ts";
-import { type Entry, isExecutable } from "./plan.ts";
-import { findNewest, findPurge, findVersion } from "./ring_versions.ts";
 import { dropForeignLog, Seal } from "./seal.ts";
 import { MirrorState } from "./state.ts";
 
@@ -172,54 +165,4 @@ function beginState(folder: string, { place, servers, ignored }: Belonging): voi
   } finally {
     state.close();
   }
-}
-
-/**
- * The entries for the planner. After the loss of the state, the versions of the ring tell what both sides had last. Leaves
- * out the files that may have been purged, and postpones them.
- */
-export async function withOlderVersions(
-  entries: readonly Entry[],
-  { parts: { remote, state, ring, folder }, books }: { parts: MirrorParts; books: Bookkeeping },
-): Promise<readonly Entry[]> {
-  if (state.fact("restored") === "") return entries;
-  const unknown = entries.filter(({ local, synced, remote }) =>
-    synced === undefined && local?.sha256 !== remote?.sha256
-  );
-  const act = async (client: RingClient, entry: Entry) => {
-    const item = ring.nameInRing(entry.name);
-    // A file with an event was saved after the backup was restored.
-    const isScanned = folder.changed.get(entry.name) === -Infinity;
-    return [entry, await withOlderVersion(client, entry, { item, isScanned })] as const;
-  };
-  const found = new Map(await Array.fromAsync(remote.each(unknown, { act })));
-  return entries.flatMap((entry) => {
-    const known = found.get(entry) ?? entry;
-    books.undeleted.delete(entry.name);
-    if (typeof known !== "string") return known;
-    books.undeleted.add(entry.name);
-    const text = `${entry.name} is not sent, as it was ${known} in the ring: delete it, or save it again to send it`;
-    books.postpone(entry.name, new LocalError(text));
-    return [];
-  });
-}
-
-/** Adds the version of the ring that has the content of a local file, or finds a later purge of the file. `item` is its name in the ring. */
-async function withOlderVersion(
-  client: RingClient,
-  entry: Entry,
-  { item, isScanned }: { item: string; isScanned: boolean },
-): Promise<Entry | "purged"> {
-  const { local } = entry;
-  if (local === undefined) return entry;
-  const { sha256 } = local;
-  // `ring gc` may have dropped the tombstone.
-  const newest = entry.remote ?? await findNewest(client, item);
-  const remote = entry.remote ?? (newest?.deleted ? newest : undefined);
-  const version = remote && await findVersion(client, item, (one) => one.sha256 === sha256);
-  if (version !== undefined) {
-    return { ...entry, remote, synced: { sha256, stamp: version.stamp, isExecutable: isExecutable(version) } };
-  }
-  const purge = isScanned ? await findPurge(client, item) : undefined;
-  return purge === undefined || stampMillis(purge.stamp) < local.modified ? entry : "purged";
 }

@@ -23,7 +23,6 @@ import { type Due, DueNames } from "./due_names.ts";
 import { prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
 import { FolderChanges } from "./folder_changes.ts";
 import { LastingDeletions } from "./lasting_deletions.ts";
-import { withOlderVersions } from "./lost_state.ts";
 import { type Plan, planMirror } from "./plan.ts";
 import { closeLost, noteMissingFiles, noteMissingPlaces, notePlacePrivacy, tellPublished } from "./private_folders.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
@@ -149,8 +148,7 @@ export class Mirror {
 
   /** Plans the due names. Returns their entries as the planner has seen them. */
   async #plan({ waiting, ...due }: Due): Promise<Planned> {
-    const known = await withOlderVersions(due.entries, { parts: this.#parts, books: this.#books });
-    const checked = await withAncestry(await this.#doubted.mark(known, due.contents), this.#parts);
+    const checked = await withAncestry(await this.#doubted.mark(due.entries, due.contents), this.#parts);
     const entries = checked.map((entry) =>
       entry.remote && findOpenLogs(entry.name, this.#parts).length > 0 ? { ...entry, isOpen: true } : entry
     );
@@ -220,7 +218,6 @@ export class Mirror {
       this.#hasWorked = false;
     }
     if (stuck.size === 0) writer.dropParts();
-    if (undeleted.size === 0) state.noteFact("restored", "");
     // The next start has to list the ring again to find the files that are left there.
     state.noteFact("digest", this.#books.leftInRing.size + undeleted.size === 0 ? ring.digest : "");
     if (ring.connection !== undefined) this.#tellEqual([...stuck.keys()]);
@@ -275,7 +272,10 @@ export class Mirror {
       this.#books.noteEqual(name, record, content && { ...content, isOwn });
       if (isNew) this.#books.shareBlocks(name, content);
     }
-    const planned = new Set([...plan.ring, ...plan.folder, ...plan.notes].map(({ name }) => name));
+    const planned = new Set(
+      [...plan.ring, ...plan.folder, ...plan.notes].map(({ name }) => name).concat(plan.withheld),
+    );
+    for (const name of plan.withheld) this.#books.withhold(name);
     for (const { name, remote } of entries) {
       if (!planned.has(name) && !plan.open.has(databaseOf(name))) {
         this.#settle(name, { content: contents.get(name), stamp: remote?.stamp });

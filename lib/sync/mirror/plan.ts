@@ -27,7 +27,7 @@ import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import { databaseOf, isConflict } from "./database_logs.ts";
 
 /** The evidence that a change in the folder may be nobody's work: see `doubted_files.ts`. */
-export type Doubt = "copy" | "cut" | "emptied" | "rules";
+export type Doubt = "copy" | "cut" | "emptied" | "noState" | "rules";
 
 /** One name in the three trees. All fields are observations. */
 export interface Entry {
@@ -47,6 +47,8 @@ export interface Entry {
   /** Whether the name belongs to a database that a program on this machine has open (`database_logs.ts`). */
   readonly isOpen?: boolean;
   readonly doubt?: Doubt | undefined;
+  /** Only with a doubt: the ring has had the content of the file under this name, or has purged the name after its date. */
+  readonly past?: "had" | "purged";
 }
 
 /** A step that changes the ring. */
@@ -82,7 +84,10 @@ export type RingStep =
 
 /** A step that changes the folder, if the folder still has the content `sha256` at `name`; or no file, if that is absent. */
 export type FolderStep =
-  & { /** Present if a doubt has decided the step. */ readonly doubt?: Doubt }
+  & {
+    /** Present if a doubt has decided the step. Unless there is a conflict copy, the file of the folder is set aside. */ readonly doubt?:
+      Doubt;
+  }
   & ({
     readonly type: "get";
     readonly name: string;
@@ -114,6 +119,8 @@ export interface Plan {
   readonly ring: readonly RingStep[];
   readonly folder: readonly FolderStep[];
   readonly notes: readonly NoteStep[];
+  /** The files that wait for the user: each may be a purged one, or a save that the ring has never had. */
+  readonly withheld: readonly string[];
   /** The databases whose files wait until they are closed. */
   readonly open: ReadonlySet<string>;
 }
@@ -131,7 +138,10 @@ export function planMirror(
   const all = [...entries];
   const open = new Set<string>();
   const waits = ({ name }: Step) => open.has(databaseOf(name));
-  const decided = all.map((entry) => ({ entry, step: decideStep(entry, copied) }));
+  const decided = all.filter(({ past }) => past !== "purged").map((entry) => ({
+    entry,
+    step: decideStep(entry, copied),
+  }));
   const sent = new Set(
     decided.flatMap(({ entry, step }) => step?.type === "put" && entry.doubt !== "cut" ? step.sha256 : []),
   );
@@ -153,6 +163,7 @@ export function planMirror(
     ],
     folder: [...gets, ...erase.filter((step) => !waits(step) || sources.has(step.name))],
     notes: note,
+    withheld: all.filter(({ past }) => past === "purged").map(({ name }) => name),
     open,
   };
 }
@@ -224,6 +235,9 @@ function withDoubt(step: Step | undefined, entry: Entry): Step | undefined {
   const { name, doubt, local, remote } = entry;
   if (doubt === undefined || step === undefined || remote === undefined || local?.sha256 === remote.sha256) return step;
   if (step.type === "remove") return { type: "get", name, record: remote, doubt };
+  if (local !== undefined && entry.past === "had") {
+    return { type: remote.deleted ? "erase" : "get", name, sha256: local.sha256, record: remote, doubt };
+  }
   if (step.type !== "put" || remote.deleted) return step;
   const decided = decideConflict(step, { entry, there: remote });
   return decided.type === "get" ? { ...decided, doubt } : decided;

@@ -77,7 +77,7 @@ type FactName =
   | "trusted"
   /** The stamp of the last write that the original had made when this folder was copied from it. */
   | "copied"
-  /** Whether files from a backup are being compared with the versions of the ring: see `lost_state.ts`. */
+  /** Whether the files that the state lacks are doubted: see `doubted_files.ts`. */
   | "restored";
 
 /** Whether a file is unchanged. */

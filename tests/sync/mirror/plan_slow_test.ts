@@ -7,6 +7,7 @@ import { withFacts } from "../../../lib/protocol/records/facts.ts";
 import { emptySha256, type FileRecord } from "../../../lib/ring/file_record.ts";
 import type { Series } from "../../../lib/ring/request.ts";
 import { Random } from "../../../lib/simulator/random.ts";
+import { isConflict } from "../../../lib/sync/mirror/database_logs.ts";
 import { type Entry, type Plan, planMirror, type Step } from "../../../lib/sync/mirror/plan.ts";
 import { stampAt } from "../../storage/sample.ts";
 
@@ -307,6 +308,7 @@ function distort(change: (step: Step) => Step | undefined): Planner {
     const steps = [...ring, ...folder, ...notes].flatMap((step) => change(step) ?? []);
     return {
       open: new Set(),
+      withheld: [],
       ring: steps.filter((step) => step.type === "put" || step.type === "remove"),
       folder: steps.filter((step) => step.type === "get" || step.type === "erase"),
       notes: steps.filter((step) => step.type === "note"),
@@ -364,6 +366,30 @@ Deno.test("a doubted name deletes nothing in the ring, unless its file was renam
   assertEquals(typesOf({ ...missing, doubt: "emptied" }), ["get"]);
   const renamed = { name: "new", local: { sha256: "x", modified: 1 } };
   assertEquals(typesOf({ ...missing, doubt: "emptied" }, renamed), ["put", "remove"]);
+});
+
+Deno.test("a doubted content loses if the ring has had it, and any other is a conflict", () => {
+  const remote = { name: "a", stamp: "1", sha256: "x", size: 1, contentType: "", modified: 1 };
+  const deleted = { ...remote, sha256: "", deleted: true } as const;
+  const cases: readonly (readonly [Partial<Entry>, string])[] = [
+    [{ synced: remote }, "put"],
+    [{ doubt: "noState", past: "had" }, "get"],
+    [{ doubt: "noState", past: "had", remote: deleted }, "erase"],
+    [{ doubt: "noState", past: "purged", remote: deleted }, "withheld"],
+    [{ doubt: "noState", remote: deleted }, "put"],
+    [{ doubt: "noState" }, "put in a conflict"],
+    [{ doubt: "cut", synced: remote }, "get in a conflict"],
+  ];
+  for (const [entry, expected] of cases) {
+    const { ring, folder, withheld } = planMirror([{
+      name: "a",
+      local: { sha256: "y", modified: 2 },
+      remote,
+      ...entry,
+    }]);
+    const steps = [...ring, ...folder].map((step) => step.type + (isConflict(step) ? " in a conflict" : ""));
+    assertEquals([...steps, ...withheld.map(() => "withheld")], [expected], JSON.stringify(entry));
+  }
 });
 
 Deno.test("a renamed file is moved in the other folders, and not downloaded", () => {
