@@ -282,6 +282,7 @@ export const quickFiles = {
   "sync/folder/watched_folder_test.ts": () => import("./sync/folder/watched_folder_test.ts"),
   "sync/mirror/aside_files_test.ts": () => import("./sync/mirror/aside_files_test.ts"),
   "sync/mirror/deletions_test.ts": () => import("./sync/mirror/deletions_test.ts"),
+  "sync/mirror/first_start_test.ts": () => import("./sync/mirror/first_start_test.ts"),
   "sync/mirror/folder_writer_test.ts": () => import("./sync/mirror/folder_writer_test.ts"),
   "sync/mirror/kept_contents_test.ts": () => import("./sync/mirror/kept_contents_test.ts"),
   "sync/mirror/known_servers_test.ts": () => import("./sync/mirror/known_servers_test.ts"),

@@ -63,6 +63,8 @@ export class DoubtedFiles {
     const { ino, birthtime } = ifFound(() => Deno.statSync(MirroredFolder.statePath(tree.root))) ?? {};
     // FAT has other inodes after each mount.
     this.#stateFile = `${tree.traits.keepsModes ? ino : ""} ${birthtime?.getTime()}`;
+    const isFirst = state.fact("trusted") + state.fact("restored") === "" && state.fileCount === 0;
+    if (isFirst) state.noteFact("restored", "first");
     if (state.fact("trusted") === "") state.noteFact("trusted", JSON.stringify(this.#guess()));
     this.#seen = JSON.parse(state.fact("trusted"));
   }
@@ -99,9 +101,7 @@ export class DoubtedFiles {
     }
     if (isCopy) state.noteFact("copied", state.lastWrite());
     const isDoubted = isCopy || rules !== this.#seen.rules;
-    if (!this.#hasCollected && state.fact("restored") !== "") {
-      for (const name of folder.changed.keys()) if (state.find(name) === undefined) this.#raised.set(name, "noState");
-    }
+    if (!this.#hasCollected) this.#doubtUnknown();
     this.#hasCollected = true;
     const doubt = isCopy ? "copy" : "rules";
     if (isDoubted) doubtFolders(this.#parts);
@@ -120,6 +120,16 @@ export class DoubtedFiles {
     this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
   }
 
+  /** Doubts the files that a new state lacks. A first start fills a folder of the ring without files, whatever it has had. */
+  #doubtUnknown(): void {
+    const { folder, ring, state } = this.#parts;
+    if (state.fact("restored") === "first") {
+      state.noteFact("restored", ring.changed.values().every(({ deleted }) => deleted) ? "filling" : "true");
+    }
+    if (state.fact("restored") === "") return;
+    for (const name of folder.changed.keys()) if (state.find(name) === undefined) this.#raised.set(name, "noState");
+  }
+
   /** Adds the doubts to the entries for the planner, and the past of the doubted contents. */
   async mark(entries: readonly Entry[], contents: Contents): Promise<readonly Entry[]> {
     const marked: Entry[] = [];
@@ -136,12 +146,13 @@ export class DoubtedFiles {
   /** Looks for the content of a file among its versions, and for a later purge of its name. */
   async #withPast(client: RingClient, entry: Entry): Promise<Entry> {
     const { sha256, modified = 0 } = entry.local ?? {};
-    const name = this.#parts.ring.nameInRing(entry.name);
+    const { ring, state } = this.#parts;
+    const name = ring.nameInRing(entry.name);
     // `ring gc` may have dropped the tombstone.
     const remote = entry.remote ?? await findNewest(client, name);
     if (remote === undefined) return entry;
-    const isListed = entry.remote !== undefined || remote.deleted;
-    if (isListed && await findVersion(client, name, (one) => one.sha256 === sha256)) {
+    const mayLose = remote.deleted ? state.fact("restored") !== "filling" : entry.remote !== undefined;
+    if (mayLose && await findVersion(client, name, (one) => one.sha256 === sha256)) {
       return { ...entry, remote, past: "had" };
     }
     const purge = await findPurge(client, name);

@@ -77,7 +77,7 @@ type FactName =
   | "trusted"
   /** The stamp of the last write that the original had made when this folder was copied from it. */
   | "copied"
-  /** Whether the files that the state lacks are doubted: see `doubted_files.ts`. */
+  /** Unless empty, the files that the state lacks are doubted: "first", "filling" or "true". See `doubted_files.ts`. */
   | "restored";
 
 /** Whether a file is unchanged. */

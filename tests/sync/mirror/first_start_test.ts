@@ -1,0 +1,42 @@
+/** A first start with an old copy takes nothing back in the ring. */
+import { assertEquals, assertMatch } from "@std/assert";
+import { cpSync } from "node:fs";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { asideTexts, folderTexts } from "./folder_texts.ts";
+
+/** Mirrors these files from the folder `a`, and copies them to `old`, without the state. */
+async function mirrorAndCopy(owner: Owner, texts: Readonly<Record<string, string>>): Promise<void> {
+  for (const [name, text] of Object.entries(texts)) owner.save({ [`a/${name}`]: text });
+  cpSync(owner.path("a"), owner.path("old"), { recursive: true, preserveTimestamps: true });
+  await owner.mirrorOnce("~/a --to docs/");
+}
+
+for (const hasTombstones of [true, false]) {
+  testAsOwner(`an old copy brings nothing back ${hasTombstones ? "before" : "after"} ring gc`, async (owner) => {
+    await mirrorAndCopy(owner, { changed: "old", deleted: "deleted", moved: "moved", purged: "password" });
+    await owner.send({ method: "PUT", target: "/docs/changed", body: "newer" });
+    for (const line of ["delete docs/deleted", "purge docs/purged"]) {
+      await owner.run(line);
+    }
+    await owner.send({ method: "MOVE", target: "/docs/moved", headers: { Destination: "/docs/there" } });
+    if (!hasTombstones) await owner.run("gc");
+    // A copy may give its files new dates.
+    owner.save({ "old/changed": "old", "old/own": "own" });
+    const output = await owner.mirrorOnce("~/old --to docs/");
+    assertMatch(output, /has no state from an earlier run, so 3 files stay as in the ring/);
+    assertEquals(await owner.names(), ["docs/changed", "docs/own", "docs/there"]);
+    assertEquals(folderTexts(owner, "old"), { changed: "newer", own: "own", purged: "password", there: "moved" });
+    assertEquals(asideTexts(owner.path("old")), ["changed: old", "deleted: deleted"]);
+    // The purged file waits also after a restart. A file that is copied back now is a save.
+    owner.save({ "old/deleted": "deleted" });
+    assertMatch(await owner.mirrorOnce("~/old"), /purged is not sent, as it was purged/);
+    assertEquals(await owner.names(), ["docs/changed", "docs/deleted", "docs/own", "docs/there"]);
+  });
+}
+
+testAsOwner("a folder of the ring without files gets all of an old copy, except what was purged", async (owner) => {
+  await mirrorAndCopy(owner, { deleted: "deleted", purged: "password" });
+  for (const line of ["delete docs/deleted", "purge docs/purged"]) await owner.run(line);
+  assertMatch(await owner.mirrorOnce("~/old --to docs/"), /purged is not sent, as it was purged/);
+  assertEquals(await owner.names(), ["docs/deleted"]);
+});
