@@ -19,7 +19,7 @@ import { askEach, findPurge, listVersions } from "./ring_versions.ts";
 /** An entry whose local file differs from the ring's record. */
 type Contested = Entry & { readonly local: object; readonly remote: FileRecord };
 
-/** Corrects the entries whose history is not the one that the state has. */
+/** Adds to the entries what the versions tell, where the three trees do not suffice. */
 export async function withAncestry(
   entries: readonly Entry[],
   { remote, ring }: Pick<MirrorParts, "remote" | "ring">,
@@ -55,14 +55,13 @@ async function checkVersions(client: RingClient, entry: Contested): Promise<Entr
   const { local, synced, remote } = entry;
   const versions = await listVersions(client, remote.name);
   // A key that gets no versions may not write the file. So it could not send the winner of a conflict.
-  if (versions === undefined) return { ...entry, local: { ...local, modified: -Infinity } };
+  if (versions === undefined) return { ...entry, isReadOnly: true };
   if (synced?.sha256 !== local.sha256 || local.sha256 === emptySha256) return entry;
   const later = versions.filter(({ stamp }) => stamp > synced.stamp);
   const isKept = versions.some(({ deleted, sha256 }) => !deleted && sha256 === local.sha256);
   if (isKept && !isOverlooked(entry)) return entry;
   // A new mirror does not know earlier deletions, and so seems to overlook the write that they have deleted.
-  const { series: _, ...withoutSeries } = synced;
-  const ended = { ...entry, synced: withoutSeries };
+  const ended: Entry = { ...entry, descent: "deleted" };
   const purge = await findPurge(client, remote.name);
   if (purge !== undefined && purge.stamp > synced.stamp) return ended;
   const isDeleted = later.some((one) => one.deleted && !isOverlooked({ ...entry, remote: one }));
@@ -71,7 +70,7 @@ async function checkVersions(client: RingClient, entry: Contested): Promise<Entr
   const hasOlder = versions.length < thinnedTo && versions.some(({ stamp }) => stamp < synced.stamp);
   const isUnknown = hasOlder ||
     (!remote.deleted && await isComplete(client, { name: remote.name, since: synced.stamp }));
-  return isUnknown ? { ...entry, synced: undefined } : isDeleted ? ended : entry;
+  return isUnknown ? { ...entry, descent: "unrelated" } : isDeleted ? ended : entry;
 }
 
 /** Whether the ring has dropped no version of a file since a stamp. It tells that only to a client with the secret. */

@@ -46,6 +46,13 @@ export interface Entry {
   readonly remote?: FileRecord | undefined;
   /** Whether the name belongs to a database that a program on this machine has open (`database_logs.ts`). */
   readonly isOpen?: boolean;
+  /** Whether the key of the mirror may only read the file. */
+  readonly isReadOnly?: true;
+  /**
+   * The result of a look at the versions of `remote` (`ancestry.ts`): its history lacks `synced`, or somebody has deleted `synced`
+   * in between, knowing it.
+   */
+  readonly descent?: "unrelated" | "deleted";
   readonly doubt?: Doubt | undefined;
   /** Only with a doubt: the ring has had the content of the file under this name, or has purged the name after its date. */
   readonly past?: "had" | "purged";
@@ -175,7 +182,8 @@ function needsClosed(step: Step): boolean {
 
 /** Decides about one name; `undefined` if there is nothing to do. */
 function decideStep(entry: Entry, copied: Stamp): Step | undefined {
-  const { name, local, synced, remote } = entry;
+  const { name, local, remote } = entry;
+  const synced = entry.descent === "unrelated" ? undefined : entry.synced;
   const series = nextSeries(entry, copied);
   const here = local?.sha256;
   const there = remote === undefined || remote.deleted ? undefined : remote;
@@ -225,7 +233,7 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
 /** Decides between the content of `put` and the file of the ring. */
 function decideConflict(put: Put, { entry, there }: { entry: Entry; there: FileRecord }): Put | Get {
   const { name, sha256 } = put;
-  const mayWin = sha256 !== emptySha256 && entry.doubt !== "cut";
+  const mayWin = sha256 !== emptySha256 && entry.doubt !== "cut" && !entry.isReadOnly;
   const isNewer = (entry.local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
   return mayWin && isNewer ? { ...put, loser: there } : { type: "get", name, sha256, record: there, keep: true };
 }
@@ -256,8 +264,8 @@ function nextSeries({ local, synced, remote }: Entry, copied: Stamp): Series {
 }
 
 /** Whether another mirror has replaced or deleted this folder's write without having received it. */
-export function isOverlooked({ synced, remote }: Entry): boolean {
-  if (synced?.series === undefined || remote === undefined) return false;
+export function isOverlooked({ synced, remote, descent }: Entry): boolean {
+  if (synced?.series === undefined || remote === undefined || descent === "deleted") return false;
   const series = seriesOf(remote);
   if (series === undefined || remote.stamp <= synced.stamp) return false;
   // A folder that is restored from a backup, or copied, finds later writes of its own series.
