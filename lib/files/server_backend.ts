@@ -2,6 +2,7 @@
 import type { PartUploads } from "../bucket/part_uploads.ts";
 import type { Activity } from "../load/activity.ts";
 import type { FileRecord } from "../ring/file_record.ts";
+import type { Health } from "../ring/health_answer.ts";
 import type {
   FileAnswer,
   HistoryRequest,
@@ -175,6 +176,8 @@ export interface Backend extends FileBackend {
   publish(list: string): Promise<FileAnswer>;
   /** The ring as this server sees it. */
   status(): StatusAnswer;
+  /** Asks all live members, unless that was done at most `ageMsMax` ago. Only for clients that may write all files. */
+  health?(options?: { readonly ageMsMax?: number }): Promise<Health>;
   /** Forgets a member that is gone for good; `text` is its address, or the first digits of its id. */
   forget(text: string): MemberAnswer;
   /** Asks the live member at this address to leave the ring, and to stop. */

@@ -1,188 +1,114 @@
 /**
- * News: events that users should know about without looking at the page. A server has stopped or returned, a disk is
- * full, or a certificate expires soon. The servers send news to a webhook (`lib/server/news/notifier.ts`), and the page
- * shows them as notifications.
+ * News: decides when a problem (`health.ts`) is sent to a webhook, or shown as a notification of the page.
  *
- * The current state of the servers is compared with the last reported one. A change is reported only after it has
- * lasted for some time. So a quick restart is not reported, and servers that stop one after the other are reported in
- * one message.
+ * A problem is sent once, when it has lasted for some time. So a restart sends nothing, and servers that stop one after
+ * the other share a message.
  */
-import { type Member, stateOf } from "./members.ts";
-import { commonSince, describeFull, describeSilent, nameAll, type Named, type State } from "./state.ts";
+import type { Health, Problem, ProblemKind } from "../ring/health_answer.ts";
+import { stateOfProblem } from "./problems.ts";
+import type { State } from "./state.ts";
 
-/** The states that were reported and have not ended, by the ids of the servers. */
-export type Told = Readonly<Record<string, "gone" | "full">>;
+/** The problems that were sent and have not ended, by their keys. `at` is the date of the message. */
+export type Told = Readonly<Record<string, Pick<Problem, "kind" | "server" | "id"> & { readonly at: number }>>;
 
-interface News {
-  /** All servers that are gone, if at least one of them was not reported yet. */
-  gone: readonly Named[];
-  back: readonly Named[];
-  /** All servers that are full, if at least one of them was not reported yet. */
-  full: readonly Named[];
-  live: readonly Named[];
-}
+/** The unit of all waits, in milliseconds. A restart of the program takes less time. */
+export const settleMsDefault = 30_000;
 
-/** How long a change must last before it is reported, in milliseconds. A restart takes less time. */
-const settleMsDefault = 30_000;
+/** How many units a problem must last before it is sent, if that is not one. A reboot takes less than ten. */
+const lastingTimes: Readonly<Record<string, number>> = {
+  left: 10,
+  copies: 10,
+  apart: 10,
+  certificate: 10,
+  mirror: 60,
+  behind: 120,
+  unknown: 2880,
+} satisfies { [Kind in ProblemKind]?: number };
 
-/** The longest wait for further changes before news are reported, as a multiple of `settleMs`. */
-const settleTimesMax = 3;
+/** How many units a problem must be over before it counts as a new one, if that is not one. */
+const overTimes: Readonly<Record<string, number>> = { full: 120, certificate: 120 };
 
-/** How long a disk must have room before the next report that it is full, as a multiple of `settleMs`. */
-const roomTimes = 120;
+/** How many units a message waits at most for further news. */
+const delayTimesMax = 2;
 
-/**
- * A certificate should be renewed this long before its end, in milliseconds. If it is valid for a short time only, it
- * should be renewed before the last quarter of this time.
- */
-const endingMs = 10 * 86_400_000;
-const endingLife = 1 / 4;
+/** A problem that has become worse is sent again after so many milliseconds. */
+const repeatMs = 86_400_000;
 
-/** The most servers that a message names: messages have a length limit. */
-const namesMax = 20;
+/** Follows the problems of one ring. */
+export class ProblemNews {
+  /** When to look again, by the clock `now`, even if nothing seems to have changed. */
+  dueAt = Infinity;
+  readonly #settleMs: number;
+  /** When each problem was first seen, and when each of those that were sent was first missed. */
+  #seen = new Map<string, number>();
+  #over = new Map<string, number>();
 
-/** Watches the members of a ring. */
-export class NewsWatch {
-  #servers: Map<string, { name: string; condition: "live" | "gone" | "full"; from: number; isDated: boolean }> =
-    new Map();
-  #settleMs;
-
-  constructor({ settleMs = settleMsDefault }: { settleMs?: number } = {}) {
+  constructor({ settleMs = settleMsDefault }: { readonly settleMs?: number } = {}) {
     this.#settleMs = settleMs;
   }
 
-  /**
-   * Handles the current list of members.
-   *
-   * @param now in milliseconds of a monotonic clock
-   */
-  observe(members: readonly (Pick<Member, "id" | "status" | "full"> & { name: string })[], now: number): void {
-    const known = this.#servers;
-    this.#servers = new Map();
-    for (const member of members) {
-      const { id, name } = member;
-      const condition = conditionOf(member) ?? known.get(id)?.condition;
-      if (condition === undefined || condition === "left") continue;
-      const before = known.get(id);
-      // The first list does not tell since when a server has been gone.
-      this.#servers.set(
-        id,
-        before?.condition === condition
-          ? { ...before, name }
-          : { name, condition, from: now, isDated: before !== undefined },
-      );
-    }
+  /** Forgets what was seen. Call this for any time without looks. */
+  reset(): void {
+    this.#seen.clear();
+    this.#over.clear();
   }
 
-  /** The current states, as if they had been reported already. */
-  get current(): { [k: string]: "full" | "gone" } {
-    return Object.fromEntries(
-      [...this.#servers].flatMap(([id, { condition }]) => condition === "live" ? [] : [[id, condition]]),
+  /**
+   * Returns the news, and what has been sent after them. Returns the same object `told` if nothing has changed.
+   *
+   * @param clocks in milliseconds: a monotonic clock, and since 1970
+   */
+  look(health: Health, told: Told, { now, date }: { now: number; date: number }): { states: State[]; told: Told } {
+    const { problems } = health;
+    // A server that is gone cannot say that its problems go on.
+    const gone = new Set(problems.filter(isGone).map(({ server }) => server));
+    const over = Object.entries(told).filter(([key, { server }]) =>
+      !problems.some((problem) => problem.key === key) && !gone.has(server)
     );
-  }
+    this.#seen = new Map(problems.map(({ key }) => [key, this.#seen.get(key) ?? now]));
+    this.#over = new Map(over.map(([key]) => [key, this.#over.get(key) ?? now]));
 
-  /**
-   * Returns the news, if there are any, and the states that have been reported after them. Returns the same object
-   * `told` if nothing has changed.
-   *
-   * @param clocks as for `observe`, and in milliseconds since 1970
-   */
-  look(told: Told, { now, date }: { now: number; date: number }): { news?: News; told: Told } {
-    const next: Record<string, "gone" | "full"> = {};
-    const changed = new Set();
-    let [youngest, oldest] = [Infinity, 0];
-    for (const [id, { condition, from }] of this.#servers) {
-      const before = told[id] ?? "live";
-      const ageMs = now - from;
-      const isQuiet = condition === "live" && before === "full";
-      if (condition === before || isQuiet) {
-        const isOver = isQuiet && ageMs >= roomTimes * this.#settleMs;
-        if (before !== "live" && !isOver) next[id] = before;
-        continue;
-      }
-      [youngest, oldest] = [Math.min(youngest, ageMs), Math.max(oldest, ageMs)];
-      if (ageMs >= this.#settleMs) changed.add(id);
-      const after = ageMs >= this.#settleMs ? condition : before;
-      if (after !== "live") next[id] = after;
-    }
-    if (changed.size === 0) return { told: isSame(told, next) ? told : next };
-    const isComplete = youngest >= this.#settleMs || oldest >= settleTimesMax * this.#settleMs;
-    if (!isComplete) return { told };
-    const all = [...this.#servers].map(([id, { name, condition, from, isDated }]) => ({
-      id,
-      name,
-      condition,
-      ...(isDated ? { since: date - (now - from) } : {}),
+    const begun = problems.filter(({ key, id }) => {
+      const sent = told[key];
+      return sent === undefined || (sent.id !== id && date - sent.at >= repeatMs);
+    }).map((problem) => ({ problem, at: this.#after(this.#seen.get(problem.key), lastingTimes[problem.kind]) }));
+    const ended = over.map(([key, sent]) => ({
+      key,
+      sent,
+      at: this.#after(this.#over.get(key), overTimes[sent.kind]),
     }));
-    const allIf = (condition: "gone" | "full") =>
-      all.some((server) => server.condition === condition && changed.has(server.id))
-        ? all.filter(({ id }) => next[id] === condition)
-        : [];
-    return {
-      told: next,
-      news: {
-        gone: allIf("gone"),
-        full: allIf("full"),
-        back: all.filter(({ id, condition }) => condition === "live" && changed.has(id)),
-        live: all.filter(({ id }) => next[id] !== "gone"),
-      },
-    };
+    const times = [...begun, ...ended].map(({ at }) => at);
+    const first = Math.min(...times);
+    const isMoreNear = times.some((at) => at > now && at <= now + this.#settleMs);
+    if (first > now || (isMoreNear && now - first < delayTimesMax * this.#settleMs)) {
+      this.dueAt = Math.min(...times.filter((at) => at > now));
+      return { states: [], told };
+    }
+    this.dueAt = now;
+
+    const next = { ...told };
+    const states: State[] = [];
+    for (const { problem } of begun.filter(({ at }) => at <= now)) {
+      const { key, kind, server, id } = problem;
+      next[key] = { kind, at: date, ...(server !== undefined && { server }), ...(id !== undefined && { id }) };
+      states.push({ ...stateOfProblem(problem, date), kind, key });
+    }
+    for (const { key, sent } of ended.filter(({ at }) => at <= now)) {
+      delete next[key];
+      const server = isGone(sent) ? health.servers.find(({ id }) => id === sent.server) : undefined;
+      if (server === undefined) continue;
+      states.push({ tone: "calm", title: `${server.name} is back`, why: [`Its state: ${server.text}.`], key });
+    }
+    return { states, told: next };
+  }
+
+  #after(time = Infinity, times = 1): number {
+    return time + times * this.#settleMs;
   }
 }
 
-function isSame(a: Told, b: Told): boolean {
-  const ids = Object.keys(a);
-  return ids.length === Object.keys(b).length && ids.every((id) => a[id] === b[id]);
-}
-
-/** Returns `undefined` for a suspect, which usually answers the next CHECK. */
-function conditionOf(member: Pick<Member, "status" | "full">): "full" | "left" | "live" | "gone" | undefined {
-  switch (stateOf(member)) {
-    case "alive":
-    case "joining":
-      return "live";
-    case "full":
-      return "full";
-    case "dead":
-      return "gone";
-    case "left":
-    case "forgotten":
-      return "left";
-    case "suspect":
-      return undefined;
-  }
-}
-
-/**
- * Describes the news in sentences, the worst first.
- *
- * @param now milliseconds since 1970
- */
-export function describeNews({ gone, back, full, live }: News, now?: number): State[] {
-  return [
-    ...(gone.length === 0 ? [] : [describeSilent({ now, namesMax }, { live, silent: gone })]),
-    ...(full.length === 0 ? [] : [describeFull({ full, live, namesMax })]),
-    ...(back.length === 0 ? [] : [describeBack(back, now)]),
-  ];
-}
-
-function describeBack(back: readonly Named[], now?: number): State {
-  const [are, fetch] = back.length === 1 ? ["is", "It fetches"] : ["are", "They fetch"];
-  return {
-    tone: "calm",
-    title: `${nameAll(back, namesMax)} ${are} back${commonSince(back, now)}`,
-    why: [`${fetch} what was missed. There is nothing to do.`],
-  };
-}
-
-/** @param dropped the server, and its dropped versions in words */
-export function describeDropped({ name, versions, size }: { name: string; versions: string; size: string }): State {
-  return {
-    tone: "warn",
-    title: `${name} has dropped older versions of files to make room`,
-    why: [`Since its start it has dropped ${versions} (${size}) early. It cannot bring these back with ring undo.`],
-    steps: [["To keep them all, give it a larger disk, or a higher ", { code: "--max-bytes" }]],
-  };
+function isGone({ kind }: Pick<Problem, "kind">): boolean {
+  return kind === "gone" || kind === "left";
 }
 
 /** The first message to a webhook. */
@@ -191,29 +117,8 @@ export function describeTest(): State {
     tone: "calm",
     title: "This is a test: messages of the ring arrive here",
     why: [
-      "You get one when a server stops or returns, when a disk is full or old versions have to go, when a certificate expires soon, ",
-      "when a backup fails or is late, and when a mirror finds a conflict or deletes many files.",
-    ],
-  };
-}
-
-/**
- * Whether a certificate expires soon, and should already have been renewed. All times are in milliseconds since 1970.
- */
-export function isEnding({ from = -Infinity, until }: { from?: number; until: number }, now: number): boolean {
-  return until - now < Math.min(endingMs, (until - from) * endingLife);
-}
-
-/** @param now milliseconds since 1970 */
-export function describeEnding({ hosts, until }: { hosts: string; until: number }, now: number): State {
-  const date = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium" }).format(until);
-  return {
-    tone: "warn",
-    title: `The certificate of ${hosts} ${until > now ? "ends" : "ended"} on ${date}`,
-    why: ["It was not renewed. Without a new one, browsers warn visitors and do not show the site."],
-    steps: [
-      ["If the server gets it from an authority (--domain), its log has the reason: ", { code: "journalctl -u ring" }],
-      ["If it is your own (--tls-cert), replace the file, and then: ", { code: "sudo systemctl reload ring" }],
+      "You get one for each problem that lasts, such as a server that is gone, a lost file, a full disk or a late backup, ",
+      "and when a mirror finds a conflict or deletes many files.",
     ],
   };
 }

@@ -78,6 +78,9 @@ export interface State {
   links?: { href: string; text: string }[];
   /** The command that helps. */
   command?: string;
+  /** The kind and the key of the problem that it is about, for programs. */
+  kind?: string;
+  key?: string;
 }
 
 /** The route of the page to the command that adds a server. */

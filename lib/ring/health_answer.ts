@@ -1,12 +1,19 @@
 /** The health of a ring, and the facts of one server that it is worked out from (`lib/reports/health.ts`). */
 import type { MemberId } from "./membership/member.ts";
 
+/** How many lost files a server remembers, and how many of them it names. */
+export const lostFilesMax = 1024;
+export const lostNamesMax = 10;
+
+/** The most problems in an answer. The mildest ones are left out. */
+export const problemsMax = 100;
+
 /** The states of a server that last for a while, and whose beginning it remembers. */
 export const lastingStates = ["behind", "full", "clock", "copies", "certificate", "port"] as const;
 
 export type LastingState = typeof lastingStates[number];
 
-/** What a server knows only about itself. Times are in milliseconds since 1970. */
+/** The facts that a server knows only about itself. Times are in milliseconds since 1970. */
 export interface Condition {
   /** When each of the states began that the server is in. */
   readonly since: { readonly [State in LastingState]?: number };
@@ -33,7 +40,10 @@ export interface Condition {
   readonly port?: { readonly usual: number; readonly used: number };
 }
 
-/** The kinds of problems, the worst first. */
+/**
+ * The kinds of problems, the worst first. A server that is `left` was stopped in order, or while the one that asks was off,
+ * too: it may only be rebooting. `missing` files were only on a server that is forgotten.
+ */
 export const problemKinds = [
   "lost",
   "gone",
@@ -65,11 +75,11 @@ export interface Problem {
   readonly server?: MemberId;
   /** When it began, or was noticed, in milliseconds since 1970. */
   readonly since: number;
-  /** What is wrong, without a full stop. */
+  /** A sentence, without a full stop. */
   readonly title: string;
-  /** What is at risk, in sentences. */
+  /** The risk, in sentences. */
   readonly risk: string;
-  /** What to do. Commands are in backticks. */
+  /** The remedies. Commands are in backticks. */
   readonly steps: readonly string[];
   readonly names?: readonly string[];
   /** The ID for `ring status --dismiss`, if the owner may dismiss it. It changes when the problem gets worse. */
@@ -79,6 +89,8 @@ export interface Problem {
 /** Whether one server has everything. */
 export interface Holding {
   readonly id: MemberId;
+  /** Its name in a sentence. */
+  readonly name: string;
   /**
    * - `everything`: it knows that it has every file, and has found none of them damaged.
    * - `part`: it is known to lack some.

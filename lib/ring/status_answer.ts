@@ -1,4 +1,5 @@
 /** The answer to STATUS: all that a server tells about itself and its ring. */
+import type { Condition, Health } from "./health_answer.ts";
 import type { Member, MemberId } from "./membership/member.ts";
 import type { CompletenessReport } from "./repair/completeness.ts";
 import type { Replaceable } from "./request.ts";
@@ -62,6 +63,9 @@ export interface StatusAnswer extends Privacy {
   readonly compared?: number;
   /** Whether the server knows that it has everything. Absent if it is of an older version, and for keys and visitors. */
   readonly completeness?: CompletenessReport;
+  /** The facts that only this server knows, and the health of the whole ring, if the request has asked for them. */
+  readonly condition?: Condition;
+  readonly health?: Health;
   /**
    * How many bytes of files can be deleted at once so that `ring undo` can bring all of them back. Only older releases have a
    * limit; later ones send the greatest safe integer. Absent if commands cannot be undone: this server keeps no

@@ -12,12 +12,13 @@ import { ServerError, type ServerOptions } from "./options.ts";
 const log = logger("server");
 
 /**
- * Opens the store of the server on `port`: in its data directory, or in memory.
+ * Opens the store of the server on `port`: in its data directory, or in memory. Calls `onLoss` if a part of its
+ * database is lost.
  * @throws {ServerError} of kind `store` when that cannot be done.
  */
 export function openStore(
   { dataDirectory, bytesMax, filesMax, keepVersionsMs }: ServerOptions,
-  { port, isDamaged }: { port: number; isDamaged: boolean },
+  { port, isDamaged, onLoss }: { port: number; isDamaged: boolean; onLoss?: () => void },
 ): Store {
   const quota = { bytesMax, filesMax };
   const versions = { keepMs: keepVersionsMs };
@@ -27,8 +28,14 @@ export function openStore(
       quota,
       versions,
       isDamaged,
-      onSalvage: reportSalvage,
-      onLogMissing: reportMissingLog,
+      onSalvage: (salvage) => {
+        reportSalvage(salvage);
+        onLoss?.();
+      },
+      onLogMissing: () => {
+        reportMissingLog();
+        onLoss?.();
+      },
     });
   } catch (error) {
     if (!(error instanceof StoreOpenError)) throw error;

@@ -162,6 +162,18 @@ export class WebFront {
     return pageUrl ?? this.#urlOf(port, domain?.name);
   }
 
+  /** The ports in links that no option has chosen. Each key has the options that the port depends on. */
+  get chosenPorts(): Readonly<Record<string, number>> {
+    const { port, web } = this.#owner.options;
+    if (port === 0 || web?.port === 0) return {};
+    const isSiteChosen = web?.port === undefined && web?.siteUrl === undefined;
+    return {
+      ...(isSiteChosen && { [`site ${port ?? ""} ${hasDomains(web)}`]: this.#ports.files.port }),
+      ...(port === undefined && { ring: this.#owner.port }),
+      ...(this.#page && web?.pageUrl === undefined && { [`page ${port ?? ""} ${web?.port ?? ""}`]: this.#page.port }),
+    };
+  }
+
   /**
    * Opens a further port for the page, if it needs one.
    * @throws {ServerError} of kind `address` when that cannot be done.

@@ -18,7 +18,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["grade", ["system", "simulator"]],
   ["lab", ["grade", "simulator", "storage", "protocol", "ring", "browser", "reports"]],
   ["log.ts", []],
-  ["reports", ["protocol"]],
+  ["reports", ["protocol", "ring"]],
   ["browser", []],
   ["page", ["browser", "reports", "protocol"]],
   ["files", ["bucket", "load", "storage", "protocol", "ring"]],

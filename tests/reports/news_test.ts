@@ -1,6 +1,6 @@
 /** Which changes of the ring are news, and how the page describes them. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { describeEnding, describeNews, isEnding, NewsWatch, type Told } from "../../lib/reports/news.ts";
+import { describeEnding, describeNews, isEnding, NewsWatch, type Told } from "../../lib/reports/server_news.ts";
 
 type Status = "alive" | "suspect" | "dead" | "left" | "full";
 

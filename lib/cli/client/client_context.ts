@@ -46,6 +46,11 @@ export class ClientContext extends Remote implements Report {
     return this.#options.json;
   }
 
+  /** Whether only errors are printed. */
+  get isQuiet(): boolean {
+    return this.#options.quiet;
+  }
+
   /** Whether the user has asked for details. */
   get isVerbose(): boolean {
     return this.#options.verbose;

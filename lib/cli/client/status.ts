@@ -1,5 +1,6 @@
-/** `ring status`: shows the servers of the ring, how much the connected server stores, the mirrors and the backups. */
+/** `ring status`: shows the servers of the ring, how much is stored, the mirrors and the backups, and whether all is well. */
 import type { RingClient } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
 import { withoutSiteText } from "../../protocol/own_files/privacy.ts";
 import { describeBackup, describeEvent, describeMirror, describeStuck, nameMirror } from "../../reports/mirrors.ts";
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
@@ -13,8 +14,11 @@ import type { DroppedEarly } from "../../ring/status_answer.ts";
 import { countText, dateText, shellWord, sizeText } from "../../sync/words.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { exitCode } from "../errors.ts";
+import { failureJson } from "../failure.ts";
+import type { ClientAction } from "../flags/client_actions.ts";
 import { widthOf } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
+import { dismissProblem, healthIn, holdingLines, needsSecretText, verdictLines } from "./health.ts";
 
 /** How many digits of an ID are shown. They are enough for `--forget`. */
 const idDigits = 8;
@@ -26,20 +30,34 @@ const digestDigits = 16;
 const eventsShownMax = 5;
 
 /** Prints the status. The servers are in the order of the ring, beginning with the connected one. */
-export function showStatus(context: ClientContext): Promise<Outcome> {
-  return context.ask(async (client) => {
-    const answer = await client.status();
+export async function showStatus(
+  context: ClientContext,
+  { check, dismiss }: Extract<ClientAction, { type: "status" }>,
+): Promise<Outcome> {
+  if (dismiss !== undefined) {
+    const { title } = await context.ask((client) => dismissProblem(client, dismiss));
+    context.print(`Dismissed: ${title}`);
+    context.print("");
+  }
+  return await context.ask(async (client) => {
+    const answer = await client.status({ withHealth: true });
     const list = await readMirrorList(client, answer);
-    for (const line of [...statusLines(answer), ...mirrorLines(list)]) context.print(line);
+    const health = healthIn(answer, { client, list });
+    if (check && health === undefined) throw new RingError("forbidden", needsSecretText);
+    const lines = [...statusLines(answer), ...health ? holdingLines(health) : [], ...mirrorLines(list)];
+    for (const line of lines) context.print(line);
     for (const address of answer.site === undefined ? [] : answer.older ?? []) context.note(withoutSiteText(address));
     const exposed = await findExposed(client, answer);
     for (const place of exposed) context.note(exposedText(place, answer));
-    const { type: _type, status: _status, mirrorDigest: _digest, ...json } = answer;
+    for (const line of ["", ...health ? verdictLines(health) : [`${needsSecretText}.`]]) context.print(line);
+    const { type: _type, status: _status, mirrorDigest: _digest, condition: _condition, ...fields } = answer;
     const mirrors = { mirroredFolders: list.mirrors, mirrorEvents: list.events, backups: list.backups };
-    return {
-      exitCode: exitCode.done,
-      json: { command: "status", ...json, ...mirrors, ...(exposed.length > 0 && { exposed }) },
-    };
+    const json = { command: "status", ...fields, health, ...mirrors, ...(exposed.length > 0 && { exposed }) };
+    const titles = check ? health?.problems.map(({ title }) => title) ?? [] : [];
+    if (titles.length === 0) return { exitCode: exitCode.done, json };
+    if (context.isQuiet) { for (const title of titles) context.note(title); }
+    const error = failureJson({ kind: "failed", message: titles.join("; "), exitCode: exitCode.failed });
+    return { exitCode: exitCode.failed, json: { ...json, error } };
   });
 }
 

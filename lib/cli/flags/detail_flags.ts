@@ -124,5 +124,7 @@ export const detailFlags: readonly DetailFlag[] = [
     needs: ["list"],
     excludes: ["locks"],
   },
+  { name: "check", help: "exit with 1 if there is a problem", needs: ["status"], isOnlyShort: true },
+  { name: "dismiss", value: "ID", help: "no longer report this problem, unless it gets worse", needs: ["status"] },
   { name: "locks", help: "show which files are locked, and by whom", needs: ["list"] },
 ];

@@ -23,6 +23,8 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   certifiedUntil: true,
   compared: true,
   completeness: false,
+  condition: false,
+  health: false,
   undoBytes: true,
   changes: true,
   withPrivateFlag: true,

@@ -3,7 +3,7 @@
  */
 import { find } from "../../browser/element.ts";
 import { shortNames } from "../../reports/members.ts";
-import { describeEnding, describeNews, isEnding, NewsWatch, type Told } from "../../reports/news.ts";
+import { describeEnding, describeNews, isEnding, NewsWatch, type Told } from "../../reports/server_news.ts";
 import type { Ring } from "./ring.ts";
 import { notificationsKey, readStored, store } from "../../browser/stored.ts";
 

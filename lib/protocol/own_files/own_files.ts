@@ -78,8 +78,11 @@ const table = {
   deploys: { prefix: "_ring/notices/deploys.json", about: "ring" },
   /** The mirrors and backups (`mirror_list.ts`). */
   mirrors: { prefix: "_ring/notices/mirrors.json", about: "ring" },
-  /** The news that `--notify` has sent (`lib/server/news/notifier.ts`). */
+  /** The servers with `--notify`, and the problems that they have sent (`lib/server/news/notifier.ts`). */
   sentNews: { prefix: "_ring/notices/told.json", about: "ring" },
+  sentProblems: { prefix: "_ring/notices/problems.json", about: "ring" },
+  /** An empty file for each problem that the owner has dismissed, named by its ID (`lib/reports/health.ts`). */
+  dismissed: { prefix: "_ring/notices/dismissed/", about: "ring" },
 
   /** The marks of purges, and staged files. The core and the store know them (`lib/ring/file_record.ts`). */
   purges: { prefix: purgedFolder, about: "ring" },

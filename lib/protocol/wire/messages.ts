@@ -68,6 +68,7 @@ import { publishedMax } from "../own_files/privacy.ts";
 import { readSeries } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
+import { readCondition, readHealth } from "./health_messages.ts";
 import { answerReaders as historyAnswers, inCommand, requestReaders as historyRequests } from "./history_messages.ts";
 import { pieceAnswers, pieceRequests, readPatch } from "./piece_messages.ts";
 import { ProtocolError } from "./protocol_error.ts";
@@ -383,7 +384,7 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
       { mirror: readMirrorReport, backup: readBackupReport, markers: readTrue },
     ),
   ],
-  ["STATUS", objectOf({ type: oneOf(["STATUS"]) })],
+  ["STATUS", objectOf({ type: oneOf(["STATUS"]) }, { with: oneOf(["condition", "health"]) })],
   ["LEAVE", objectOf({ type: oneOf(["LEAVE"]) }, { safely: readTrue })],
   ["GC", objectOf({ type: oneOf(["GC"]) })],
   ["VERIFY", objectOf({ type: oneOf(["VERIFY"]) })],
@@ -539,6 +540,8 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
           lacking: readCount,
           collectedUpTo: readStamp,
         }),
+        condition: readCondition,
+        health: readHealth,
         certifiedFrom: readCount,
         certifiedUntil: readCount,
         undoBytes: readCount,

@@ -50,8 +50,8 @@ export interface LostBodiesOptions {
   >;
   readonly driver: Pick<Driver, "repair" | "members" | "isCurrent" | "fail">;
   readonly fetcher: Pick<Fetcher, "fetch" | "isMissingAt">;
-  /** Called for a damaged record that no server has. */
-  readonly onLostRecord?: (name: string) => Promise<void>;
+  /** Called for a damaged file that no server has sent. `sha256` is absent if its record is lost, too. */
+  readonly onLost?: (name: string, sha256: string | undefined) => Promise<void>;
 }
 
 /** Repairs the files and versions of one server, and remembers the lost ones. */
@@ -63,6 +63,8 @@ export class LostBodies {
   /** The repairs that have not ended, by their hashes. They run one after the other. */
   readonly #queued = new Map<string, Promise<readonly string[]>>();
   #last: Promise<unknown> = Promise.resolve();
+  /** How many calls of `repairFiles` wait for other servers. */
+  #repairs = 0;
   #closed = false;
 
   constructor(options: LostBodiesOptions) {
@@ -78,6 +80,11 @@ export class LostBodies {
   /** Whether a repair is under way. */
   get isBusy(): boolean {
     return this.#queued.size > 0;
+  }
+
+  /** Whether the content of a current file is missing, and is being fetched. */
+  get isFetchingFile(): boolean {
+    return this.#repairs > 0;
   }
 
   /** Resolves when the repairs have ended that were begun so far. */
@@ -117,13 +124,15 @@ export class LostBodies {
     const { store, driver } = this.#options;
     // If a name is invalid, it is damaged itself. Then the digests show that the record is missing, and other servers
     // send it.
+    this.#repairs++;
     const lost = await driver.repair(damaged.filter((name) => nameError(name) === undefined));
+    this.#repairs--;
     if (lost === undefined) return [];
     for (const name of damaged) {
       const sha256 = lost.includes(name) ? store.look(name)?.sha256 : undefined;
       if (sha256 !== undefined) this.#noteFailure(sha256);
       this.damage.noteFile(name, { isLost: lost.includes(name), hasRecord: sha256 !== undefined });
-      if (lost.includes(name) && sha256 === undefined) await this.#options.onLostRecord?.(name);
+      if (lost.includes(name)) await this.#options.onLost?.(name, sha256);
     }
     return lost;
   }

@@ -59,6 +59,8 @@ export interface ScrubOptions {
   readonly store: Pick<Store, "applyChange" | "scan" | "scrub" | "versions">;
   readonly driver: Pick<Driver, "fail" | "isCurrent">;
   readonly lost: LostBodies;
+  /** Called when records are missing whose names are not known. */
+  readonly onShort?: () => void;
   /** Returns a number that grows with the work for clients. */
   readonly countWork?: () => number;
   /** The shortest time from the start of one pass to the next, in milliseconds. */
@@ -235,6 +237,9 @@ export class Scrub {
       options,
     );
     if (totalsRepaired) log.warn("The totals of this store were wrong, and were corrected");
+    // Damaged records explain why the totals were wrong.
+    const isShort = totalsRepaired && damaged.length === 0;
+    if (isShort) this.#options.onShort?.();
     const lastVersion = next === undefined ? undefined : fileNameOf(next);
     const checked = lastVersion === undefined ? upTo(next, records) : [];
     const lost = damaged.length > 0 || totalsRepaired ? await this.lost.repairFiles(damaged) : [];
@@ -246,8 +251,7 @@ export class Scrub {
       bytes: bytesOf([...upTo(lastVersion, versions), ...checked]),
       damaged: [...new Set([...damaged, ...repaired])],
       lost,
-      // Damaged records explain why the totals were wrong.
-      isShort: totalsRepaired && damaged.length === 0,
+      isShort,
       ...(next === undefined ? {} : { next }),
     };
   }

@@ -1,36 +1,31 @@
 /**
- * The notifier: sends news of the ring to a webhook (`--notify`), once for the whole ring.
+ * The notifier: sends the problems of the ring to a webhook (`--notify`), once for the whole ring.
  *
- * All servers watch the members. The first live server on the circle that has the flag sends the messages. It notes
- * them in a file that every server has, so no message is repeated after a restart, or by the next server. The file also
- * lists the servers that have the flag.
+ * 1. The servers that have the flag list themselves in a file that every server has. The first live one is the sender.
+ * 2. The sender works out the health when its list or its files change, and every five minutes. Another server whose own
+ *    condition has changed asks the sender for the health, and so makes it look at once.
+ * 3. `ProblemNews` decides which problems are due. The sender notes in the file what the webhook has accepted, so no message
+ *    is repeated after a restart, or by the next sender.
  *
- * The events of mirrors, and the backups, are in the list of mirrors, which also notes that they were sent.
- *
- * Dropped versions are known only to their server. Each server with the flag reports its own, and the first one also asks
- * the servers without the flag.
+ * The events of mirrors are in the list of mirrors, which also notes that they were sent.
  *
  * Each server sends a test message to a new webhook when it starts. So a wrong URL is noticed at once, and not when
  * something breaks.
  */
 import { createHash } from "node:crypto";
-import { OwnFiles } from "../../files/own_files.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
-import { alertOf, describeForWebhook } from "../../reports/mirrors.ts";
-import { describeEnding, describeNews, describeTest, isEnding, NewsWatch, type Told } from "../../reports/news.ts";
+import { describeForWebhook } from "../../reports/mirrors.ts";
+import { describeTest, ProblemNews, settleMsDefault, type Told } from "../../reports/news.ts";
 import type { State } from "../../reports/state.ts";
-import { currentBackups, type ListedBackup, troubleOf } from "../../protocol/own_files/backup_states.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
-import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
-import { comparePlace, isLive, type MemberId } from "../../ring/membership/member.ts";
-import type { ListedMember } from "../../ring/request.ts";
-import type { Stamp } from "../../ring/stamp.ts";
+import type { Health } from "../../ring/health_answer.ts";
+import { comparePlace, isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import { MirrorFile } from "../../web/status/mirror_file.ts";
+import type { HealthWatch } from "../health/health_watch.ts";
 import type { Job } from "../jobs.ts";
-import type { Dialler } from "../peers/dialler.ts";
-import { askForDropped, DroppedNews, type DroppingServer } from "./dropped_versions.ts";
+import { type Fields, SharedNotes } from "./shared_notes.ts";
 import { postMessage } from "./webhook.ts";
 
 /** The webhook, and when to send news to it. */
@@ -50,40 +45,16 @@ export interface NotifyOptions {
 
 const pausesMsDefault: readonly number[] = [5_000, 20_000, 60_000];
 
-/** How long to wait before the file is written again if the ring could not store it, in milliseconds. */
-const saveAgainMs = 60_000;
+/** The shortest and the longest time between two looks at the health, as multiples of `settleMs`. */
+const lookTimes = { min: 1 / 6, max: 10 };
 
 /**
- * The delay between two servers that report that their certificates expire, in milliseconds. Usually all have the same
- * certificate, and one message is enough.
+ * The times for events of mirrors, in milliseconds: the greatest age, and the delay between two servers. The first server
+ * may be of an older version, which sends none.
  */
-const certificateMs = 60_000;
-
-/**
- * The times for events of mirrors, in milliseconds: the shortest pause between two messages, the greatest age, and the
- * delay between two servers. The first server may be of an older version, which sends none.
- */
-const eventMs = { pause: 30_000, ageMax: 24 * 3_600_000, turn: 60_000 };
-
-/** How often servers without the flag are asked for their dropped versions, as a multiple of the pause between events. */
-const droppedPauses = 10;
-
-/** How many certificates are remembered. */
-const certificatesMax = 100;
+const eventMs = { ageMax: 24 * 3_600_000, turn: 60_000 };
 
 const log = logger("server");
-
-/** The content of the file. */
-interface Notices {
-  /** The servers that have the flag. */
-  readonly senders: readonly MemberId[];
-  /** The news of servers that were sent. */
-  readonly told: Told;
-  /** Certificates whose expiry was reported. */
-  readonly certificates: readonly string[];
-  /** The webhooks that have accepted a test message of a server ({@linkcode markOf}), by the id of that server. */
-  readonly tested: Readonly<Record<MemberId, string>>;
-}
 
 /** Dependencies of {@linkcode Notifier}. */
 export interface NotifierOptions {
@@ -92,164 +63,143 @@ export interface NotifierOptions {
   /** The URL of the ring's page. */
   readonly page: string | undefined;
   readonly backend: Backend;
-  readonly members: () => readonly ListedMember[];
-  readonly dialler: Pick<Dialler, "ask">;
-  readonly dropped: () => DroppingServer["dropped"];
-  /** The certificate of HTTPS, if an authority has issued it. */
-  readonly credentials: () => Credentials | undefined;
+  readonly members: () => readonly Member[];
+  readonly health: Pick<HealthWatch, "read" | "last" | "version" | "ownVersion" | "alert">;
   /** Absent if this server sends nothing. */
   readonly notify: NotifyOptions | undefined;
 }
 
 /** Sends the news of one ring. */
-export class Notifier {
+export class Notifier implements Job {
+  readonly purpose = "look for news for --notify";
   readonly #options: NotifierOptions;
-  readonly #files: OwnFiles;
+  readonly #settleMs: number;
+  /** The fields `senders` and `tested`. Older releases read them, too, and keep further ones. */
+  readonly #webhooks: SharedNotes;
+  /** The fields `senders` and `told`. Older releases send no problems, so they are not among these senders. */
+  readonly #problems: SharedNotes;
   readonly #mirrors: MirrorFile;
-  readonly #watch: NewsWatch;
+  readonly #news: ProblemNews;
   /** Aborts when the server stops. */
   #signal = new AbortController().signal;
-  readonly #begunAt: number;
-  /** Whether this server has no flag, and the file says so: then nothing is left to do. */
-  #isOver = false;
-  #read: { readonly stamp: Stamp | undefined; readonly notices: Notices } | undefined;
-  /** News that this server has sent, and that the ring has not stored yet. */
-  #unsaved: Partial<Notices> | undefined;
-  #saveAt = -Infinity;
+  /** Whether the files say rightly whether this server has the flag. */
+  #isListed = false;
+  /** The `ownVersion` of the health that the sender knows. */
+  #alertedAt = 0;
+  /** When this server has last asked for the health, and the version of that. */
+  #looked = { at: -Infinity, version: "" };
+  /** The last health that has no unsent news. */
+  #handled: Health | undefined;
   /** How often the message could not be sent, and when to try again. */
   #failures = 0;
   #sendAt = -Infinity;
   /** Whether the webhook has accepted the test message, or the last attempt has failed. */
   #isTested = false;
-  /** The IDs of the news from the list of mirrors that this server has sent, as the ring may be unable to store that; and when to send more. */
+  /** The IDs of the events that this server has sent, as the ring may be unable to store that; and when to send more. */
   #sentEvents: readonly string[] = [];
   #eventsAt = -Infinity;
-  readonly #dropped = new DroppedNews();
-  /** Whether a message about dropped versions was due at the last look. */
-  #hasDropped = false;
-  /** The last answers of the servers without the flag, and when they were asked. */
-  #asked: { readonly at: number; readonly servers: readonly DroppingServer[] } | undefined;
 
   constructor(options: NotifierOptions) {
-    this.#options = options;
-    this.#files = new OwnFiles(options.backend);
-    this.#mirrors = new MirrorFile(options.backend);
-    this.#watch = new NewsWatch(options.notify);
-    this.#begunAt = this.#now();
+    const { backend, notify } = this.#options = options;
+    const now = () => this.#now();
+    this.#settleMs = notify?.settleMs ?? settleMsDefault;
+    this.#webhooks = new SharedNotes(backend, { name: ownNames.sentNews, now });
+    this.#problems = new SharedNotes(backend, { name: ownNames.sentProblems, now });
+    this.#mirrors = new MirrorFile(backend);
+    this.#news = new ProblemNews({ settleMs: this.#settleMs });
   }
 
   #now(): number {
     return this.#options.notify?.now?.() ?? performance.now();
   }
 
-  /** Two jobs: the members are also watched while a message is being sent. */
-  readonly jobs: readonly Job[] = [{
-    purpose: "watch the members for --notify",
-    isDue: () => !this.#isOver,
-    run: () => this.#watch.observe(this.#options.members().map((one) => ({ ...one, name: nameOf(one) })), this.#now()),
-  }, {
-    purpose: "look for news for --notify",
-    isDue: () => !this.#isOver && this.#options.backend.isCurrent && !this.#options.backend.isStopping,
-    run: (signal) => this.#work(signal),
-  }];
-
-  async #work(signal: AbortSignal): Promise<void> {
-    this.#signal = signal;
-    const { self, notify } = this.#options;
-    const stored = await this.#readNotices();
-    const isListed = stored.senders.includes(self);
-    const isDue = this.#now() >= this.#saveAt;
-    if (isListed !== (notify !== undefined) && isDue) return await this.#save(this.#unsaved ?? {});
-    if (notify === undefined) {
-      this.#isOver = !isListed;
-      return;
-    }
-    if (this.#unsaved !== undefined && isDue) return await this.#save(this.#unsaved);
-
-    this.#isTested ||= stored.tested[self] === markOf(notify);
-    if (!this.#isTested) return await this.#test(notify);
-
-    const notices = { ...stored, ...this.#unsaved };
-    const now = this.#now();
-    const rank = this.#rankAmong(stored.senders);
-    const { news, told } = rank === 0
-      ? this.#watch.look(notices.told, { now, date: Date.now() })
-      : { told: notices.told };
-    const isTurn = now - this.#begunAt >= rank * certificateMs;
-    const ending = isTurn ? this.#endingCertificate(notices) : undefined;
-    const states = [
-      ...(news === undefined ? [] : describeNews(news, Date.now())),
-      ...(ending === undefined ? [] : [ending.state]),
-    ];
-    if (states.length === 0) {
-      await this.#sendEvents(notify, rank);
-      await this.#sendDropped(notify, rank === 0 ? stored.senders : undefined);
-    } else if (await this.#send(notify, states) === "later") return;
-    if (told === notices.told && ending === undefined) return;
-    const certificates = [...notices.certificates, ...(ending === undefined ? [] : [ending.key])];
-    await this.#save({
-      ...this.#unsaved,
-      ...(told === notices.told ? {} : { told }),
-      ...(ending === undefined ? {} : { certificates: certificates.slice(-certificatesMax) }),
-    });
+  isDue(): boolean {
+    const { backend, notify, health } = this.#options;
+    if (backend.isStopping) return false;
+    return notify !== undefined || !this.#isListed || health.ownVersion !== this.#alertedAt;
   }
 
-  /** Sends the events of mirrors, and the troubles of backups, that no server has sent yet. */
+  async run(signal: AbortSignal): Promise<void> {
+    this.#signal = signal;
+    const { self, notify, health, backend } = this.#options;
+    const webhooks = await this.#register(this.#webhooks);
+    const problems = await this.#register(this.#problems);
+    this.#isListed = backend.isCurrent && this.#webhooks.isSaved && this.#problems.isSaved;
+    const [sender] = this.#inTurn(problems);
+    if (health.ownVersion !== this.#alertedAt) {
+      this.#alertedAt = health.ownVersion;
+      if (sender !== undefined && sender.id !== self) await health.alert(sender);
+    }
+    if (notify === undefined) return;
+    this.#isTested ||= objectIn(webhooks.tested)[self] === markOf(notify);
+    if (!this.#isTested && backend.isCurrent) return await this.#test(notify);
+    if (sender?.id === self) await this.#sendProblems(notify, decodeTold(problems.told));
+    else this.#news.reset();
+    if (backend.isCurrent) await this.#sendEvents(notify, this.#inTurn(webhooks).findIndex(({ id }) => id === self));
+  }
+
+  /** Reads a file, and makes sure that it lists this server as a sender if, and only if, this has the flag. */
+  async #register(file: SharedNotes): Promise<Fields> {
+    const { self, notify } = this.#options;
+    const fields = await file.read();
+    if (textsIn(fields.senders).includes(self) === (notify !== undefined)) return fields;
+    await file.change("senders", (senders) => {
+      const others = textsIn(senders).filter((id) => id !== self && this.#isMember(id));
+      return notify === undefined ? others : [...others, self];
+    });
+    return await file.read();
+  }
+
+  #isMember(id: string): boolean {
+    return this.#options.members().some((member) => member.id === id);
+  }
+
+  /** The live senders in a file, in the order of the circle. Those that catch up come last: they may lack the file. */
+  #inTurn({ senders }: Fields): readonly Member[] {
+    const ids = textsIn(senders);
+    const isJoining = ({ status }: Member) => Number(status === "joining");
+    return this.#options.members().filter((member) => isLive(member) && ids.includes(member.id))
+      .sort((a, b) => isJoining(a) - isJoining(b) || comparePlace(a, b));
+  }
+
+  /** Sends the problems that are due. If the webhook does not accept them, they stay due. */
+  async #sendProblems(notify: NotifyOptions, before: Told): Promise<void> {
+    const { health: watch } = this.#options;
+    const [now, { version }] = [this.#now(), watch];
+    if (now < this.#sendAt) return;
+    const times = (now - this.#looked.at) / this.#settleMs;
+    const isChanged = version !== this.#looked.version && times >= lookTimes.min;
+    if (isChanged || times >= lookTimes.max || now >= this.#news.dueAt) {
+      this.#looked = { at: now, version };
+      await watch.read();
+    }
+    const health = watch.last;
+    if (health === undefined || health === this.#handled || this.#signal.aborted) return;
+    const { states, told } = this.#news.look(health, before, { now, date: Date.now() });
+    const outcome = states.length === 0 ? "sent" : await this.#send(notify, states);
+    if (outcome === "failed") this.#sendAt = this.#now() + lookTimes.max * this.#settleMs;
+    if (outcome !== "sent") return;
+    this.#handled = health;
+    if (told !== before) await this.#problems.change("told", () => told);
+  }
+
+  /** Sends the events of mirrors that no server has sent yet. */
   async #sendEvents(notify: NotifyOptions, rank: number): Promise<void> {
-    const { events, backups } = await this.#mirrors.read();
+    const { events } = await this.#mirrors.read();
     const date = Date.now();
-    const untold = [
-      ...events.filter(({ at, isTold }) => {
-        const ageMs = Math.max(0, date - at);
-        return !isTold && ageMs >= rank * eventMs.turn && ageMs <= eventMs.ageMax;
-      }).map((event) => ({ id: event.id, state: describeForWebhook(event) })),
-      ...(rank === 0 ? currentBackups(backups, date) : []).flatMap((backup) => {
-        const state = backup.told === troubleOf(backup, date) ? undefined : alertOf(backup, date);
-        return state === undefined ? [] : [{ id: troubleIdOf(backup, date), state }];
-      }),
-    ];
+    const untold = events.filter(({ at, isTold }) => {
+      const ageMs = Math.max(0, date - at);
+      return !isTold && ageMs >= rank * eventMs.turn && ageMs <= eventMs.ageMax;
+    });
     const due = untold.filter(({ id }) => !this.#sentEvents.includes(id));
-    if (due.length === 0 && !this.#hasDropped) this.#failures = 0;
     if (due.length === 0 || this.#now() < this.#eventsAt) return;
-    if (await this.#send(notify, due.map(({ state }) => state)) === "later") return;
-    this.#eventsAt = this.#now() + (notify.settleMs ?? eventMs.pause);
+    if (await this.#send(notify, due.map(describeForWebhook)) === "later") return;
+    this.#eventsAt = this.#now() + this.#settleMs;
     const ids = this.#sentEvents = untold.map(({ id }) => id);
     await this.#mirrors.change((list) => ({
       ...list,
       events: list.events.map((event) => ids.includes(event.id) ? { ...event, isTold: true } : event),
-      backups: list.backups.map((backup) => {
-        const told = troubleOf(backup, date);
-        return told && ids.includes(troubleIdOf(backup, date)) ? { ...backup, told } : backup;
-      }),
     }));
-  }
-
-  /** Reports the versions that this server has dropped. With `senders`, also those of all servers that are not among them. */
-  async #sendDropped(notify: NotifyOptions, senders: readonly MemberId[] | undefined): Promise<void> {
-    const { self, members, dialler, dropped } = this.#options;
-    const askMs = droppedPauses * (notify.settleMs ?? eventMs.pause);
-    if (senders !== undefined && this.#now() - (this.#asked?.at ?? this.#begunAt) >= askMs) {
-      const others = members().filter((one) => one.id !== self && isLive(one) && !senders.includes(one.id));
-      const servers = await Promise.all(
-        others.map(async (member) => ({
-          id: member.id,
-          name: nameOf(member),
-          dropped: await askForDropped(member, dialler),
-        })),
-      );
-      this.#asked = { at: this.#now(), servers };
-    }
-    const own = members().filter(({ id }) => id === self).map((member) => ({
-      id: self,
-      name: nameOf(member),
-      dropped: dropped(),
-    }));
-    const due = this.#dropped.find([...own, ...this.#asked?.servers ?? []]);
-    this.#hasDropped = due.length > 0;
-    if (due.length === 0 || await this.#send(notify, due.map(({ state }) => state)) === "later") {
-      return;
-    }
-    for (const { id } of due) this.#dropped.noteSent(id);
   }
 
   /** Sends a test message. If the webhook does not accept it, the next start of this server tries again. */
@@ -257,26 +207,11 @@ export class Notifier {
     const outcome = await this.#send(notify, [describeTest()]);
     if (outcome === "later") return;
     this.#isTested = true;
-    if (outcome === "sent") await this.#save({ tested: { [this.#options.self]: markOf(notify) } });
-  }
-
-  /** How many live servers that have the flag come before this one on the circle. */
-  #rankAmong(senders: readonly MemberId[]): number {
-    const { self, members } = this.#options;
-    return members().filter((member) => member.id === self || (isLive(member) && senders.includes(member.id))).toSorted(
-      comparePlace,
-    ).findIndex(({ id }) => id === self);
-  }
-
-  /** The certificate of this server, if it expires soon and no server has reported this yet. */
-  #endingCertificate({ certificates }: Notices): { key: string; state: State } | undefined {
-    const { validFrom, validTo, hosts = "" } = this.#options.credentials() ?? {};
-    if (validFrom === undefined || validTo === undefined) return undefined;
-    const [from, until, now] = [validFrom.getTime(), validTo.getTime(), Date.now()];
-    const names = hosts.replaceAll(/(DNS|IP Address):/g, "");
-    const key = `${validTo.toISOString()} ${names}`;
-    if (!isEnding({ from, until }, now) || certificates.includes(key)) return undefined;
-    return { key, state: describeEnding({ hosts: names, until }, now) };
+    if (outcome === "failed") return;
+    await this.#webhooks.change("tested", (tested) => ({
+      ...Object.fromEntries(Object.entries(objectIn(tested)).filter(([id]) => this.#isMember(id))),
+      [this.#options.self]: markOf(notify),
+    }));
   }
 
   /** Sends a message, unless it is too early for the next attempt. After `later`, call this again. */
@@ -312,68 +247,22 @@ export class Notifier {
       return "failed";
     }
   }
-
-  async #readNotices(): Promise<Notices> {
-    const stamp = this.#options.backend.look(ownNames.sentNews)?.stamp;
-    if (this.#read === undefined || this.#read.stamp !== stamp) {
-      const text = stamp === undefined ? undefined : await this.#files.text(ownNames.sentNews);
-      this.#read = { stamp, notices: decodeNotices(text) };
-    }
-    return this.#read.notices;
-  }
-
-  /**
-   * Stores which news were sent, and whether this server has the flag. Tries again later if the ring cannot store it.
-   */
-  async #save(change: Partial<Notices>): Promise<void> {
-    const { self, notify, members } = this.#options;
-    const known = new Set(members().map(({ id }) => id));
-    try {
-      await this.#files.change(ownNames.sentNews, (text) => {
-        const before = decodeNotices(text);
-        const others = before.senders.filter((id) => id !== self && known.has(id));
-        const senders = notify === undefined ? others : [...others, self];
-        const tested = Object.fromEntries(
-          Object.entries({ ...before.tested, ...change.tested }).filter(([id]) => known.has(id)),
-        );
-        return JSON.stringify({ ...before, ...change, senders, tested });
-      });
-      this.#unsaved = undefined;
-    } catch (error) {
-      log.debug(() => `Cannot store which news were sent: ${String(error)}`);
-      this.#unsaved = change;
-      this.#saveAt = this.#now() + saveAgainMs;
-    }
-  }
 }
 
-function nameOf({ name, address }: ListedMember): string {
-  return name === undefined ? address : `${name} (${address})`;
-}
-
-/** Reads the file. Ignores unknown entries from other versions of this program. */
-function decodeNotices(text: string | undefined): Notices {
-  let value: unknown;
-  try {
-    value = JSON.parse(text ?? "{}");
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
-  }
-  const { senders, told, certificates, tested } = isJsonObject(value) ? value : {};
-  return {
-    senders: textsIn(senders),
-    told: Object.fromEntries(
-      Object.entries(isJsonObject(told) ? told : {}).flatMap(([id, state]) =>
-        state === "gone" || state === "full" ? [[id, state] as const] : []
-      ),
-    ),
-    certificates: textsIn(certificates),
-    tested: Object.fromEntries(
-      Object.entries(isJsonObject(tested) ? tested : {}).flatMap(([id, mark]) =>
-        typeof mark === "string" ? [[id, mark] as const] : []
-      ),
-    ),
-  };
+/** Ignores invalid entries. */
+function decodeTold(value: unknown): Told {
+  return Object.fromEntries(
+    Object.entries(objectIn(value)).flatMap(([key, entry]) => {
+      const { kind, at, server, id } = objectIn(entry);
+      if (typeof kind !== "string" || typeof at !== "number") return [];
+      return [[key, {
+        kind,
+        at,
+        ...(typeof server === "string" && { server }),
+        ...(typeof id === "string" && { id }),
+      }]];
+    }),
+  );
 }
 
 /** Tells webhooks apart. It is so short that nobody can check a guess of the URL, which may be secret. */
@@ -385,7 +274,6 @@ function textsIn(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.filter((item) => typeof item === "string") : [];
 }
 
-/** Identifies the trouble of a backup at a date. It stays the same until the backup is complete again. */
-function troubleIdOf(backup: ListedBackup, date: number): string {
-  return JSON.stringify([backup.machine, backup.path, backup.doneAt, troubleOf(backup, date)]);
+function objectIn(value: unknown): Fields {
+  return isJsonObject(value) ? value : {};
 }

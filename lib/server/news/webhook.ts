@@ -55,7 +55,7 @@ export function formatFor(url: URL, message: Message): WebhookBody {
   if (isGotify(url)) return json({ message: write((text) => text), priority: gotifyPriority });
   return json({
     text: write((text) => text),
-    events: message.states.map(({ tone, title }) => ({ tone, title: printable(title) })),
+    events: message.states.map(({ tone, title, kind, key }) => ({ tone, title: printable(title), kind, key })),
   });
 }
 

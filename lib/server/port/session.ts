@@ -56,6 +56,7 @@ import { PageBodies } from "../bodies/page_bodies.ts";
 import type { Scrub } from "../bodies/scrub.ts";
 import { storeRefusal } from "../buckets/folders.ts";
 import type { Driver } from "../driver.ts";
+import type { HealthWatch } from "../health/health_watch.ts";
 import { refuseOlderNewcomer } from "../hidden/older_servers.ts";
 import type { Switchboard } from "../hidden/switchboard.ts";
 import type { Dialler } from "../peers/dialler.ts";
@@ -101,6 +102,7 @@ export interface SessionOptions {
   readonly transfers: BodyTransfers;
   readonly backend: ServerBackend;
   readonly scrub: Scrub;
+  readonly health: Pick<HealthWatch, "answer">;
   /** Absent if the ring has no secret. */
   readonly switchboard: Switchboard | undefined;
   readonly dialler: Dialler;
@@ -318,7 +320,8 @@ export class Session {
         }
         return await this.#answers.add(this.#shown(backend.feed.watch(message, files)));
       case "STATUS":
-        return await this.#answers.add({ answer: files.status() });
+        if (message.with === undefined || key !== undefined) return await this.#answers.add({ answer: files.status() });
+        return await this.#answers.add(answerOf(this.#options.health.answer(message.with)));
       case "FORGET":
         return await this.#answers.add({ answer: backend.forget(message.member) });
       case "ROTATE":

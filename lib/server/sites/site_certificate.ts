@@ -18,6 +18,7 @@ import { type DerivedKey, deriveKey, renewalIdOf } from "../../certificate/certi
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
+import { errorLengthMax } from "../../protocol/field.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { Credentials, CredentialsError, dayOf } from "../../protocol/wire/credentials.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
@@ -113,6 +114,8 @@ interface Issued {
 
 /** Gets and renews the certificate of one server's web front. */
 export class SiteCertificate {
+  /** Why the last order has failed, if it has. */
+  failure: string | undefined;
   readonly #options: SiteCertificateOptions;
   readonly #accounts: readonly DerivedKey[];
   /** Keys for which certificates may exist, as PEM. The first one is for new certificates. */
@@ -142,6 +145,10 @@ export class SiteCertificate {
     this.#accounts = keysFor("acme account key");
     const derived = keysFor("site key").map(({ key }) => pemOf(key));
     this.#siteKeys = [...derived, ...readKey(options.folder)];
+  }
+
+  get names(): readonly string[] {
+    return this.#options.names;
   }
 
   /** Looks for certificates from now on. */
@@ -302,12 +309,14 @@ export class SiteCertificate {
     try {
       this.#issued ??= await this.#orderFor(names, old);
       this.#failures = 0;
+      this.failure = undefined;
       const obstacle = await this.#store(this.#issued);
       if (obstacle !== undefined) return this.#waitForRing(obstacle);
       this.#issued = undefined;
       this.#obstacle = undefined;
     } catch (error) {
       if (this.#abort.signal.aborted) return;
+      this.failure = messageOf(error).slice(0, errorLengthMax);
       const waitMs = Math.min(retryMs.max, retryMs.min * 2 ** this.#failures++);
       const { retryAfterMs = 0 } = error instanceof AcmeError ? error.more : {};
       this.#retryAt = performance.now() + Math.max(waitMs, retryAfterMs);

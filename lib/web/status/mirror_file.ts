@@ -35,6 +35,11 @@ export class MirrorFile {
     return this.#read.list;
   }
 
+  /** The list as it was last read. */
+  get last(): MirrorList {
+    return this.#read?.list ?? emptyMirrorList;
+  }
+
   /** Changes the list. Calls `change` again if another server has changed it meanwhile. */
   change(change: (list: MirrorList) => MirrorList): Promise<void> {
     return this.#files.change(ownNames.mirrors, (text) => encodeMirrorList(change(decodeMirrorList(text))));

@@ -1,0 +1,59 @@
+/** Decodes the parts of a STATUS about health (`lib/ring/health_answer.ts`). */
+import { nameBytesMax } from "../../ring/file_record.ts";
+import { type Condition, type Health, lostNamesMax, problemsMax } from "../../ring/health_answer.ts";
+import { membersMax } from "../../ring/membership/member.ts";
+import { listOf, objectOf, oneOf, readCount, readDate, type Reader, readId, readTrue, textUpTo } from "../field.ts";
+
+/** The most steps of a problem. */
+const stepsMax = 16;
+
+/** A sentence may have the names of many domains, or the answer of an authority. */
+const readSentence = textUpTo(64 * 1024);
+const readNames = listOf(textUpTo(4 * nameBytesMax), 4 * lostNamesMax);
+
+export const readCondition: Reader<Condition> = objectOf(
+  {
+    since: objectOf({}, {
+      behind: readDate,
+      full: readDate,
+      clock: readDate,
+      copies: readDate,
+      certificate: readDate,
+      port: readDate,
+    }),
+  },
+  {
+    progress: objectOf({ files: readCount, ms: readCount }),
+    isRepairing: readTrue,
+    lost: objectOf({ since: readDate, lastAt: readDate, count: readCount, names: readNames }),
+    rebuiltAt: readDate,
+    clock: objectOf({ seconds: readCount, side: oneOf(["ahead of", "behind"]) }),
+    minCopies: readCount,
+    certificate: objectOf({ hosts: readSentence }, { until: readDate, failure: readSentence }),
+    port: objectOf({ usual: readCount, used: readCount }),
+  },
+);
+
+const readProblem = objectOf(
+  {
+    key: readSentence,
+    kind: readSentence,
+    since: readDate,
+    title: readSentence,
+    risk: readSentence,
+    steps: listOf(readSentence, stepsMax),
+  },
+  { server: readId, names: readNames, id: readSentence },
+);
+
+export const readHealth: Reader<Health> = objectOf(
+  {
+    problems: listOf(readProblem, problemsMax),
+    dismissed: readCount,
+    servers: listOf(
+      objectOf({ id: readId, name: readSentence, has: oneOf(["everything", "part", "unknown"]), text: readSentence }),
+      membersMax,
+    ),
+  },
+  { copies: readCount },
+);

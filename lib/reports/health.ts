@@ -1,0 +1,328 @@
+/**
+ * The health of a ring: the one function that decides whether all is well.
+ *
+ * It gets what each server has answered, and returns a list of problems. `ring status`, the page, `--notify` and the metrics
+ * only print that list. The rule: **a server has everything only if it says so itself**. A server that is silent, of an
+ * older release, or not sure is a problem. So an empty list means that every confirmed file is on every server.
+ *
+ * This file decides which problems there are. `problem_words.ts` has their sentences.
+ */
+import { createHash } from "node:crypto";
+import { type ListedBackup, troubleOf } from "../protocol/own_files/backup_states.ts";
+import type { ListedMirror, MirrorList } from "../protocol/own_files/mirror_list.ts";
+import { localAddressOf } from "../ring/address.ts";
+import {
+  type Health,
+  type Holding,
+  type Problem,
+  type ProblemKind,
+  problemKinds,
+  problemsMax,
+} from "../ring/health_answer.ts";
+import type { MemberId } from "../ring/membership/member.ts";
+import type { ListedMember, StatusAnswer } from "../ring/status_answer.ts";
+import { isLive } from "./members.ts";
+import * as words from "./problem_words.ts";
+import { formatDuration } from "./units.ts";
+
+/** Versions that were dropped early are a problem for so many milliseconds. */
+const droppedMs = 86_400_000;
+
+/** One member, as far as it is known. */
+export interface SeenServer {
+  readonly member: ListedMember;
+  /** Its answer, if it has sent one. */
+  readonly status?: StatusAnswer | undefined;
+  /** When it was first found dead or left. */
+  readonly goneSince?: number | undefined;
+  /** Whether it has been gone since before the start of the server that asks. */
+  readonly isUnmet?: boolean;
+  /** Why the server at its address is refused, if one answers there. */
+  readonly distrust?: string | undefined;
+}
+
+/** All that the health depends on. Times are in milliseconds since 1970. */
+export interface HealthFacts extends Pick<MirrorList, "mirrors" | "backups"> {
+  /** The server that has asked is the first. */
+  readonly servers: readonly SeenServer[];
+  /** Whether the servers have different files, although none is storing any. */
+  readonly areDifferent?: boolean;
+  /** Whether the owner has dismissed the problem with this ID. */
+  readonly isDismissed?: (id: string) => boolean;
+  /** The result of a moment ago. It has the beginning of the problems that no server keeps a date for. */
+  readonly earlier?: Health | undefined;
+  readonly now: number;
+}
+
+/** A server that has answered. */
+type Answered = SeenServer & { readonly status: StatusAnswer };
+
+/** A problem before it has its key, its date and its ID. */
+interface Found extends words.Words {
+  readonly kind: ProblemKind;
+  /** A server, or a text that tells problems of one kind apart. */
+  readonly about: SeenServer | string;
+  /** Its beginning, if a server has kept that; otherwise the earliest time that is known. */
+  readonly since?: number | undefined;
+  readonly noticedAt?: number;
+  readonly names?: readonly string[];
+  /** Present if it can be dismissed. A problem with another mark is shown again. */
+  readonly mark?: string | number;
+}
+
+/** Works out the health of a ring. */
+export function healthOf(facts: HealthFacts): Health {
+  const { servers, mirrors, backups, now, isDismissed } = facts;
+  const answered = servers.filter(hasAnswered);
+  const found = [
+    ...servers.filter((server) => !hasAnswered(server)).map((server) => findGone(server, servers)),
+    ...answered.flatMap((server) => [...findLacks(server, servers), ...findConditions(server, facts)]),
+    ...findDifference(facts),
+    ...backups.flatMap((backup) => findBackup(backup, now)),
+    ...mirrors.filter(({ state }) => state === "stuck").map(findStuck),
+  ].sort((a, b) => problemKinds.indexOf(a.kind) - problemKinds.indexOf(b.kind)).map((one) => problemOf(one, facts));
+  // Several servers may have one problem, as with a certificate that they share.
+  const distinct = found.filter(({ key }, index) => found.findIndex((other) => other.key === key) === index);
+  const problems = distinct.filter(({ id }) => id === undefined || !isDismissed?.(id));
+  const copies = copiesOf(servers);
+  return {
+    problems: problems.slice(0, problemsMax),
+    dismissed: distinct.length - problems.length,
+    servers: servers.map((server) => holdingOf(server, servers)),
+    ...(copies !== undefined && { copies }),
+  };
+}
+
+/** The health according to a server of an older release, which does not ask the others. */
+export function healthOfOlder(status: StatusAnswer, facts: Omit<HealthFacts, "servers">): Health {
+  // The live members stand in with its answer: it has no condition, so nothing is concluded from it.
+  const servers = status.members.map((member) => ({ member, status: isLive(member) ? status : undefined }));
+  return healthOf({ ...facts, servers: servers.length > 0 ? servers : [{ member: newcomerOf(status), status }] });
+}
+
+/** A server that is not in a list yet. */
+export function newcomerOf({ id, address }: StatusAnswer): ListedMember {
+  return { id, address, incarnation: 0, status: "joining", position: "" };
+}
+
+/** The name of a server in a sentence. */
+function nameOf({ name, address }: ListedMember): string {
+  return name === undefined ? localAddressOf(address) : `${name} (${localAddressOf(address)})`;
+}
+
+function hasAnswered(server: SeenServer): server is Answered {
+  return server.status !== undefined;
+}
+
+/** Whether a server has everything, and in which way it does not. */
+function stateOf({ status }: SeenServer, servers: readonly SeenServer[]) {
+  if (status === undefined) return "gone";
+  const { condition, completeness } = status;
+  if (condition === undefined || completeness === undefined) return "older";
+  const isAnswering = (id: MemberId) => servers.some((server) => server.member.id === id && hasAnswered(server));
+  if (condition.since.behind !== undefined || completeness.uncompared.some(isAnswering)) return "behind";
+  if (completeness.lacking > 0) return "lacking";
+  if (condition.lost !== undefined) return "damaged";
+  if (condition.isRepairing) return "repairing";
+  return completeness.isComplete ? "whole" : "unsure";
+}
+
+function holdingOf(server: SeenServer, servers: readonly SeenServer[]): Holding {
+  return { id: server.member.id, name: nameOf(server.member), ...describeFiles(server, servers) };
+}
+
+function describeFiles(server: SeenServer, servers: readonly SeenServer[]): Pick<Holding, "has" | "text"> {
+  const { status } = server;
+  const share = hasAnswered(server) ? shareOf(server, servers) : undefined;
+  switch (stateOf(server, servers)) {
+    case "whole":
+      return { has: "everything", text: "has every file" };
+    case "behind": {
+      const text = [status?.readOnly ? "full" : "catching up", share?.text, share?.left].filter(Boolean).join(", ");
+      return { has: "part", text };
+    }
+    case "lacking":
+      return { has: "part", text: share === undefined ? "lacks some files" : `has only ${share.text}` };
+    case "damaged":
+      return { has: "part", text: words.lostText(status?.condition?.lost?.count ?? 0) };
+    case "repairing":
+      return { has: "part", text: "repairing a file" };
+    case "unsure":
+      return { has: "unknown", text: "unknown: has not compared with a server that is gone" };
+    case "older":
+      return { has: "unknown", text: "unknown: an older release" };
+    case "gone":
+      return { has: "unknown", text: "unknown: does not answer" };
+  }
+}
+
+/** How many of the ring's files a server has, and how long the rest takes; `undefined` unless it has fewer. */
+function shareOf(
+  { status: { files, completeness, condition, readOnly } }: Answered,
+  servers: readonly SeenServer[],
+): { readonly text: string; readonly left?: string } | undefined {
+  const whole = servers.find((server) => stateOf(server, servers) === "whole")?.status?.files;
+  const all = whole ?? files + (completeness?.lacking ?? 0);
+  if (all <= files) return undefined;
+  const text = `${files.toLocaleString("en")} of ${whole === undefined ? "about " : ""}${all.toLocaleString("en")}`;
+  const { files: fetched = 0, ms = 0 } = condition?.progress ?? {};
+  if (fetched === 0 || readOnly) return { text };
+  return { text, left: `about ${formatDuration((all - files) * ms / fetched)} left` };
+}
+
+/** How many servers have the least safe file. If none has everything, only a known lack decides. */
+function copiesOf(servers: readonly SeenServer[]): number | undefined {
+  const states = servers.map((server) => stateOf(server, servers));
+  const whole = states.filter((state) => state === "whole").length;
+  if (states.includes("older")) return undefined;
+  if (whole > 0) return whole;
+  return states.every((state) => ["gone", "lacking", "damaged"].includes(state)) ? 0 : undefined;
+}
+
+function findGone(server: SeenServer, servers: readonly SeenServer[]): Found {
+  const { member, goneSince: since, distrust } = server;
+  const others = servers.filter(hasAnswered).map((other) => holdingOf(other, servers));
+  const hasLeft = member.status === "left";
+  return {
+    kind: hasLeft || server.isUnmet ? "left" : "gone",
+    about: server,
+    since,
+    ...words.gone({ name: nameOf(member), id: member.id, hasLeft, distrust, others }),
+  };
+}
+
+/** The problems of a server that does not have everything, unless another server is the cause. */
+function findLacks(about: Answered, servers: readonly SeenServer[]): Found[] {
+  const { completeness, condition, readOnly } = about.status;
+  const name = nameOf(about.member);
+  const state = stateOf(about, servers);
+  switch (state) {
+    case "older":
+      return [{ kind: "unknown", about, ...words.older(name) }];
+    case "behind":
+    case "repairing": {
+      const { text } = holdingOf(about, servers);
+      // A full server has its own problem.
+      return readOnly ? [] : [{ kind: "behind", about, since: condition?.since.behind, ...words.behind(name, text) }];
+    }
+    case "lacking":
+    case "unsure": {
+      const { uncompared = [], lacking = 0 } = completeness ?? {};
+      if (servers.some(({ member }) => uncompared.includes(member.id))) return [];
+      if (state === "unsure") return [{ kind: "behind", about, ...words.behind(name, "catching up") }];
+      return [{ kind: "missing", about: uncompared.toSorted().join(" "), mark: "", ...words.missing(lacking) }];
+    }
+    default:
+      return [];
+  }
+}
+
+/** The problems that a server reports about itself. */
+function findConditions(about: Answered, { servers, now }: HealthFacts): Found[] {
+  const { member, status: { condition, dropped, members, readOnly, id } } = about;
+  if (id !== member.id) return [];
+  const name = nameOf(member);
+  const { since = {}, lost, rebuiltAt, clock, minCopies, certificate, port } = condition ?? {};
+  const found: Found[] = [];
+  if (lost !== undefined) {
+    const isAnyGone = !servers.every(hasAnswered);
+    const facts = { about, since: lost.since, names: lost.names, mark: lost.lastAt };
+    found.push({ kind: "lost", ...facts, ...words.lost({ name, count: lost.count, isAnyGone }) });
+  }
+  if (readOnly) {
+    const withRoom = servers.filter(({ status }) => status !== undefined && !status.readOnly).length;
+    found.push({ kind: "full", about, since: since.full, ...words.full({ name, withRoom, all: servers.length }) });
+  }
+  if (clock !== undefined) {
+    found.push({
+      kind: "clock",
+      about,
+      since: since.clock,
+      mark: Math.round(clock.seconds / 600),
+      ...words.clock(name, clock),
+    });
+  }
+  if (minCopies !== undefined) {
+    found.push({ kind: "copies", about: String(minCopies), since: since.copies, ...words.tooFew(minCopies) });
+  }
+  if (rebuiltAt !== undefined) {
+    found.push({ kind: "rebuilt", about, since: rebuiltAt, mark: rebuiltAt, ...words.rebuilt(name) });
+  }
+  if (certificate !== undefined) {
+    const { hosts, until = Infinity } = certificate;
+    const facts = { about: hashOf([hosts, until]), since: since.certificate, mark: String(until <= now) };
+    found.push({ kind: "certificate", ...facts, ...words.certificate(certificate, now) });
+  }
+  if (port !== undefined) {
+    found.push({ kind: "port", about, since: since.port, mark: port.used, ...words.port(name, port) });
+  }
+  if (dropped !== undefined && now - dropped.lastAt < droppedMs) {
+    found.push({
+      kind: "dropped",
+      about,
+      noticedAt: dropped.lastAt,
+      mark: dropped.lastAt,
+      ...words.dropped(name, dropped),
+    });
+  }
+  const unreached = servers.filter((other) =>
+    hasAnswered(other) && other !== about && !members.some((one) => one.id === other.member.id && isLive(one))
+  );
+  if (unreached.length > 0 && members.length > 0) {
+    found.push({ kind: "apart", about, ...words.apart(name, unreached.map(({ member }) => nameOf(member))) });
+  }
+  return found;
+}
+
+/** Servers that all take themselves for whole may still differ: one may have lost a record by damage. */
+function findDifference({ areDifferent, servers }: HealthFacts): Found[] {
+  const isExplained = servers.some((server) => !["whole", "gone"].includes(stateOf(server, servers)));
+  return areDifferent && !isExplained ? [{ kind: "behind", about: "files", ...words.different }] : [];
+}
+
+function findBackup(backup: ListedBackup, now: number): Found[] {
+  const trouble = troubleOf(backup, now);
+  if (trouble === undefined) return [];
+  const { machine, path, doneAt, triedAt, failure } = backup;
+  return [{
+    kind: "backup",
+    about: hashOf([machine, path]),
+    since: trouble === "late" ? doneAt ?? triedAt : triedAt,
+    names: [failure === undefined ? path : `${path}: ${failure}`],
+    mark: `${trouble} ${doneAt}`,
+    ...words.backup(backup, { trouble, now }),
+  }];
+}
+
+function findStuck(mirror: ListedMirror): Found {
+  const { machine, path, key, folder, stuck, stuckCount, seenAt } = mirror;
+  return {
+    kind: "mirror",
+    about: hashOf([machine, path, key]),
+    noticedAt: seenAt,
+    names: stuck.map(({ name }) => folder + name),
+    mark: hashOf([stuckCount, stuck]),
+    ...words.stuckMirror(mirror),
+  };
+}
+
+function problemOf({ kind, about, since, noticedAt, mark, steps, ...rest }: Found, facts: HealthFacts): Problem {
+  const server = typeof about === "string" ? undefined : about.member.id;
+  // A server that has left may be declared dead, too. It is the same problem.
+  const key = `${kind === "left" ? "gone" : kind} ${server ?? about}`;
+  const id = mark === undefined ? undefined : hashOf([key, mark]);
+  return {
+    key,
+    kind,
+    ...(server !== undefined && { server }),
+    since: Math.round(since ?? facts.earlier?.problems.find((one) => one.key === key)?.since ?? noticedAt ?? facts.now),
+    ...rest,
+    steps: id === undefined ? steps : [...steps, `To accept it as it is: \`ring status --dismiss ${id}\``],
+    ...(id !== undefined && { id }),
+  };
+}
+
+/** Eight hexadecimal digits that stand for some values. */
+function hashOf(values: readonly unknown[]): string {
+  return createHash("sha256").update(JSON.stringify(values)).digest("hex").slice(0, 8);
+}

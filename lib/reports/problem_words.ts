@@ -1,0 +1,198 @@
+/**
+ * The sentences of each problem (`health.ts`). They state only facts that a server has reported, and promise nothing: no
+ * server can know whether another one will return. They name no file and no folder, as others may read a webhook.
+ */
+import type { BackupTrouble, ListedBackup } from "../protocol/own_files/backup_states.ts";
+import type { ListedMirror } from "../protocol/own_files/mirror_list.ts";
+import { type Condition, type Holding, lostFilesMax, type Problem } from "../ring/health_answer.ts";
+import type { DroppedEarly } from "../ring/status_answer.ts";
+import { nameMirror } from "./mirrors.ts";
+import { formatCount, formatDuration, formatSize } from "./units.ts";
+
+export type Words = Pick<Problem, "title" | "risk" | "steps">;
+
+/** The most servers that a sentence names. */
+const namesMax = 3;
+
+/** A server that does not answer. `others` are those that do. */
+export function gone(
+  { name, id, hasLeft, distrust, others }: {
+    name: string;
+    id: string;
+    hasLeft: boolean;
+    distrust: string | undefined;
+    others: readonly Holding[];
+  },
+): Words {
+  const whole = others.filter(({ has }) => has === "everything");
+  const states = others.slice(0, namesMax).map(({ name, text }) => `${name}: ${text}.`);
+  const [only] = whole;
+  const risk = only === undefined
+    ? `Some files may be only on this server. ${states.join(" ")}`
+    : whole.length === 1
+    ? `${only.name} has every file, and is the only full copy.`
+    : `${whole.length} other servers have every file.`;
+  const first = distrust !== undefined
+    ? `A server answers at its address, but is not admitted: ${distrust}`
+    : "Switch the machine on, and start ring there: `sudo systemctl start ring`";
+  return {
+    title: `${name} ${hasLeft ? "was stopped" : "does not answer"}`,
+    risk,
+    steps: [
+      first,
+      "If ring runs there, its log says why it does not get in: `journalctl -u ring`",
+      `If it is gone for good: \`ring forget ${id.slice(0, 8)}\``,
+    ],
+  };
+}
+
+/** For example `has lost 30 files`. */
+export function lostText(count: number): string {
+  return `has lost ${count >= lostFilesMax ? "at least " : ""}${formatCount(count, "file")}`;
+}
+
+export function lost({ name, count, isAnyGone }: { name: string; count: number; isAnyGone: boolean }): Words {
+  const them = count === 1 ? "it" : "them";
+  return {
+    title: `${name} ${lostText(count)}`,
+    risk: `The content is damaged on its disk, and no server that answers has sent a copy. Nobody can read ${them}.`,
+    steps: [
+      ...(isAnyGone ? ["Start the servers that are off: they may have a copy"] : []),
+      `Bring ${them} back from a backup: \`ring restore / --lost --from BACKUP\`. Or upload ${them} again`,
+      "For all names: `ring verify`",
+    ],
+  };
+}
+
+export function missing(count: number): Words {
+  return {
+    title: `About ${formatCount(count, "file")} never came from a server that is forgotten now`,
+    risk: "No server of the ring has them.",
+    steps: ["Start that server again, or bring them back from a backup: `ring restore / --from BACKUP`"],
+  };
+}
+
+/** @param text as in a {@linkcode Holding} */
+export function behind(name: string, text: string): Words {
+  return {
+    title: `${name} is ${text}`,
+    risk: "Until it has them, some files have one copy less.",
+    steps: ["Wait. If nothing changes, its log says why: `journalctl -u ring`"],
+  };
+}
+
+export const different: Words = {
+  title: "The servers do not have the same files yet",
+  risk: "Until they do, some files are not on every server.",
+  steps: ["Wait a minute. If it stays so: `ring verify`"],
+};
+
+export function older(name: string): Words {
+  return {
+    title: `It is unknown whether ${name} has every file`,
+    risk: "A server of an older release does not report what it lacks or has lost.",
+    steps: ["Upgrade each server: `ring upgrade`", "To check the files now: `ring verify`"],
+  };
+}
+
+export function apart(name: string, others: readonly string[]): Words {
+  const rest = others.length > namesMax ? ` and ${others.length - namesMax} more` : "";
+  return {
+    title: `${name} cannot reach ${others.slice(0, namesMax).join(", ")}${rest}`,
+    risk: "New files may not arrive at every server.",
+    steps: ["Check the network and the firewalls between them. The log has the reason: `journalctl -u ring`"],
+  };
+}
+
+export function full({ name, withRoom, all }: { name: string; withRoom: number; all: number }): Words {
+  return {
+    title: `${name} is full, and takes no new files`,
+    risk: withRoom === 0
+      ? "Nothing can be uploaded until there is room."
+      : `New files are on ${formatCount(withRoom, "server")} instead of ${all} until there is room.`,
+    steps: [
+      "Free room on that disk, or let ring use more of it: `--max-bytes 80GB`",
+      "Or delete what nobody needs: new files then take its room",
+    ],
+  };
+}
+
+export function clock(name: string, { seconds, side }: NonNullable<Condition["clock"]>): Words {
+  return {
+    title: `The clock of ${name} is ${formatDuration(seconds * 1000)} ${side} the others`,
+    risk: "That server refuses all uploads and deletions.",
+    steps: ["Correct the clock that is wrong: `sudo timedatectl set-ntp true`"],
+  };
+}
+
+export function tooFew(minCopies: number): Words {
+  return {
+    title: `Fewer than ${minCopies} servers are live`,
+    risk: `Servers with --min-copies ${minCopies} refuse all uploads and deletions.`,
+    steps: ["Start or add a server, or lower `--min-copies`"],
+  };
+}
+
+export function rebuilt(name: string): Words {
+  return {
+    title: `The database of ${name} was damaged, and is rebuilt from what was left`,
+    risk: "Files that only this server had may be missing, and its disk may be failing.",
+    steps: [
+      "Check that disk, and compare the servers: `ring verify`",
+      "To see what a backup has beyond that: `ring restore / --from BACKUP --dry-run`",
+    ],
+  };
+}
+
+export function certificate({ hosts, until, failure }: NonNullable<Condition["certificate"]>, now: number): Words {
+  const date = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium" });
+  const title = until === undefined
+    ? `There is no certificate for ${hosts}`
+    : `The certificate of ${hosts} ${until > now ? "ends" : "ended"} on ${date.format(until)}`;
+  return {
+    title,
+    risk: `${until === undefined ? "" : "It was not renewed. "}Without a valid one, browsers do not show the site.` +
+      (failure === undefined ? "" : ` The last order has failed: ${failure}`),
+    steps: [
+      "With --domain: check that DNS leads here, and that port 80 is open. Then: `sudo systemctl restart ring`",
+      ...(until === undefined ? [] : ["With --tls-cert: replace the file. Then: `sudo systemctl reload ring`"]),
+    ],
+  };
+}
+
+export function port(name: string, { usual, used }: NonNullable<Condition["port"]>): Words {
+  return {
+    title: `${name} uses port ${used} instead of ${usual}`,
+    risk: `Links and bookmarks with port ${usual} do not reach it.`,
+    steps: [`Stop the program that has taken port ${usual}. Then: \`sudo systemctl restart ring\``],
+  };
+}
+
+export function dropped(name: string, { versions, bytes }: DroppedEarly): Words {
+  return {
+    title: `${name} has dropped older versions of files to make room`,
+    risk: `Since its start it has dropped ${formatCount(versions, "older version")} (${formatSize(bytes)}) early. ` +
+      "It cannot bring these back with ring undo.",
+    steps: ["To keep them all, give it a larger disk, or a higher `--max-bytes`"],
+  };
+}
+
+export function backup(
+  { machine, doneAt, triedAt }: ListedBackup,
+  { trouble, now }: { trouble: BackupTrouble; now: number },
+): Words {
+  const days = formatCount(Math.floor((now - (doneAt ?? triedAt)) / 86_400_000), "day");
+  return {
+    title: `The backup on ${machine} ${trouble === "failed" ? "has failed" : `has not succeeded for ${days}`}`,
+    risk: doneAt === undefined ? "That folder has no complete backup." : "Newer files are not in that backup.",
+    steps: ["Is that machine on, its disk mounted, and its timer active? For the folder and the reason: `ring status`"],
+  };
+}
+
+export function stuckMirror(mirror: ListedMirror): Words {
+  return {
+    title: `The mirror on ${nameMirror(mirror)} cannot transfer ${formatCount(mirror.stuckCount, "file")}`,
+    risk: "Their changes are only on one side.",
+    steps: ["For the names and the reasons: `ring status`"],
+  };
+}

@@ -1,0 +1,35 @@
+/** Prints the health of a ring (`health.ts`): for the page, a webhook, and the terminal. */
+import type { Health, Problem } from "../ring/health_answer.ts";
+import type { Part, State } from "./state.ts";
+import { formatCount, formatMoment } from "./units.ts";
+
+/** The kinds of problems that put files at risk now. */
+const urgentKinds: readonly string[] = ["lost", "gone", "left", "missing", "apart", "certificate"];
+
+/**
+ * A problem without its names, which others must not read.
+ *
+ * @param now milliseconds since 1970
+ */
+export function stateOfProblem({ kind, title, risk, steps, since }: Problem, now?: number): State {
+  return {
+    tone: urgentKinds.includes(kind) ? "warn" : kind === "behind" ? "calm" : "late",
+    title,
+    why: [`Since ${formatMoment(since, now)}. ${risk}`],
+    steps: steps.map(partsOf),
+  };
+}
+
+/** The sentence for a ring without problems. */
+export function describeWell({ servers: { length }, dismissed }: Health): string {
+  if (dismissed > 0) return `All is well, apart from ${formatCount(dismissed, "problem")} that you have dismissed.`;
+  if (length === 1) return "All is well, but this is the only server: no file has a second copy.";
+  return `All is well: every file is on ${length === 2 ? "both" : `all ${length}`} servers.`;
+}
+
+function partsOf(step: string): Part[] {
+  return step.split("`").map((text, index) => index % 2 === 0 ? text : { code: text }).filter((part) => part !== "");
+}
+
+/** The page gets these types here, as it imports nothing from the core. */
+export type { Health, Holding, Problem } from "../ring/health_answer.ts";

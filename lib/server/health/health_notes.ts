@@ -1,0 +1,103 @@
+/**
+ * The facts about its health that a server keeps over a restart, in the file `health.json` of its data directory.
+ *
+ * They are not in the database, which may be what is damaged, nor in the ring, which a server with a wrong clock cannot
+ * write to. On a full disk they stay in memory until there is room.
+ */
+import { logger } from "../../log.ts";
+import { listOf, objectOf, readCount, readDate, readDigest, readName, textUpTo } from "../../protocol/field.ts";
+import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import { lostFilesMax } from "../../ring/health_answer.ts";
+import { ifFound, replaceFile } from "../../storage/data_directory.ts";
+import type { Job } from "../jobs.ts";
+
+/** The most dates, and the most ports: a list has 512 members. */
+const entriesMax = 1024;
+
+const readKey = textUpTo(256);
+const readNotes = objectOf(
+  {
+    since: listOf(objectOf({ key: readKey, at: readDate }), entriesMax),
+    ports: listOf(objectOf({ key: readKey, port: readCount }), entriesMax),
+    lost: listOf(objectOf({ name: readName, at: readDate }, { sha256: readDigest }), lostFilesMax),
+  },
+  { rebuiltAt: readDate },
+);
+
+const log = logger("server");
+
+/** A file whose content was lost. */
+interface LostFile {
+  /** When that was found. */
+  readonly at: number;
+  /** Absent if its record is lost, too. */
+  readonly sha256?: string;
+}
+
+/** The notes of one server. Times are in milliseconds since 1970. Call {@linkcode noteChange} after each change. */
+export class HealthNotes implements Job {
+  readonly purpose = "save health.json";
+  readonly retryMs = 30_000;
+  /** When the lasting states of this server began, and when members were found gone, by their IDs. */
+  readonly since = new Map<string, number>();
+  /** The first port that the server has chosen for each purpose. */
+  readonly ports = new Map<string, number>();
+  /** By name, the oldest first. */
+  readonly lost = new Map<string, LostFile>();
+  rebuiltAt: number | undefined;
+  #isChanged = false;
+  readonly #path: string | undefined;
+
+  /** Reads the notes. Without a `folder`, they last until the server stops. */
+  constructor(folder: string | undefined) {
+    const path = this.#path = folder === undefined ? undefined : `${folder}/health.json`;
+    const text = path && ifFound(() => Deno.readTextFileSync(path));
+    if (text === undefined) return;
+    try {
+      const { since, ports, lost, rebuiltAt } = readNotes(JSON.parse(text), "health.json");
+      for (const { key, at } of since) this.since.set(key, at);
+      for (const { key, port } of ports) this.ports.set(key, port);
+      for (const { name, ...file } of lost) this.lost.set(name, file);
+      this.rebuiltAt = rebuiltAt;
+    } catch (error) {
+      if (!(error instanceof SyntaxError || error instanceof ProtocolError)) throw error;
+      log.warn(`${path} is damaged, so earlier problems are not known: \`ring verify\` finds lost files again`);
+    }
+  }
+
+  noteChange(): void {
+    this.#isChanged = true;
+  }
+
+  /** Notes that records were lost with a part of the database, and saves that at once: no later start would find it. */
+  noteRebuilt(): void {
+    this.rebuiltAt = Date.now();
+    this.noteChange();
+    this.flush();
+  }
+
+  isDue(): boolean {
+    return this.#isChanged;
+  }
+
+  /** @throws An error of the system if the file cannot be written. */
+  run(): void {
+    const notes = {
+      since: [...this.since].slice(-entriesMax).map(([key, at]) => ({ key, at })),
+      ports: [...this.ports].slice(-entriesMax).map(([key, port]) => ({ key, port })),
+      lost: [...this.lost].map(([name, file]) => ({ name, ...file })),
+      rebuiltAt: this.rebuiltAt,
+    };
+    if (this.#path !== undefined) replaceFile(this.#path, `${JSON.stringify(notes)}\n`);
+    this.#isChanged = false;
+  }
+
+  /** Saves the changes now, if that is possible. */
+  flush(): void {
+    try {
+      if (this.isDue()) this.run();
+    } catch (error) {
+      log.debug(() => `Cannot ${this.purpose}: ${String(error)}`);
+    }
+  }
+}

@@ -1,0 +1,175 @@
+/**
+ * The health watch: asks all live members for their status, and passes the facts to `healthOf` (`lib/reports/health.ts`).
+ *
+ * It asks only when somebody wants to know: a client, the page, the metrics, or `--notify`. So a ring at rest pays nothing.
+ */
+import { ResourceError } from "../../files/backend.ts";
+import { logger } from "../../log.ts";
+import { currentList, type MirrorList } from "../../protocol/own_files/mirror_list.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { healthOf, newcomerOf, type SeenServer } from "../../reports/health.ts";
+import type { Address } from "../../ring/address.ts";
+import type { Health } from "../../ring/health_answer.ts";
+import { isLive, type Member } from "../../ring/membership/member.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
+import { MirrorFile } from "../../web/status/mirror_file.ts";
+import type { ServerBackend } from "../backend.ts";
+import type { Dialler } from "../peers/dialler.ts";
+import { OwnCondition, type OwnConditionOptions } from "./own_condition.ts";
+
+/** How long another server may take for its status, in milliseconds. */
+const answerMsMax = 3000;
+
+/** Servers with different files are asked again after so many milliseconds: a write may have been under way. */
+const againMs = 200;
+
+/** An earlier result dates a problem only for so many milliseconds: the problem may have ended in between. */
+const earlierMsMax = 11 * 60_000;
+
+/** The reason why a server was not admitted counts for so many milliseconds. Dead members are tried every few seconds. */
+const distrustMs = 60_000;
+
+const log = logger("server");
+
+/** Dependencies of {@linkcode HealthWatch}. */
+export interface HealthWatchOptions extends OwnConditionOptions {
+  readonly backend: ServerBackend;
+  readonly dialler: Pick<Dialler, "ask">;
+}
+
+/** The health of a ring, as one server finds it. */
+export class HealthWatch {
+  readonly own: OwnCondition;
+  readonly #backend: ServerBackend;
+  readonly #dialler: Pick<Dialler, "ask">;
+  readonly #mirrors: MirrorFile;
+  readonly #distrust = new Map<Address, { readonly reason: string; readonly at: number }>();
+  /** The last result. `at` is the `performance.now()` at which the servers were asked. */
+  #last: { readonly health: Health; readonly at: number; readonly version: string } | undefined;
+  /** The look that is under way, and the next one, which all who ask meanwhile share. */
+  #looking: Promise<unknown> = Promise.resolve();
+  #waiting: Promise<Health> | undefined;
+
+  constructor(options: HealthWatchOptions) {
+    this.#backend = options.backend;
+    this.#dialler = options.dialler;
+    this.#mirrors = new MirrorFile(options.backend);
+    this.own = new OwnCondition(options);
+  }
+
+  /** Changes whenever this server learns something that may change the health. */
+  get version(): string {
+    const backend = this.#backend;
+    return `${backend.listVersion} ${backend.activity.ownFiles} ${this.ownVersion}`;
+  }
+
+  /** Grows whenever the condition of this server changes. */
+  get ownVersion(): number {
+    return this.own.version;
+  }
+
+  /** The last result, also if a client has asked for it. */
+  get last(): Health | undefined {
+    return this.#last?.health;
+  }
+
+  /** Makes another server look at the health. */
+  async alert(member: Member): Promise<void> {
+    await this.#ask(member, "health");
+  }
+
+  /** The health now, or as it was at most `ageMsMax` ago if this server has learned nothing since. */
+  read({ ageMsMax = 0 }: { readonly ageMsMax?: number } = {}): Promise<Health> {
+    const last = this.#last;
+    if (last?.version === this.version && performance.now() - last.at < ageMsMax) return Promise.resolve(last.health);
+    if (this.#waiting !== undefined) return this.#waiting;
+    const health = this.#waiting = this.#looking.then(() => {
+      this.#waiting = undefined;
+      return this.#look();
+    });
+    // The caller gets the error.
+    this.#looking = health.catch(() => {});
+    return health;
+  }
+
+  /** Answers a STATUS that asks for the condition of this server, or for the health, too. */
+  async answer(part: "condition" | "health"): Promise<StatusAnswer> {
+    const health = part === "health" && { health: await this.read() };
+    return { ...this.#status(), ...health };
+  }
+
+  #status(): StatusAnswer {
+    return { ...this.#backend.status(), condition: this.own.read() };
+  }
+
+  /** Notes why the server at the address of a member is not admitted. */
+  noteDistrust(address: Address, reason: string): void {
+    const at = performance.now();
+    for (const [other, entry] of this.#distrust) if (at - entry.at > distrustMs) this.#distrust.delete(other);
+    this.#distrust.set(address, { reason, at });
+  }
+
+  async #look(): Promise<Health> {
+    const [at, version] = [performance.now(), this.version];
+    let servers = await this.#askAll();
+    const digests = digestsOf(servers);
+    let areDifferent = new Set(digests).size > 1;
+    if (areDifferent) {
+      await new Promise((resolve) => setTimeout(resolve, againMs));
+      servers = await this.#askAll(servers);
+      areDifferent = digestsOf(servers).join() === digests.join();
+    }
+    const now = Date.now();
+    const { mirrors, backups } = currentList(await this.#readList(), {
+      members: servers.map((one) => one.member),
+      now,
+    });
+    const isDismissed = (id: string) => {
+      const record = this.#backend.look(ownNames.dismissed + id);
+      return record !== undefined && !record.deleted;
+    };
+    const earlier = this.#last && at - this.#last.at < earlierMsMax ? this.#last.health : undefined;
+    const health = healthOf({ servers, mirrors, backups, areDifferent, isDismissed, earlier, now });
+    this.#last = { health, at, version };
+    return health;
+  }
+
+  /** Asks all live members, except for those that were silent `before`. */
+  async #askAll(before: readonly SeenServer[] = []): Promise<readonly SeenServer[]> {
+    const own = this.#status();
+    if (own.members.length === 0) return [{ member: newcomerOf(own), status: own }];
+    return await Promise.all(own.members.map(async (member) => {
+      if (member.id === own.id) return { member, status: own };
+      const wasSilent = before.some((server) => server.member.id === member.id && server.status === undefined);
+      const status = isLive(member) && !wasSilent ? await this.#ask(member, "condition") : undefined;
+      const { reason, at = -Infinity } = this.#distrust.get(member.address) ?? {};
+      const distrust = performance.now() - at < distrustMs ? reason : undefined;
+      return { member, status, ...this.own.absenceOf(member.id), distrust };
+    }));
+  }
+
+  async #ask({ id, address }: Member, part: "condition" | "health"): Promise<StatusAnswer | undefined> {
+    try {
+      const answer = await this.#dialler.ask(address, { type: "STATUS", with: part }, { stallMs: answerMsMax });
+      return answer?.type === "STATUS" && answer.id === id ? answer : undefined;
+    } catch (error) {
+      log.debug(() => `Cannot ask ${address} for its status: ${String(error)}`);
+      return undefined;
+    }
+  }
+
+  /** The mirrors and the backups. A server that lacks files would have to wait for them, and is a problem anyway. */
+  async #readList(): Promise<MirrorList> {
+    try {
+      return this.#backend.isCurrent ? await this.#mirrors.read() : this.#mirrors.last;
+    } catch (error) {
+      if (!(error instanceof ResourceError)) throw error;
+      log.debug(() => `Cannot read the list of mirrors: ${error.message}`);
+      return this.#mirrors.last;
+    }
+  }
+}
+
+function digestsOf(servers: readonly SeenServer[]): string[] {
+  return servers.flatMap(({ status }) => status?.digest ?? []);
+}

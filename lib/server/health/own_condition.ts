@@ -1,0 +1,188 @@
+/** The condition of this server: collects the facts that only it knows, and notes since when each has been so. */
+import type { Credentials } from "../../protocol/wire/credentials.ts";
+import { type Condition, lastingStates, lostFilesMax, lostNamesMax } from "../../ring/health_answer.ts";
+import { isLive, type MemberId } from "../../ring/membership/member.ts";
+import type { Store } from "../../storage/store.ts";
+import type { LostBodies } from "../bodies/lost_bodies.ts";
+import type { Driver } from "../driver.ts";
+import type { Job } from "../jobs.ts";
+import { droppedEarlyIn } from "../news/dropped_versions.ts";
+import type { SiteCertificate } from "../sites/site_certificate.ts";
+import type { WebFront } from "../web_front.ts";
+import type { HealthNotes } from "./health_notes.ts";
+
+/**
+ * A certificate should be renewed this long before its end, in milliseconds. If it is valid for a short time only, it
+ * should be renewed before the last quarter of this time.
+ */
+const endingMs = 10 * 86_400_000;
+const endingLife = 1 / 4;
+
+/** How often the condition is read, in milliseconds. */
+const pauseMsDefault = 5000;
+
+/** Dependencies and settings of {@linkcode OwnCondition}. */
+export interface OwnConditionOptions {
+  readonly store: Store;
+  readonly driver: Driver;
+  readonly notes: HealthNotes;
+  readonly minCopies: number | undefined;
+  readonly pauseMs?: number | undefined;
+  readonly lost: Pick<LostBodies, "isFetchingFile">;
+  /** The certificate of HTTPS, if an authority has issued it. */
+  readonly credentials: () => Credentials | undefined;
+  /** The part that orders certificates, if this server has one. */
+  readonly order: () => Pick<SiteCertificate, "names" | "failure"> | undefined;
+  readonly webFront: Pick<WebFront, "chosenPorts"> | undefined;
+}
+
+/** The condition of one server. */
+export class OwnCondition implements Job {
+  readonly purpose = "check the condition of this server";
+  readonly pauseMs: number;
+  /** Counts the changes that another server would have to ask for. */
+  version = 0;
+  readonly #options: OwnConditionOptions;
+  readonly #notes: HealthNotes;
+  /** Present while this server catches up: when it began, by both clocks, and with how many files. */
+  #behind: { readonly since: number; readonly at: number; readonly files: number } | undefined;
+  /** The members that were live at some time while this server was alive. */
+  readonly #met = new Set<MemberId>();
+  /** The facts that `version` stands for. */
+  #summary = "";
+
+  constructor(options: OwnConditionOptions) {
+    this.#options = options;
+    this.#notes = options.notes;
+    this.pauseMs = options.pauseMs ?? pauseMsDefault;
+  }
+
+  /** Notes the beginning of each state, also if nobody asks. */
+  run(): void {
+    this.read();
+  }
+
+  /** Notes a file that no server has sent. `sha256` is that of its record, if it still has one. */
+  noteLost(name: string, sha256: string | undefined): void {
+    const { lost } = this.#notes;
+    const known = lost.get(name);
+    if (known === undefined ? lost.size >= lostFilesMax : known.sha256 === sha256) return;
+    lost.delete(name);
+    lost.set(name, { at: Date.now(), ...(sha256 !== undefined && { sha256 }) });
+    this.#notes.noteChange();
+  }
+
+  /** When a member was first found dead or left, and whether this server has not met it since its own start. */
+  absenceOf(id: MemberId): { readonly goneSince: number | undefined; readonly isUnmet: boolean } {
+    return { goneSince: this.#notes.since.get(id), isUnmet: !this.#met.has(id) };
+  }
+
+  /** Notes which members are gone, and whether this server catches up. Call this whenever the list changes. */
+  handleList(): void {
+    const { driver, store } = this.#options;
+    const { members } = driver.node;
+    const gone = members.filter((member) => member.id !== store.id && !isLive(member) && member.status !== "forgotten");
+    const states = [...this.#notes.since.keys()].filter((key) => lastingStates.some((state) => state === key));
+    if (members.length > 0) this.#keepDates([...states, ...gone.map(({ id }) => id)]);
+    this.#noteBehind(!driver.node.isCurrent);
+    if (driver.node.isCurrent) { for (const { id } of driver.node.circle) this.#met.add(id); }
+  }
+
+  /** The condition at this moment. */
+  read(): Condition {
+    const { driver, store, minCopies = 1 } = this.#options;
+    const { isCurrent, node } = driver;
+    const { since: dates, rebuiltAt } = this.#notes;
+    const [lost, certificate, port] = [this.#readLost(), this.#readCertificate(), this.#readPort()];
+    const aheadMs = 1000 * Math.round(node.wrongClockMs / 1000);
+    const side = aheadMs > 0 ? "ahead of" : "behind";
+    const clock = aheadMs !== 0 && { seconds: Math.abs(aheadMs) / 1000, side } as const;
+    const hasTooFew = isCurrent && node.circle.length < minCopies;
+    const holds = { full: driver.isFull, clock, copies: hasTooFew, certificate, port };
+    // Right after a start, a server does not know yet whether its clock is still wrong.
+    const isOver = (key: string) => isCurrent && Object.hasOwn(holds, key);
+    const states = Object.entries(holds).filter(([, fact]) => fact).map(([state]) => state);
+    this.#keepDates([...states, ...dates.keys().filter((key) => !isOver(key))]);
+    this.#noteBehind(!isCurrent);
+    const behind = this.#behind;
+    const summary = [...states, lost?.count, lost?.lastAt, rebuiltAt, droppedEarlyIn(store)?.lastAt].join("");
+    if (summary !== this.#summary) this.version++;
+    this.#summary = summary;
+    return {
+      since: {
+        // By the clocks of the others.
+        ...Object.fromEntries(states.map((state) => [state, Math.max(0, (dates.get(state) ?? 0) - aheadMs)])),
+        ...(behind && { behind: behind.since }),
+      },
+      ...(behind && {
+        progress: {
+          files: Math.max(0, store.summary().files - behind.files),
+          ms: Math.round(performance.now() - behind.at),
+        },
+      }),
+      ...(this.#options.lost.isFetchingFile && { isRepairing: true }),
+      ...(lost && { lost }),
+      ...(rebuiltAt !== undefined && { rebuiltAt }),
+      ...(clock && { clock }),
+      ...(hasTooFew && { minCopies }),
+      ...(certificate && { certificate }),
+      ...(port && { port }),
+    };
+  }
+
+  #noteBehind(isBehind: boolean): void {
+    if (!isBehind) this.#behind = undefined;
+    else this.#behind ??= { since: Date.now(), at: performance.now(), files: this.#options.store.summary().files };
+  }
+
+  /** Keeps a date for exactly these keys. A new one gets the present time. */
+  #keepDates(keys: readonly string[]): void {
+    const { since } = this.#notes;
+    for (const key of new Set(keys).symmetricDifference(since)) {
+      if (!since.delete(key)) since.set(key, Date.now());
+      this.#notes.noteChange();
+    }
+  }
+
+  /** The files that are still lost. A file is not when its content is back, or it was replaced or deleted. */
+  #readLost(): Condition["lost"] {
+    const { lost } = this.#notes;
+    const { driver } = this.#options;
+    for (const [name, { sha256 }] of lost) {
+      const isLost = driver.read((store) => {
+        const record = store.look(name);
+        if (record === undefined || sha256 === undefined) return record === undefined && sha256 === undefined;
+        return record.sha256 === sha256 && !store.hasBody(sha256);
+      });
+      if (isLost) continue;
+      lost.delete(name);
+      this.#notes.noteChange();
+    }
+    if (lost.size === 0) return undefined;
+    const dates = [...lost.values()].map(({ at }) => at);
+    const names = [...lost.keys().take(lostNamesMax)];
+    return { since: Math.min(...dates), lastAt: Math.max(...dates), count: lost.size, names };
+  }
+
+  #readCertificate(): Condition["certificate"] {
+    const order = this.#options.order();
+    const failure = order?.failure !== undefined && { failure: order.failure };
+    const { validFrom, validTo, hosts = "" } = this.#options.credentials() ?? {};
+    if (validFrom === undefined || validTo === undefined) return order && { hosts: order.names.join(", "), ...failure };
+    const until = validTo.getTime();
+    const isEnding = until - Date.now() < Math.min(endingMs, (until - validFrom.getTime()) * endingLife);
+    return isEnding ? { hosts: hosts.replaceAll(/(DNS|IP Address):/g, ""), until, ...failure } : undefined;
+  }
+
+  /** The first port that differs from the one that the server has chosen at its first start. */
+  #readPort(): Condition["port"] {
+    const { ports } = this.#notes;
+    let moved: Condition["port"];
+    for (const [purpose, used] of Object.entries(this.#options.webFront?.chosenPorts ?? {})) {
+      if (!ports.has(purpose)) this.#notes.noteChange();
+      const usual = ports.getOrInsert(purpose, used);
+      if (usual !== used) moved ??= { usual, used };
+    }
+    return moved;
+  }
+}
