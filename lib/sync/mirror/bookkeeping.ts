@@ -1,4 +1,4 @@
-/** The bookkeeping of a mirror: which names are equal on both sides, and which wait after a failure. */
+/** The bookkeeping of a mirror: one record for each name that is not equal on both sides yet. */
 import type { Remote } from "../../client/remote.ts";
 import { parentOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -19,7 +19,8 @@ import type { MirroredNames } from "./mirrored_names.ts";
 import type { MirroredPlace } from "./mirrored_place.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import type { Notes } from "./notes.ts";
-import type { MirrorState, SyncedFile } from "./state.ts";
+import type { Doubt } from "./plan.ts";
+import type { FileFacts, MirrorState, SyncedFile } from "./state.ts";
 
 /**
  * How long a file waits that could not be transferred, for example because a disk is full, in milliseconds: the first time,
@@ -57,23 +58,45 @@ export type Content = Pick<SyncedFile, "sha256" | "facts" | "isExecutable">;
 /** The contents of the files that change, by their names. */
 export type Contents = ReadonlyMap<string, Content>;
 
-/** Notes about the names of one mirror. */
+/** The state of a name that is not equal on both sides. */
+export type Progress =
+  /** It is planned when it has come to rest. */
+  | { readonly type: "changed" }
+  /** The new file is hashed in a later turn. `at` is its time in the changes of the folder. */
+  | { readonly type: "unread"; readonly at: number; readonly facts: FileFacts }
+  /** The large file is being hashed beside the loop. */
+  | { readonly type: "hashing" }
+  /** A transfer has the name. The fields are its entries in the changes of both sides at its planning. */
+  | { readonly type: "held"; readonly changedAt: number | undefined; readonly record: FileRecord | undefined }
+  /** The file waits for the user, as it may have been purged. */
+  | { readonly type: "withheld" }
+  /** The deletion could not be undone: see `lasting_deletions.ts`. */
+  | { readonly type: "lasting"; readonly reason: string }
+  /** A rule leaves out the file of the ring, although the user has not chosen that. */
+  | { readonly type: "leftInRing"; readonly reason: string };
+
+/** The record of such a name. The optional fields outlast its states, until the name is settled. */
+export interface Pending {
+  readonly progress: Progress;
+  /** The last hash: a file is not read again while it waits. */
+  readonly hashed?: Pick<Content, "sha256" | "facts"> | undefined;
+  /** The last failure: its time, how long the name waits after it, and why. */
+  readonly failure?: { readonly at: number; readonly ms: number; readonly reason: string };
+  readonly doubt?: Doubt | undefined;
+  /** The old name in a move that the ring has not made yet. Another mirror may have moved that name first. */
+  readonly movedFrom?: string | undefined;
+}
+
+const changed = { type: "changed" } as const;
+
+/** The record of a name about which nothing more is known. */
+const plain: Pending = { progress: changed };
+
+/** The names of one mirror that are not equal on both sides. */
 export class Bookkeeping {
-  /** The hashes of files that are not equal with the ring yet: while a file waits, it is not read again. */
-  readonly hashes = new Map<string, Pick<Content, "sha256" | "facts">>();
   readonly contents = new KeptContents();
-  /** The files of the ring that a rule leaves out although the user has not chosen that, and the reasons. */
-  readonly leftInRing = new Map<string, string>();
-  /** The files that wait for the user, as they may have been purged. */
-  readonly undeleted = new Set<string>();
-  /** The names that a transfer has, with their entries in the changes of both sides at its planning. */
-  readonly #held = new Map<
-    string,
-    { readonly changedAt: number | undefined; readonly record: FileRecord | undefined }
-  >();
   readonly #parts: MirrorParts;
-  /** Files that could not be transferred: since when they wait, how long, and why. */
-  readonly #postponed = new Map<string, { readonly at: number; readonly ms: number; readonly reason: string }>();
+  readonly #pending = new Map<string, Pending>();
   /** The folders of the files that the state has not saved yet. */
   readonly #unsavedFolders = new Set<string>();
   /** The stamp of the last file that was noted as equal. */
@@ -83,30 +106,50 @@ export class Bookkeeping {
     this.#parts = parts;
   }
 
-  /** Keeps a name from being planned until {@linkcode release}. */
+  /** The names that have a record. Those that have only changed are in the changes of the folder or of the ring. */
+  get pending(): ReadonlyMap<string, Pending> {
+    return this.#pending;
+  }
+
+  of(name: string): Pending {
+    return this.#pending.get(name) ?? plain;
+  }
+
+  /** Changes some fields of a record. */
+  note(name: string, fields: Partial<Pending>): void {
+    const next = { ...this.of(name), ...fields };
+    const { progress, hashed, failure, doubt, movedFrom } = next;
+    if (progress.type === "changed" && !(hashed ?? failure ?? doubt ?? movedFrom)) this.#pending.delete(name);
+    else this.#pending.set(name, next);
+  }
+
+  /** Ends a state of a name, unless another one has followed. */
+  end(name: string, type: Progress["type"]): void {
+    if (this.is(name, type)) this.note(name, { progress: changed });
+  }
+
+  is(name: string, type: Progress["type"]): boolean {
+    return this.of(name).progress.type === type;
+  }
+
+  /** The names that are in a state. */
+  namesIn(type: Progress["type"]): readonly string[] {
+    return this.#pending.keys().filter((name) => this.is(name, type)).toArray();
+  }
+
+  /** Keeps a name from being planned until its transfer ends. */
   hold(name: string): void {
     const { folder, ring } = this.#parts;
-    this.undeleted.delete(name);
-    this.#held.set(name, { changedAt: folder.changed.get(name), record: ring.changed.get(name) });
-  }
-
-  release(name: string): void {
-    this.#held.delete(name);
-  }
-
-  heldNames(): Iterable<string> {
-    return this.#held.keys();
-  }
-
-  isHeld(name: string): boolean {
-    return this.#held.has(name);
+    this.note(name, {
+      progress: { type: "held", changedAt: folder.changed.get(name), record: ring.changed.get(name) },
+    });
   }
 
   /** Whether a held name was changed or settled since its planning: in the folder, or on any side. */
   isTouched(name: string, where: "folder" | "anywhere"): boolean {
     const { folder, ring } = this.#parts;
-    const held = this.#held.get(name);
-    if (held === undefined) return false;
+    const { progress: held } = this.of(name);
+    if (held.type !== "held") return false;
     return folder.changed.get(name) !== held.changedAt ||
       (where === "anywhere" && ring.changed.get(name) !== held.record);
   }
@@ -116,11 +159,13 @@ export class Bookkeeping {
     const { folder, ring } = this.#parts;
     // Somebody may have saved the file during its transfer.
     if (!this.isTouched(name, "folder")) folder.changed.delete(name);
-    this.hashes.delete(name);
+    const { progress, doubt } = this.of(name);
+    this.#pending.delete(name);
     this.contents.drop(name);
-    this.#postponed.delete(name);
-    this.leftInRing.delete(name);
-    this.undeleted.delete(name);
+    // A transfer or a hash that is under way ends its state by itself.
+    if (progress.type === "held" || progress.type === "hashing") {
+      this.note(name, { progress, doubt: folder.changed.has(name) ? doubt : undefined });
+    }
     const isNewer = stamp !== undefined && (ring.changed.get(name)?.stamp ?? "") > stamp;
     if (!isNewer) ring.changed.delete(name);
   }
@@ -172,7 +217,7 @@ export class Bookkeeping {
 
   /** Plans a name again, as its file has changed. */
   planAgain(name: string): void {
-    this.hashes.delete(name);
+    this.note(name, { hashed: undefined });
     this.contents.drop(name);
     this.#parts.folder.changed.set(name, this.#parts.clock.now());
   }
@@ -194,7 +239,7 @@ export class Bookkeeping {
 
   /** Lets a file wait for the user, as it may have been purged. */
   withhold(name: string): void {
-    this.undeleted.add(name);
+    this.note(name, { progress: { type: "withheld" } });
     this.#wait(name, `${name} is not sent, as it was purged in the ring: delete it, or save it again to send it`);
   }
 
@@ -205,33 +250,32 @@ export class Bookkeeping {
   }
 
   #wait(name: string, reason: string): void {
-    const before = this.#postponed.get(name)?.ms;
+    const before = this.of(name).failure?.ms;
     const ms = before === undefined ? postponedMsMin : Math.min(2 * before, postponedMsMax);
-    this.#postponed.set(name, { at: this.#parts.clock.now(), ms, reason });
+    this.note(name, { failure: { at: this.#parts.clock.now(), ms, reason } });
     this.#parts.notes.note(reason);
   }
 
-  /** Whether the last try for a name has failed. */
-  hasFailed(name: string): boolean {
-    return this.#postponed.has(name);
-  }
-
-  /** The files that wait after a failure, and the reasons. */
-  failures(): IteratorObject<[string, string]> {
-    return this.#postponed.entries().map(([name, { reason }]) => [name, reason]);
+  /** The files that wait after a failure or are left in the ring, and the reasons. */
+  *reasons(): Generator<[string, string], void, void> {
+    for (const [name, { progress, failure }] of this.#pending) {
+      const reason = progress.type === "leftInRing" ? progress.reason : failure?.reason;
+      if (reason !== undefined) yield [name, reason];
+    }
   }
 
   /** Ends all waits: the ring answers again. */
   endWaits(): void {
-    for (const [name, wait] of this.#postponed) {
-      this.#postponed.set(name, { ...wait, at: -Infinity });
+    for (const [name, { failure }] of this.#pending) {
+      if (failure !== undefined) this.note(name, { failure: { ...failure, at: -Infinity } });
     }
   }
 
   /** Plans the files again whose wait is over, and that no side lists as changed: their obstacle may have gone. */
   retryFailures(now: number): void {
     const { folder, ring } = this.#parts;
-    for (const name of this.#postponed.keys()) {
+    for (const [name, { failure }] of this.#pending) {
+      if (failure === undefined) continue;
       const isListed = folder.changed.has(name) || ring.changed.has(name);
       if (!isListed && !this.isPostponed(name, now)) this.planAgain(name);
     }
@@ -239,9 +283,8 @@ export class Bookkeeping {
 
   /** Whether a file has to wait at this time. Logs wait with their database. A change of one of them in the folder ends the wait. */
   isPostponed(name: string, now: number): boolean {
-    if (this.#postponed.size === 0) return false;
     return [name, databaseOf(name)].some((waiting) => {
-      const wait = this.#postponed.get(waiting);
+      const wait = this.of(waiting).failure;
       return wait !== undefined && now < wait.at + wait.ms &&
         filesOfDatabase(name).every((file) => (this.#parts.folder.changed.get(file) ?? -Infinity) <= wait.at);
     });

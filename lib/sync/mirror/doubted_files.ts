@@ -47,8 +47,6 @@ interface Circumstances {
 
 /** The doubted files of one mirror. */
 export class DoubtedFiles {
-  /** The files that were missing or short. A short file may be renamed later, and a missing one may arrive in part. */
-  readonly #raised = new Map<string, Doubt>();
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
   readonly #stateFile: string;
@@ -109,12 +107,12 @@ export class DoubtedFiles {
       const synced = state.findFile(name);
       if (synced === undefined) continue;
       const size = tree.findFacts(name)?.size;
-      if (size === undefined || (isCopy && size < synced.facts.size)) this.#raised.set(name, doubt);
+      if (size === undefined || (isCopy && size < synced.facts.size)) this.#books.note(name, { doubt });
     }
     // A file that is being sent gets into the state only when its transfer ends.
-    for (const name of isDoubted ? this.#books.heldNames() : []) {
+    for (const name of isDoubted ? this.#books.namesIn("held") : []) {
       if (tree.findFacts(name) !== undefined) continue;
-      this.#raised.set(name, doubt);
+      this.#books.note(name, { doubt });
       this.#books.planAgain(name);
     }
     this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
@@ -127,7 +125,9 @@ export class DoubtedFiles {
       state.noteFact("restored", ring.changed.values().every(({ deleted }) => deleted) ? "filling" : "true");
     }
     if (state.fact("restored") === "") return;
-    for (const name of folder.changed.keys()) if (state.find(name) === undefined) this.#raised.set(name, "noState");
+    for (const name of folder.changed.keys()) {
+      if (state.find(name) === undefined) this.#books.note(name, { doubt: "noState" });
+    }
   }
 
   /** Adds the doubts to the entries for the planner, and the past of the doubted contents. */
@@ -161,7 +161,8 @@ export class DoubtedFiles {
 
   async #findDoubt(entry: Entry, content: Content | undefined): Promise<Doubt | undefined> {
     const { folder, state } = this.#parts;
-    const raised = this.#raised.get(entry.name);
+    // A short file may have been renamed since its doubt was raised, and a missing one may have arrived in part.
+    const { doubt: raised } = this.#books.of(entry.name);
     // The first upload of a file ends this doubt, also if the file is saved or deleted meanwhile.
     if (raised === "noState") return entry.synced === undefined ? raised : undefined;
     if (content === undefined) return raised;
@@ -193,7 +194,7 @@ export class DoubtedFiles {
   /** Tells the user which of these steps a doubt has decided. Call this before they are carried out. */
   noteSteps(steps: readonly FolderStep[]): void {
     const { report, path } = this.#parts;
-    const fresh = steps.filter(({ name, doubt }) => doubt !== undefined && !this.#books.hasFailed(name));
+    const fresh = steps.filter(({ name, doubt }) => doubt !== undefined && !this.#books.of(name).failure);
     for (const [doubt, group] of Map.groupBy(fresh, ({ doubt }) => doubt)) {
       if (doubt === undefined) continue;
       const missing = group.filter(({ sha256 }) => sha256 === undefined);
@@ -207,11 +208,15 @@ export class DoubtedFiles {
     }
   }
 
-  /** Drops the files that were dealt with. Call this after the state was saved. */
+  /** Drops the evidence whose files were dealt with. Call this after the state was saved. */
   settle(): void {
     const { folder, state } = this.#parts;
-    for (const name of this.#raised.keys()) if (!folder.changed.has(name)) this.#raised.delete(name);
-    const left = new Set(this.#raised.values());
+    const left = new Set<Doubt>();
+    for (const [name, { doubt }] of this.#books.pending) {
+      if (doubt === undefined) continue;
+      if (folder.changed.has(name)) left.add(doubt);
+      else this.#books.note(name, { doubt: undefined });
+    }
     if (!left.delete("noState")) state.noteFact("restored", "");
     if (left.size === 0) state.noteFact("trusted", JSON.stringify(this.#seen));
   }

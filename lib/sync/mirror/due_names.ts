@@ -70,10 +70,6 @@ export class DueNames {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
   readonly #transfers: Transfers;
-  /** The new files that are hashed in a later turn, with their times in the changes of the folder. */
-  readonly #unread = new Map<string, { readonly at: number; readonly facts: FileFacts }>();
-  /** Large files that are being hashed. */
-  readonly #hashing = new Set<string>();
   readonly #hashQueue = new TaskQueue(1);
   /** The files that have come or changed while others wait for their deletion. */
   readonly #arrived = new Set<string>();
@@ -99,6 +95,8 @@ export class DueNames {
     const links: string[] = [];
     /** The sizes and dates of the files that wait. */
     const awaited = new Set<string>();
+    /** The facts of the new files that are hashed in a later turn. */
+    const unread: FileFacts[] = [];
     const contents = new Map<string, Content>();
     let nextMs = Infinity;
     /** Whether a file that is not due yet may be a moved one. */
@@ -109,17 +107,18 @@ export class DueNames {
     const turns = new Turns();
     for (const name of new Set([...folder.changed.keys(), ...ring.changed.keys()])) {
       if (turns.isOver) await turns.share();
-      if (this.#books.isHeld(name) || this.#books.isPostponed(name, now)) {
-        const isUntouched = this.#books.isHeld(name) && !this.#books.isTouched(name, "folder");
+      if (this.#books.is(name, "held") || this.#books.isPostponed(name, now)) {
+        const isUntouched = this.#books.is(name, "held") && !this.#books.isTouched(name, "folder");
         (isUntouched ? passed : waiting).push(name);
         continue;
       }
-      const unread = this.#unread.get(name);
-      if (unread && unread.at === folder.changed.get(name) && budget.isSpent(unread.at)) {
+      const { progress } = this.#books.of(name);
+      if (progress.type === "unread" && progress.at === folder.changed.get(name) && budget.isSpent(progress.at)) {
         passed.push(name);
+        unread.push(progress.facts);
         continue;
       }
-      this.#unread.delete(name);
+      this.#books.end(name, "unread");
       try {
         let examined = await this.#examine(name, { now, budget });
         // A file that is renamed during its upload stays private only if the state has its old name.
@@ -134,7 +133,9 @@ export class DueNames {
           waiting.push(name);
           if (examined.facts !== undefined) awaited.add(sizeAndDate(examined.facts));
         }
-        expectsMove ||= this.#hashing.has(name) && state.findFile(name) === undefined;
+        const { progress } = this.#books.of(name);
+        if (progress.type === "unread") unread.push(progress.facts);
+        expectsMove ||= progress.type === "hashing" && state.findFile(name) === undefined;
         if (examined.type !== "due") continue;
         examinedAs.due.push(examined.entry);
         if (examined.content !== undefined) contents.set(name, examined.content);
@@ -145,11 +146,8 @@ export class DueNames {
     }
     this.#parts.notes.noteNotFetched(missed);
     this.#parts.notes.noteLinks(links);
-    for (const [name, { facts }] of this.#unread) {
-      if (!folder.changed.has(name) || this.#books.isHeld(name)) this.#unread.delete(name);
-      else if (examinedAs.due.length > 0) awaited.add(sizeAndDate(facts));
-    }
-    if (this.#unread.size > 0) [nextMs, expectsMove] = [0, true];
+    if (examinedAs.due.length > 0) { for (const facts of unread) awaited.add(sizeAndDate(facts)); }
+    if (unread.length > 0) [nextMs, expectsMove] = [0, true];
     const { due, gone } = withDatabaseLogs(examinedAs, [...waiting, ...passed]);
     // After `mv log log.1`, a new `log` waits for `log.1`: only the state of `log` shows that `log.1` was renamed.
     const entries = awaited.size === 0 ? due : due.filter(({ name }) => {
@@ -194,7 +192,7 @@ export class DueNames {
   /** Whether more changes are likely to follow: many files have changed, or one has got an older date, as from a backup. */
   get expectsMore(): boolean {
     const { folder, tree, state } = this.#parts;
-    const names = folder.changed.keys().filter((name) => !this.#books.isHeld(name)).take(togetherMin).toArray();
+    const names = folder.changed.keys().filter((name) => !this.#books.is(name, "held")).take(togetherMin).toArray();
     const isOlder = (name: string) =>
       (tree.findFacts(name)?.modified ?? Infinity) < (state.findFile(name)?.facts.modified ?? -Infinity);
     return names.length === togetherMin || names.some(isOlder);
@@ -204,7 +202,7 @@ export class DueNames {
   get isBusy(): boolean {
     const { folder, clock } = this.#parts;
     const isSlow = (name: string) =>
-      this.#books.isHeld(name) || folder.isWriting(name) || this.#books.isPostponed(name, clock.now());
+      this.#books.is(name, "held") || folder.isWriting(name) || this.#books.isPostponed(name, clock.now());
     return folder.hasEvents || this.#transfers.isRemoving || !folder.changed.keys().every(isSlow);
   }
 
@@ -231,10 +229,10 @@ export class DueNames {
     if (found.type === "file") {
       if (synced === undefined && nameError(ring.nameInRing(name))) return this.#passOver(name);
       const at = folder.changed.get(name);
-      const isUnread = synced === undefined && at !== undefined && !this.#books.hashes.has(name) &&
+      const isUnread = synced === undefined && at !== undefined && !this.#books.of(name).hashed &&
         found.facts.size <= batchBytesMax;
       if (isUnread && !budget.spend(at, found.facts.size)) {
-        this.#unread.set(name, { at, facts: found.facts });
+        this.#books.note(name, { progress: { type: "unread", at, facts: found.facts } });
         return { type: "waits", ms: 0 };
       }
       const content = await this.#read(name, { found, synced, now });
@@ -296,14 +294,15 @@ export class DueNames {
   #leaveOut(name: string, missed: LeftOut): Examined {
     const { ring } = this.#parts;
     const { reason } = missed;
-    const isInRing = ring.hasNew(name) || (this.#books.leftInRing.has(name) && !ring.changed.has(name));
+    const isInRing = ring.hasNew(name) || (this.#books.is(name, "leftInRing") && !ring.changed.has(name));
     this.#books.settle(name);
     if (!isInRing) return skipped;
     if (reason === "ignored" || reason === "system") return { ...skipped, missed };
     const text = `${name} stays only in the ring: ${reasonText(reason)}`;
     // `stuck_files.ts` tells what to do about an inner mirror.
     const isInner = reason === "mirror";
-    this.#books.leftInRing.set(name, isInner ? text : `${text}. ${choiceFor(missed.name)}`);
+    const advice = isInner ? "" : `. ${choiceFor(missed.name)}`;
+    this.#books.note(name, { progress: { type: "leftInRing", reason: text + advice } });
     return isInner ? skipped : { ...skipped, missed };
   }
 
@@ -311,12 +310,12 @@ export class DueNames {
   #leaveReserved(name: string): Examined {
     const { ring } = this.#parts;
     const remote = ring.find(name);
-    const isInRing = remote === undefined ? this.#books.leftInRing.has(name) : !remote.deleted;
+    const isInRing = remote === undefined ? this.#books.is(name, "leftInRing") : !remote.deleted;
     if (remote?.deleted) this.#books.noteEqual(name, remote);
     else this.#books.settle(name);
     if (!isInRing) return skipped;
     const text = `${name} stays only in the ring: ${obstacles.reserved}`;
-    this.#books.leftInRing.set(name, text);
+    this.#books.note(name, { progress: { type: "leftInRing", reason: text } });
     this.#parts.notes.note(text);
     return skipped;
   }
@@ -336,11 +335,11 @@ export class DueNames {
     const { folder, clock } = this.#parts;
     const { facts, isExecutable = synced?.isExecutable ?? false } = found;
     const isHashed = (known: { facts: FileFacts }) => isSameFile(facts, known.facts) && !folder.doubted.has(name);
-    const hashed = this.#books.hashes.get(name);
+    const { hashed, progress } = this.#books.of(name);
     if (hashed === undefined && synced !== undefined && isHashed(synced)) {
       return { sha256: synced.sha256, facts, isExecutable };
     }
-    if (folder.isWriting(name) || this.#hashing.has(name)) return { type: "waits", ms: Infinity };
+    if (folder.isWriting(name) || progress.type === "hashing") return { type: "waits", ms: Infinity };
     const known = hashed !== undefined && isHashed(hashed) ? hashed.sha256 : undefined;
     if (known === undefined && facts.size > batchBytesMax && now < Infinity) {
       void this.#hashApart(name, facts);
@@ -362,18 +361,18 @@ export class DueNames {
     const bytes = facts.size <= textBytesMax ? Deno.readFileSync(path) : undefined;
     const sha256 = bytes ? hash("sha256", bytes, "hex") : await hashFile(path);
     this.#lastRead = bytes && { name, sha256, bytes };
-    this.#books.hashes.set(name, { sha256, facts });
+    this.#books.note(name, { hashed: { sha256, facts } });
     return sha256;
   }
 
   async #hashApart(name: string, facts: FileFacts): Promise<void> {
-    this.#hashing.add(name);
+    this.#books.note(name, { progress: { type: "hashing" } });
     try {
       await this.#hashQueue.run(() => this.#hash(name, facts));
     } catch (error) {
       if (!isMissing(error)) this.#books.postpone(name, error);
     } finally {
-      this.#hashing.delete(name);
+      this.#books.end(name, "hashing");
       this.#parts.alarm.ring();
     }
   }

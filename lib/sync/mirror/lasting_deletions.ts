@@ -9,39 +9,32 @@ import { countText, shellWord, sizeText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import type { Entry, RingStep } from "./plan.ts";
 
-/** The deletions of one mirror. */
-export class LastingDeletions {
-  readonly #parts: MirrorParts;
-  readonly #books: Bookkeeping;
-  /** The files that were held back, and why. They stay held: deleted a few at a time, each batch would drop the versions of the last. */
-  readonly #held = new Map<string, LocalError>();
-
-  constructor(parts: MirrorParts, books: Bookkeeping) {
-    this.#parts = parts;
-    this.#books = books;
+/**
+ * Returns the steps that may be carried out, and postpones the others. These stay held: deleted a few at a time, each batch
+ * would drop the versions of the last.
+ */
+export async function holdBackLasting(
+  steps: readonly RingStep[],
+  { entries, books, parts: { remote, yes } }: { entries: readonly Entry[]; books: Bookkeeping; parts: MirrorParts },
+): Promise<readonly RingStep[]> {
+  const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
+  const deleted = new Set(steps.flatMap(({ type, name }) => type === "remove" ? name : [])).difference(moved);
+  if (yes || deleted.size === 0) return steps;
+  const status = await remote.status();
+  // The server may have been updated meanwhile.
+  if (status.undoBytes === Number.MAX_SAFE_INTEGER) return steps;
+  const fresh = entries.filter(({ name }) => deleted.has(name) && !books.is(name, "lasting"));
+  const records = fresh.flatMap(({ remote }) => remote ?? []);
+  if (records.length > 0 && !canUndo(status, records)) {
+    const progress = { type: "lasting", reason: heldText(records) } as const;
+    for (const { name } of fresh) books.note(name, { progress });
   }
-
-  /** Returns the steps that may be carried out, and postpones the others. */
-  async holdBack(steps: readonly RingStep[], entries: readonly Entry[]): Promise<readonly RingStep[]> {
-    const { remote, folder, yes } = this.#parts;
-    if (yes) return steps;
-    for (const name of this.#held.keys()) if (!folder.changed.has(name)) this.#held.delete(name);
-    const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
-    const deleted = new Set(steps.flatMap(({ type, name }) => type === "remove" ? name : [])).difference(moved);
-    if (deleted.size === 0) return steps;
-    const status = await remote.status();
-    // The server may have been updated meanwhile.
-    if (status.undoBytes === Number.MAX_SAFE_INTEGER) this.#held.clear();
-    const fresh = deleted.difference(this.#held);
-    const records = entries.flatMap(({ name, remote }) => fresh.has(name) ? remote ?? [] : []);
-    if (records.length > 0 && !canUndo(status, records)) {
-      const error = new LocalError(heldText(records));
-      for (const name of fresh) this.#held.set(name, error);
-    }
-    const held = deleted.intersection(this.#held);
-    for (const name of held) this.#books.postpone(name, this.#held.get(name));
-    return steps.filter(({ name }) => !held.has(name));
-  }
+  return steps.filter(({ name }) => {
+    const { progress } = books.of(name);
+    if (progress.type !== "lasting" || !deleted.has(name)) return true;
+    books.postpone(name, new LocalError(progress.reason));
+    return false;
+  });
 }
 
 function heldText(records: readonly FileRecord[]): string {

@@ -22,7 +22,7 @@ import { DoubtedFiles } from "./doubted_files.ts";
 import { type Due, DueNames } from "./due_names.ts";
 import { prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
 import { FolderChanges } from "./folder_changes.ts";
-import { LastingDeletions } from "./lasting_deletions.ts";
+import { holdBackLasting } from "./lasting_deletions.ts";
 import { type Plan, planMirror } from "./plan.ts";
 import { closeLost, noteMissingFiles, noteMissingPlaces, notePlacePrivacy, tellPublished } from "./private_folders.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
@@ -57,7 +57,6 @@ export class Mirror {
   readonly #books: Bookkeeping;
   readonly #names: DueNames;
   readonly #doubted: DoubtedFiles;
-  readonly #lasting: LastingDeletions;
   readonly #ringChanges: RingChanges;
   readonly #folderChanges: FolderChanges;
   readonly #unsent: UnsentFiles;
@@ -80,7 +79,6 @@ export class Mirror {
     const shared = { books: this.#books, transfers: this.#transfers };
     this.#names = new DueNames(parts, shared);
     this.#doubted = new DoubtedFiles(parts, this.#books);
-    this.#lasting = new LastingDeletions(parts, this.#books);
     this.#ringChanges = new RingChanges(parts, shared);
     this.#folderChanges = new FolderChanges(parts, shared);
     this.#unsent = new UnsentFiles(parts);
@@ -200,12 +198,11 @@ export class Mirror {
     await this.#books.save();
     this.#doubted.settle();
     const foldersMs = await sendFolders(this.#parts, this.#names);
-    const { undeleted } = this.#books;
-    const isOpen = (name: string) => !undeleted.has(name);
+    const isOpen = (name: string) => !this.#books.is(name, "withheld");
     const isEqual = !folder.changed.keys().some(isOpen) && !ring.changed.keys().some(isOpen) &&
       this.#transfers.fileCount + folder.changedFolders.size + ring.markers.size + ring.lost.size === 0 &&
       ring.isReady;
-    const isUnsent = (name: string) => folder.isWriting(name) || !this.#books.isHeld(name);
+    const isUnsent = (name: string) => folder.isWriting(name) || !this.#books.is(name, "held");
     this.#stuck.refresh(due.waiting.filter((name) => folder.changed.has(name) && isUnsent(name)));
     const stuck = this.#stuck.reasons;
     this.#reporter.noteTurn({ isIdle: isEqual, stuck });
@@ -219,7 +216,8 @@ export class Mirror {
     }
     if (stuck.size === 0) writer.dropParts();
     // The next start has to list the ring again to find the files that are left there.
-    state.noteFact("digest", this.#books.leftInRing.size + undeleted.size === 0 ? ring.digest : "");
+    const hasLeft = this.#books.namesIn("leftInRing").length + this.#books.namesIn("withheld").length > 0;
+    state.noteFact("digest", hasLeft ? "" : ring.digest);
     if (ring.connection !== undefined) this.#tellEqual([...stuck.keys()]);
     return writer.hasReplaced || this.#stuck.hasUndecided ? lookMs.busy : lookMs.atRest;
   }
@@ -231,7 +229,7 @@ export class Mirror {
     if (selection.version === state.fact("rules")) return;
     state.noteFact("digest", "");
     state.noteFact("rules", selection.version);
-    this.#books.leftInRing.clear();
+    for (const name of this.#books.namesIn("leftInRing")) this.#books.end(name, "leftInRing");
     this.#transfers.dropOutdated({ all: true });
     folder.noteNewRules();
     ring.requireComparison();
@@ -291,7 +289,8 @@ export class Mirror {
       if (text !== undefined) this.#books.postpone(name, new LocalError(text));
     }
     if (!folder.isThere || !ring.isReady) return;
-    this.#ringChanges.begin(await this.#lasting.holdBack(plan.ring, entries), contents);
+    const allowed = await holdBackLasting(plan.ring, { entries, books: this.#books, parts: this.#parts });
+    this.#ringChanges.begin(allowed, contents);
   }
 
   /** Notes that the plan has nothing to do for a name. If only the facts of its file are new, it is not read again. */

@@ -53,8 +53,6 @@ export class RingChanges {
   readonly #books: Bookkeeping;
   readonly #copies: ConflictCopies;
   readonly #transfers: Transfers;
-  /** The moves that the ring has not made yet, by their new names. Another mirror may have moved the old name first. */
-  readonly #moves = new Map<string, Put>();
   /** The file whose upload was printed last, and that line. */
   #printed = { name: "", line: "" };
 
@@ -109,7 +107,7 @@ export class RingChanges {
   async withAllowedMoves(planned: readonly RingStep[]): Promise<readonly RingStep[]> {
     const { remote, ring } = this.#parts;
     const steps = planned.map((step) => {
-      const oldName = this.#moves.get(step.name)?.from;
+      const oldName = this.#books.of(step.name).movedFrom;
       const isPlain = step.type === "put" && (step.from ?? step.oldName) === undefined;
       return isPlain && oldName !== undefined ? { ...step, oldName } : step;
     });
@@ -196,7 +194,9 @@ export class RingChanges {
       return;
     }
     for (const step of steps) {
-      if (step.type === "put" && (step.from ?? step.name) !== step.name) this.#moves.set(step.name, step);
+      if (step.type === "put" && (step.from ?? step.name) !== step.name) {
+        this.#books.note(step.name, { movedFrom: step.from });
+      }
     }
     const listed = await this.#parts.selection.findListed(puts);
     const names = steps.filter(isAddition).map(({ name }) => name);
@@ -295,7 +295,6 @@ export class RingChanges {
     const { report, writer, ring, state } = this.#parts;
     const { name } = step;
     ring.noteOwnChange();
-    this.#moves.delete(name);
     if (step.type === "remove") {
       this.#books.noteEqual(name, { stamp });
       return report.print(`deleted ${name} in the ring`);

@@ -56,7 +56,7 @@ export class StuckFiles {
     }
     for (const reason of found.values()) notes.note(reason);
     // The user was told about the others when they were found.
-    this.reasons = new Map([...found, ...this.#books.failures(), ...this.#books.leftInRing]);
+    this.reasons = new Map([...found, ...this.#books.reasons()]);
   }
 
   #judge(name: string): Verdict {

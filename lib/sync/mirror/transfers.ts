@@ -226,7 +226,7 @@ export class Transfers {
 
   #release(job: Job): void {
     this.#removing.delete(job);
-    for (const name of job.names) this.#books.release(name);
+    for (const name of job.names) this.#books.end(name, "held");
   }
 }
 
