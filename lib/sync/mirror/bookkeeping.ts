@@ -158,7 +158,7 @@ export class Bookkeeping {
   settle(name: string, stamp?: Stamp): void {
     const { folder, ring } = this.#parts;
     // Somebody may have saved the file during its transfer.
-    if (!this.isTouched(name, "folder")) folder.changed.delete(name);
+    if (!this.isTouched(name, "folder")) folder.settle(name);
     const { progress, doubt } = this.of(name);
     this.#pending.delete(name);
     this.contents.drop(name);
@@ -166,8 +166,7 @@ export class Bookkeeping {
     if (progress.type === "held" || progress.type === "hashing") {
       this.note(name, { progress, doubt: folder.changed.has(name) ? doubt : undefined });
     }
-    const isNewer = stamp !== undefined && (ring.changed.get(name)?.stamp ?? "") > stamp;
-    if (!isNewer) ring.changed.delete(name);
+    ring.settle(name, stamp);
   }
 
   /** Notes that both sides have the same `file`. Without `file`, the name is deleted on both sides. */
@@ -219,14 +218,13 @@ export class Bookkeeping {
   planAgain(name: string): void {
     this.note(name, { hashed: undefined });
     this.contents.drop(name);
-    this.#parts.folder.changed.set(name, this.#parts.clock.now());
+    this.#parts.folder.noteChanged(name, this.#parts.clock.now());
   }
 
   /** Forgets that both sides have had a file, and plans its name again: the ring's file counts as a new one. */
   forget(name: string): void {
     const { ring, state } = this.#parts;
-    const record = ring.find(name);
-    if (record !== undefined) ring.changed.set(name, record);
+    ring.repeat(name);
     state.forget(name);
     this.planAgain(name);
   }

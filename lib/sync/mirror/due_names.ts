@@ -224,7 +224,7 @@ export class DueNames {
     const isChanged = synced !== undefined && (found.type !== "file" || !isSameFile(found.facts, synced.facts));
     // The event of this change has not arrived yet, and may show a rename. The name waits until the event resets its time.
     if (isChanged && !folder.changed.has(name)) {
-      folder.changed.set(name, clock.now() + eventMsMax);
+      folder.noteChanged(name, clock.now() + eventMsMax);
     }
     if (found.type === "file") {
       if (synced === undefined && nameError(ring.nameInRing(name))) return this.#passOver(name);
@@ -239,8 +239,7 @@ export class DueNames {
       if ("ms" in content) return { ...content, facts: found.facts };
       const { sha256, facts, isExecutable } = content;
       if (sha256 !== synced?.sha256 && sha256 !== remote?.sha256 && this.#isSecret(name, sha256)) {
-        folder.passedOver.add(name);
-        folder.changed.delete(name);
+        folder.passOver(name);
         return skipped;
       }
       const local = { sha256, modified: facts.modified, isExecutable };
@@ -257,7 +256,7 @@ export class DueNames {
       if (this.#isLeaving(name)) return { type: "due", entry };
       if (now < Infinity && respellFolders(name, this.#parts)) return { type: "waits", ms: 0 };
     }
-    folder.changed.delete(name);
+    folder.settle(name);
     if (synced !== undefined && remote?.deleted) {
       // The file may still be there when the obstacle has gone, unless a link has taken its place.
       if (found.type === "link") this.#books.noteEqual(name, remote);
@@ -323,7 +322,7 @@ export class DueNames {
   /** Skips a file that the ring cannot have. `stuck_files.ts` tells the user. */
   #passOver(name: string): Examined {
     this.#books.settle(name);
-    this.#parts.folder.passedOver.add(name);
+    this.#parts.folder.passOver(name);
     return skipped;
   }
 
@@ -334,7 +333,7 @@ export class DueNames {
   ): Promise<Content | Extract<Examined, { type: "waits" }>> {
     const { folder, clock } = this.#parts;
     const { facts, isExecutable = synced?.isExecutable ?? false } = found;
-    const isHashed = (known: { facts: FileFacts }) => isSameFile(facts, known.facts) && !folder.doubted.has(name);
+    const isHashed = (known: { facts: FileFacts }) => isSameFile(facts, known.facts) && !folder.rewritten.has(name);
     const { hashed, progress } = this.#books.of(name);
     if (hashed === undefined && synced !== undefined && isHashed(synced)) {
       return { sha256: synced.sha256, facts, isExecutable };
@@ -356,7 +355,7 @@ export class DueNames {
   /** Hashes a file. If it changes meanwhile, it has other facts, and no step is carried out with this hash. */
   async #hash(name: string, facts: FileFacts): Promise<string> {
     const { tree, folder } = this.#parts;
-    folder.doubted.delete(name);
+    folder.noteRead(name);
     const path = tree.pathOf(name);
     const bytes = facts.size <= textBytesMax ? Deno.readFileSync(path) : undefined;
     const sha256 = bytes ? hash("sha256", bytes, "hex") : await hashFile(path);

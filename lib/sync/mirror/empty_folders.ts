@@ -73,7 +73,7 @@ export async function receiveFolders(parts: MirrorParts): Promise<void> {
     } catch (error) {
       notes.noteFailure(name, error);
     }
-    if (ring.markers.get(name) === marker) ring.markers.delete(name);
+    ring.settleMarker(name, marker);
   }
 }
 
@@ -146,7 +146,7 @@ export function doubtFolders({ state, ring, folder }: MirrorParts): void {
     const { stamp = "" } = state.findFolder(name) ?? {};
     if (stamp === "") continue;
     state.forgetFolder(name);
-    if (!ring.markers.has(name)) ring.markers.set(name, { stamp });
+    ring.repeatMarker(name, stamp);
   }
 }
 
@@ -192,9 +192,7 @@ export async function sendFolders(parts: MirrorParts, files: { readonly isBusy: 
   for (const name of await unmark(due.gone, parts)) {
     report.printFile(`deleted ${name}/ in the ring`);
   }
-  for (const [name, at] of handled) {
-    if (folder.changedFolders.get(name) === at) folder.changedFolders.delete(name);
-  }
+  for (const [name, at] of handled) folder.settleFolder(name, at);
   return nextMs;
 }
 
@@ -252,7 +250,7 @@ async function mark(names: readonly string[], parts: MirrorParts): Promise<void>
       if (!isRefusal(error)) throw error;
       state.noteFolder(name, onlyHere);
       // A file of this name waits for its place. A change after its last try ends that wait.
-      if (ring.changed.has(name)) parts.folder.changed.set(name, parts.clock.now() + 1);
+      if (ring.changed.has(name)) parts.folder.noteChanged(name, parts.clock.now() + 1);
       parts.notes.note(`The empty folder ${name}/ stays only here: ${refusalTexts[error.kind] ?? error.message}`);
     }
   });

@@ -136,10 +136,11 @@ export class Mirror {
 
   /** Plans the first comparison, and changes nothing. */
   async compare(): Promise<Plan> {
-    await this.#parts.selection.refresh();
-    await this.#parts.folder.findChanges();
+    const { selection, folder } = this.#parts;
+    await selection.refresh();
+    await folder.findChanges();
     // Otherwise `doubtFolders` would change the state.
-    this.#parts.folder.changedFolders.clear();
+    for (const [name, at] of folder.changedFolders) folder.settleFolder(name, at);
     this.#doubted.collect();
     return (await this.#plan(await this.#names.collect(Infinity))).plan;
   }
@@ -164,8 +165,7 @@ export class Mirror {
     await selection.refresh();
     await this.#unsent.refresh();
     this.#applyRules();
-    for (const name of ring.lost) this.#books.planAgain(name);
-    ring.lost.clear();
+    for (const name of ring.takeLost()) this.#books.planAgain(name);
     if (ring.connection !== this.#connection) this.#books.endWaits();
     this.#connection = ring.connection;
     this.#books.retryFailures(clock.now());
@@ -200,8 +200,8 @@ export class Mirror {
     const foldersMs = await sendFolders(this.#parts, this.#names);
     const isOpen = (name: string) => !this.#books.is(name, "withheld");
     const isEqual = !folder.changed.keys().some(isOpen) && !ring.changed.keys().some(isOpen) &&
-      this.#transfers.fileCount + folder.changedFolders.size + ring.markers.size + ring.lost.size === 0 &&
-      ring.isReady;
+      this.#transfers.fileCount + folder.changedFolders.size + ring.markers.size === 0 &&
+      ring.isReady && !ring.hasLost;
     const isUnsent = (name: string) => folder.isWriting(name) || !this.#books.is(name, "held");
     this.#stuck.refresh(due.waiting.filter((name) => folder.changed.has(name) && isUnsent(name)));
     const stuck = this.#stuck.reasons;

@@ -66,14 +66,18 @@ interface Search {
 
 /** A folder that is equal with the ring. */
 export class MirroredFolder implements Disposable {
+  readonly #changed = new Map<string, number>();
+  readonly #changedFolders = new Map<string, number>();
+  readonly #rewritten = new Set<string>();
+  readonly #passedOver = new Set<string>();
   /** The names that may differ from the state, and when that was noticed, by the monotonic clock. */
-  readonly changed = new Map<string, number>();
+  readonly changed: ReadonlyMap<string, number> = this.#changed;
   /** The folders that may be empty, filled or gone, and when that was noticed: see `empty_folders.ts`. */
-  readonly changedFolders = new Map<string, number>();
+  readonly changedFolders: ReadonlyMap<string, number> = this.#changedFolders;
   /** Files that were saved, and may have their old facts: on FAT, dates are whole seconds. */
-  readonly doubted = new Set<string>();
+  readonly rewritten: ReadonlySet<string> = this.#rewritten;
   /** The names that were skipped, and may be stuck (`stuck_files.ts`). Those of folders end in a slash. */
-  readonly passedOver = new Set<string>();
+  readonly passedOver: ReadonlySet<string> = this.#passedOver;
   readonly #options: MirroredFolderOptions;
   /** The names that the system has reported. */
   #touched = new Map<string, Touch>();
@@ -112,13 +116,44 @@ export class MirroredFolder implements Disposable {
     await this.#watcher?.watch();
   }
 
+  /** Notes that a file may differ from the state since the time `at`. */
+  noteChanged(name: string, at: number): void {
+    this.#changed.set(name, at);
+  }
+
+  /** Notes that the change of a file was dealt with. */
+  settle(name: string): void {
+    this.#changed.delete(name);
+  }
+
+  /** Notes that the change of a folder at the time `at` was dealt with. A later one stays. */
+  settleFolder(name: string, at: number): void {
+    if (this.#changedFolders.get(name) === at) this.#changedFolders.delete(name);
+  }
+
+  /** Notes that the present content of a file is being read. */
+  noteRead(name: string): void {
+    this.#rewritten.delete(name);
+  }
+
+  /** Skips the change of a file that cannot be sent. */
+  passOver(name: string): void {
+    this.settle(name);
+    this.#passedOver.add(name);
+  }
+
+  /** Notes that a skipped name is not stuck. */
+  noteFree(name: string): void {
+    this.#passedOver.delete(name);
+  }
+
   /** Notes that a folder has a file of the ring. A hidden folder takes part from then on. */
   noteFilled(folder: string): void {
     const { tree, state, clock } = this.#options;
     this.#watcher?.include(tree.pathOf(folder));
     for (const name of folder === "" ? [] : foldersOf(`${folder}/`)) {
       const synced = state.findFolder(name);
-      if (synced?.isOwn || synced?.stamp === "") this.changedFolders.set(name, clock.now());
+      if (synced?.isOwn || synced?.stamp === "") this.#changedFolders.set(name, clock.now());
     }
   }
 
@@ -226,15 +261,15 @@ export class MirroredFolder implements Disposable {
   #addMissing(folder: string, { at, search }: { at: number; search: Search }): void {
     const { state, selection } = this.#options;
     for (const name of state.names(folder)) {
-      if (search.seen.has(name) || this.changed.has(name)) continue;
+      if (search.seen.has(name) || this.#changed.has(name)) continue;
       if (selection.reasonForFile(name) !== undefined) continue;
-      this.changed.set(name, at);
+      this.#changed.set(name, at);
       search.added.push(name);
     }
     for (const name of state.folders(folder)) {
-      const isKnown = search.seen.has(`${name}/`) || this.changedFolders.has(name);
+      const isKnown = search.seen.has(`${name}/`) || this.#changedFolders.has(name);
       if (!isKnown && selection.reasonForFolder(name) === undefined) {
-        this.changedFolders.set(name, at);
+        this.#changedFolders.set(name, at);
       }
     }
   }
@@ -244,7 +279,7 @@ export class MirroredFolder implements Disposable {
     if (unknown.length === 0) return;
     const { tree, selection, state } = this.#options;
     const byLastPart = Map.groupBy(unknown, (name) => basename(name));
-    for (const [name, at] of [...this.changed]) {
+    for (const [name, at] of [...this.#changed]) {
       const parts = name.split("/");
       for (const [index, part] of parts.entries()) {
         for (const place of byLastPart.get(part) ?? []) {
@@ -253,7 +288,7 @@ export class MirroredFolder implements Disposable {
           if (!before || !facts || sizeAndDate(before) !== sizeAndDate(facts)) continue;
           if (tree.findFacts(name) !== undefined) continue;
           selection.admit(moved);
-          this.changed.set(moved, at);
+          this.#changed.set(moved, at);
           if (leftOut.includes(place)) leftOut.splice(leftOut.indexOf(place), 1);
         }
       }
@@ -270,28 +305,28 @@ export class MirroredFolder implements Disposable {
       const { type } = found;
       const isKnown = state.findFile(name) !== undefined;
       if (isKnown && isWritten && type === "file" && found.facts.modified % 1000 === 0) {
-        this.doubted.add(name);
+        this.#rewritten.add(name);
       }
       // Each download causes events.
       const isChanged = isKnown
-        ? this.doubted.has(name) || !this.#isSynced(name)
+        ? this.#rewritten.has(name) || !this.#isSynced(name)
         : type === "file" && this.#takesPart(name, search);
       // A new file may be renamed while it is sent. The state does not have it yet.
-      if (isChanged || this.changed.has(name)) this.changed.set(name, at);
+      if (isChanged || this.#changed.has(name)) this.#changed.set(name, at);
       if (type === "file") search.seen.add(name);
-      if (type === "reserved") this.passedOver.add(name);
+      if (type === "reserved") this.#passedOver.add(name);
       if (type === "folder" && this.#takesPart(`${name}/`, search)) {
         for (const ms of againMs) this.#again.push({ name, at: at + ms });
         // The folder may have been closed: its files need not wait for their next try.
         for (const file of state.names(name)) {
-          if (this.changed.has(file)) this.changed.set(file, at);
+          if (this.#changed.has(file)) this.#changed.set(file, at);
         }
         await this.#walk(name, { at, search });
       }
     } catch (error) {
       if (selection.reasonForFile(name) !== undefined) return;
       notes.noteFailure(name, error);
-      this.passedOver.add(name);
+      this.#passedOver.add(name);
     }
   }
 
@@ -310,8 +345,8 @@ export class MirroredFolder implements Disposable {
       search.seen.add(`${folder}/`);
       if (found !== undefined) state.noteInode(folder, found.inode);
       const isEmpty = folder !== "" && entries.every(({ name }) => selection.isLitter(name));
-      if (isEmpty && !this.changedFolders.has(folder) && state.findFolder(folder) === undefined) {
-        this.changedFolders.set(folder, at);
+      if (isEmpty && !this.#changedFolders.has(folder) && state.findFolder(folder) === undefined) {
+        this.#changedFolders.set(folder, at);
       }
       for (const { name, isDirectory } of entries) {
         if (search.seen.has(name) || !this.#takesPart(isDirectory ? `${name}/` : name, search)) {
@@ -320,15 +355,15 @@ export class MirroredFolder implements Disposable {
         if (isDirectory) await this.#walk(name, { at, search });
         else {
           search.seen.add(name);
-          if (this.changed.has(name) || this.#isSynced(name)) continue;
-          this.changed.set(name, at);
+          if (this.#changed.has(name) || this.#isSynced(name)) continue;
+          this.#changed.set(name, at);
           search.added.push(name);
         }
       }
     } catch (error) {
       // Other folders go on.
       notes.noteFailure(folder, error);
-      this.passedOver.add(`${folder}/`);
+      this.#passedOver.add(`${folder}/`);
     }
   }
 
@@ -338,12 +373,12 @@ export class MirroredFolder implements Disposable {
     const reason = name.endsWith("/") ? selection.reasonForFolder(name.slice(0, -1)) : selection.reasonForFile(name);
     if (reason === undefined && system.allowsName(name)) return true;
     if (reason === undefined) {
-      this.passedOver.add(name);
+      this.#passedOver.add(name);
       return false;
     }
     const parent = parentOf(name.replace(/\/$/, ""));
     const isOutermost = parent === "" || selection.reasonForFolder(parent) === undefined;
-    if (isOutermost && (reason === "unfinished" || reason === "mirror")) this.passedOver.add(name);
+    if (isOutermost && (reason === "unfinished" || reason === "mirror")) this.#passedOver.add(name);
     if (isOutermost && told.includes(reason)) leftOut.push(name);
     if (isOutermost && reason !== "ignored" && isForNewFiles(reason)) unknown.push(name);
     if (isOutermost && reason === "system" && /[#~]\/$/.test(name)) {

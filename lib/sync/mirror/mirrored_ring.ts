@@ -37,14 +37,18 @@ export interface MirroredRingOptions extends Omit<RingCheck, "status"> {
   readonly notes: Notes;
 }
 
+type Marker = Pick<FileRecord, "stamp" | "deleted" | "more">;
+
 /** The files of a ring that are equal with a folder. */
 export class MirroredRing {
+  readonly #changed = new Map<string, FileRecord>();
+  readonly #markers = new Map<string, Marker>();
   /** The newest records that differ from the state. */
-  readonly changed = new Map<string, FileRecord>();
+  readonly changed: ReadonlyMap<string, FileRecord> = this.#changed;
   /** The newest markers that differ from the state, by the names of their folders. */
-  readonly markers = new Map<string, Pick<FileRecord, "stamp" | "deleted" | "more">>();
-  /** The names that the ring has lost, so that the folder has to send them again. */
-  readonly lost = new Set<string>();
+  readonly markers: ReadonlyMap<string, Marker> = this.#markers;
+  /** The names that the ring has lost, until {@linkcode takeLost}. */
+  readonly #lost: string[] = [];
   readonly #remote: Remote;
   readonly #path: string;
   readonly #prefix: string;
@@ -99,13 +103,44 @@ export class MirroredRing {
 
   /** Whether the ring has a version of a file that the folder has not had. */
   hasNew(name: string): boolean {
-    const record = this.changed.get(name);
+    const record = this.#changed.get(name);
     return record !== undefined && record.deleted !== true;
   }
 
   /** Whether the server has had the state's record of a file, and has reported each change of it since. */
   hasShown(name: string): boolean {
     return !this.#unseen.has(name);
+  }
+
+  /** Whether the ring has lost files that are not planned yet. */
+  get hasLost(): boolean {
+    return this.#lost.length > 0;
+  }
+
+  /** The names that the ring has lost since the last call: the folder has to send them again. */
+  takeLost(): readonly string[] {
+    return this.#lost.splice(0);
+  }
+
+  /** Notes that the change of a file was dealt with. A record that is newer than `stamp` stays. */
+  settle(name: string, stamp?: Stamp): void {
+    if (stamp === undefined || (this.#changed.get(name)?.stamp ?? "") <= stamp) this.#changed.delete(name);
+  }
+
+  /** Notes that a marker was dealt with. A later one stays. */
+  settleMarker(name: string, marker: Marker): void {
+    if (this.#markers.get(name) === marker) this.#markers.delete(name);
+  }
+
+  /** Lets the record of a file count as a change again. Call this before the state forgets the file. */
+  repeat(name: string): void {
+    const record = this.find(name);
+    if (record !== undefined) this.#changed.set(name, record);
+  }
+
+  /** Lets the marker with this stamp count as a change again, unless there is a later one. */
+  repeatMarker(name: string, stamp: Stamp): void {
+    if (!this.#markers.has(name)) this.#markers.set(name, { stamp });
   }
 
   /** Notes that the state has the newest record of a file. */
@@ -146,7 +181,7 @@ export class MirroredRing {
 
   /** The newest record of a name that is known; without one in `changed`, it is the one in the state. */
   find(name: string): FileRecord | undefined {
-    const changed = this.changed.get(name);
+    const changed = this.#changed.get(name);
     if (changed !== undefined) return changed;
     const synced = this.#state.find(name);
     if (synced === undefined) return undefined;
@@ -222,7 +257,7 @@ export class MirroredRing {
     const check = { path, prefix, state, status, acceptsNewRing: this.#acceptsNewRing };
     if (await checkRing(client, check) === "new") {
       // The stamps of two rings do not tell which file has replaced which.
-      this.changed.clear();
+      this.#changed.clear();
       for (const name of [...state.names()]) this.#forget(name);
       if (!dryRun) state.save();
     }
@@ -230,7 +265,7 @@ export class MirroredRing {
     this.#acceptsNewRing = false;
     this.#mounts = mounts;
     // The digest alone does not prove it: it returns to an earlier value if a file was added, deleted, and its tombstone dropped.
-    const isKnown = digest === this.#state.fact("digest") && this.changed.size === 0;
+    const isKnown = digest === this.#state.fact("digest") && this.#changed.size === 0;
     if (!isKnown) await this.#compareAll(client, status);
     // An older server does not report markers, and an older mirror has not read them: the digest does not tell.
     if (!dryRun) await this.#compareMarkers(client, status);
@@ -254,7 +289,7 @@ export class MirroredRing {
     const state = this.#state;
     const missing = new Set(state.names());
     const older = new Map<string, FileRecord>();
-    const outdated = new Map(this.changed);
+    const outdated = new Map(this.#changed);
     for await (const record of client.list(this.#prefix, { tombstones: true })) {
       const name = this.localName(record);
       missing.delete(name);
@@ -263,7 +298,7 @@ export class MirroredRing {
       else this.#noteFound(record);
     }
     for (const [name, record] of outdated) {
-      if (this.changed.get(name) === record) this.changed.delete(name);
+      if (this.#changed.get(name) === record) this.#changed.delete(name);
     }
     const lost: string[] = [];
     // The mirror may have written these files since they were listed.
@@ -274,7 +309,7 @@ export class MirroredRing {
       if (record !== undefined && newest !== undefined && newest.stamp >= stamp) {
         this.#noteFound(newest);
       } else if (record === undefined && wasDeleted(newest, { stamp, status })) {
-        this.changed.set(name, { ...newest, deleted: true });
+        this.#changed.set(name, { ...newest, deleted: true });
         this.#unseen.add(name);
       } else lost.push(name);
     }
@@ -298,7 +333,7 @@ export class MirroredRing {
   #goBackTo(record: FileRecord): void {
     const { stamp, sha256, size, modified = 0 } = record;
     const name = this.localName(record);
-    this.changed.delete(name);
+    this.#changed.delete(name);
     if (record.deleted) return this.#state.noteDeleted(name, stamp);
     const facts = { size, modified, changed: 0 };
     const bit = isExecutable(record);
@@ -308,7 +343,7 @@ export class MirroredRing {
   async #compareMarkers(client: RingClient, status: StatusAnswer): Promise<void> {
     const state = this.#state;
     const lost = new Map(state.folders().map((name) => [name, state.findFolder(name)?.stamp ?? ""]));
-    const outdated = new Map(this.markers);
+    const outdated = new Map(this.#markers);
     const records = await Array.fromAsync(client.list(ownNames.markers + this.#prefix, { tombstones: true }));
     for (const record of records) {
       const name = this.#folderOf(record);
@@ -317,7 +352,7 @@ export class MirroredRing {
     }
     // A marker may be deleted, and its tombstone dropped, before the mirror has made its folder.
     for (const [name, marker] of outdated) {
-      if (!marker.deleted && this.markers.get(name) === marker) this.markers.delete(name);
+      if (!marker.deleted && this.#markers.get(name) === marker) this.#markers.delete(name);
     }
     const markers = lost.entries().filter(([, stamp]) => stamp !== "").map(([name]) =>
       markerNameOf(this.nameInRing(`${name}/`))
@@ -325,7 +360,7 @@ export class MirroredRing {
     for await (const { name, newest } of newestVersions(client, markers)) {
       const folder = this.#folderOf({ name });
       if (wasDeleted(newest, { stamp: lost.get(folder) ?? "", status })) {
-        this.markers.set(folder, { stamp: newest.stamp, deleted: true });
+        this.#markers.set(folder, { stamp: newest.stamp, deleted: true });
       } else if (isWhole(status)) {
         // The next scan marks the empty folder again. That could replace a private marker on a server that is away.
         state.forgetFolder(folder);
@@ -341,15 +376,15 @@ export class MirroredRing {
 
   #noteMarker(record: FileRecord): void {
     const name = this.#folderOf(record);
-    const { stamp = "" } = this.markers.get(name) ?? this.#state.findFolder(name) ?? {};
+    const { stamp = "" } = this.#markers.get(name) ?? this.#state.findFolder(name) ?? {};
     const isNew = record.stamp > stamp && (stamp !== "" || !record.deleted);
-    if (isNew && nameError(name) === undefined) this.markers.set(name, record);
+    if (isNew && nameError(name) === undefined) this.#markers.set(name, record);
   }
 
   /** Forgets that both sides had a file: the ring has lost it. */
   #forget(name: string): void {
     this.#state.forget(name);
-    this.lost.add(name);
+    this.#lost.push(name);
   }
 
   /** Reads the newest records of files that others have changed. */
@@ -370,18 +405,18 @@ export class MirroredRing {
   /** Notes a record that the server has not reported as a change. */
   #noteFound(record: FileRecord): void {
     const name = this.localName(record);
-    const before = this.changed.get(name);
+    const before = this.#changed.get(name);
     this.#note(record);
-    if (this.changed.get(name) !== before && this.#state.findFile(name)) this.#unseen.add(name);
+    if (this.#changed.get(name) !== before && this.#state.findFile(name)) this.#unseen.add(name);
   }
 
   #note(record: FileRecord): void {
     if (record.name.startsWith(ownNames.markers)) return this.#noteMarker(record);
     const name = this.localName(record);
     if (name === "" || nameError(name) !== undefined) return;
-    const known = this.changed.get(name) ?? this.#state.find(name);
+    const known = this.#changed.get(name) ?? this.#state.find(name);
     if (known !== undefined && known.stamp >= record.stamp) return;
-    this.changed.set(name, record);
+    this.#changed.set(name, record);
   }
 }
 

@@ -50,7 +50,7 @@ export class StuckFiles {
     this.hasUndecided = unsent !== undefined;
     for (const name of folder.passedOver.union(tree.twins)) {
       const verdict = this.#judge(name);
-      if (verdict === "free") folder.passedOver.delete(name);
+      if (verdict === "free") folder.noteFree(name);
       else if (verdict === "undecided") this.hasUndecided = true;
       else found.set(name, verdict.reason);
     }
