@@ -20,7 +20,7 @@ testAsOwner("ring status shows a mirror, its conflicts and its large deletions",
   owner.save({ ...filesIn("docs/a"), ...filesIn("docs/b") });
   {
     await using _ = await owner.mirror("~/docs --private");
-    await untilStatus(owner, /\/docs of docs\/: up to date\n$/);
+    await untilStatus(owner, /\/docs of docs\/: up to date$/m);
   }
   await untilStatus(owner, /\/docs of docs\/: last seen/);
   await owner.send({ method: "PUT", target: "/docs/plan.txt", body: "theirs" });

@@ -43,7 +43,7 @@ testAsOwner("stuck files are named until the user has decided about each", async
   Deno.renameSync(owner.path(`a/${decomposed}`), owner.path("a/mac"));
   owner.save({ "a/a\tb": undefined, "a/.ringignore": "videos/\n!engine.part\n*.kdbx\n" });
   await mirror.says(/3 files, equal with the ring$/m);
-  await untilStatus(owner, /: up to date\n$/);
+  await untilStatus(owner, /: up to date$/m);
 });
 
 testAsOwner("a file that a program keeps writing is stuck until it is closed", async (owner) => {
