@@ -3,7 +3,7 @@
  *
  * 1. `mirrored_folder.ts` and `mirrored_ring.ts` collect the names that may have changed.
  * 2. `due_names.ts` waits until they have come to rest. Files that change together are one change of the ring.
- * 3. `plan.ts` decides what to do, after `ancestry.ts` has checked the history of the ring's records.
+ * 3. `plan.ts` decides what to do, after `doubted_files.ts` and `ancestry.ts` have added their observations.
  * 4. `ring_changes.ts` and `folder_changes.ts` carry out each step, if both sides are still as the plan expects. Otherwise
  *    the name is planned again. All that needs the line runs beside the loop (`transfers.ts`). A file of the folder is destroyed
  *    only with a proof (`proofs.ts`).
