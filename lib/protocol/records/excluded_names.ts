@@ -30,6 +30,12 @@ export function originalOf(name: string): string {
   return name.replace(conflictCopy, "");
 }
 
+/** Vim; Emacs, and others that add a tilde; Word; LibreOffice; an interrupted `ring get`. */
+const editorFiles = /^(\..*\.sw[g-p]|\.sw[g-p]|.*~|#.*#|\.#.*|~\$.*|\.~lock\..*#|lu\w+\.tmp|\.ring-[0-9a-f]+\.part)$/;
+
+/** Downloads of Firefox and yt-dlp, Chrome, rclone, and WinSCP. The temporary files of rsync begin with a dot. */
+const downloads = /^.+\.(part|crdownload|partial|filepart)$/i;
+
 /** Files and folders that are left out because of their names. The first pattern counts. */
 const patterns: readonly (readonly [ExclusionReason, RegExp])[] = [
   ["confidential", /^(\.env.*|\.dev\.vars.*|\.ssh|\.gnupg|\.password-store|\.vault-token|.*\.kdbx)$/i],
@@ -54,31 +60,39 @@ const patterns: readonly (readonly [ExclusionReason, RegExp])[] = [
   ["system", /^(thumbs\.db|ehthumbs(_vista)?\.db|desktop\.ini|\$recycle\.bin|system volume information)$/i],
   // Linux
   ["system", /^(\.trash-.*|\.directory|\.nfs[0-9a-f]{8,}|\.fuse_hidden.*|lost\+found)$/i],
-  // Vim; Emacs, and others that add a tilde; Word; LibreOffice; an interrupted `ring get`.
-  ["system", /^(\..*\.sw[g-p]|\.sw[g-p]|.*~|#.*#|\.#.*|~\$.*|\.~lock\..*#|lu\w+\.tmp|\.ring-[0-9a-f]+\.part)$/],
-  // Downloads of Firefox and yt-dlp, Chrome, rclone, and WinSCP. The temporary files of rsync begin with a dot.
-  ["unfinished", /^.+\.(part|crdownload|partial|filepart)$/i],
+  ["system", editorFiles],
+  ["unfinished", downloads],
   ["conflict", conflictCopy],
   ["packages", /^node_modules$/],
   // RFC 8615: programs look for files in this folder.
   ["hidden", /^\.(?!well-known$)/],
 ];
 
+/** How a name is judged. */
+export interface ExclusionOptions {
+  /** Whether the patterns for temporary files are skipped, as for a folder in a mirror. */
+  readonly isLasting?: boolean;
+}
+
 /** The reason why files and folders of this name are left out; `undefined` if they are not. */
-export function exclusionReason(name: string): ExclusionReason | undefined {
-  return patterns.find(([, pattern]) => pattern.test(name))?.[0];
+export function exclusionReason(name: string, options: ExclusionOptions = {}): ExclusionReason | undefined {
+  return patternsFor(options).find(([, pattern]) => pattern.test(name))?.[0];
+}
+
+function patternsFor({ isLasting }: ExclusionOptions): typeof patterns {
+  return isLasting ? patterns.filter(([, pattern]) => pattern !== editorFiles && pattern !== downloads) : patterns;
 }
 
 /** Reasons that hold only for a web site. */
 const siteReasons: readonly ExclusionReason[] = ["confidential", "conflict", "packages", "hidden"];
 
-/** Lock files and temporary files that a site leaves out as hidden ones, and the state of another mirror. */
-const passingNames = /^(\.ring|[.~].*\.(tmp|lock|lck)|.*\.kdbx\.lock|\.goutputstream-.*)$/i;
+/** Lock files and temporary files that a site leaves out as hidden ones. */
+const passingNames = /^([.~].*\.(tmp|lock|lck)|.*\.kdbx\.lock|\.goutputstream-.*)$/i;
 
-/** As {@linkcode exclusionReason}, for a private folder: it has all of a person's files. */
-export function privateExclusionReason(name: string): ExclusionReason | undefined {
-  if (passingNames.test(name)) return "system";
-  return patterns.find(([reason, pattern]) => !siteReasons.includes(reason) && pattern.test(name))?.[0];
+/** As {@linkcode exclusionReason}, for a private folder: it has all of a person's files, but not the state of a mirror. */
+export function privateExclusionReason(name: string, options: ExclusionOptions = {}): ExclusionReason | undefined {
+  if (name.toLowerCase() === ".ring" || (!options.isLasting && passingNames.test(name))) return "system";
+  return patternsFor(options).find(([reason, pattern]) => !siteReasons.includes(reason) && pattern.test(name))?.[0];
 }
 
 /**

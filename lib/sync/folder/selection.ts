@@ -47,12 +47,15 @@ export interface SelectionOptions {
   readonly secrets: readonly string[];
   /** The ring's secret. The scope `private` uploads files with other secrets, but none that contains this one. */
   readonly secret?: Secret | undefined;
+  /** Whether folders with the names of temporary files take part. A deploy leaves out `drafts~/`, which may be a backup. */
+  readonly isMirror?: boolean;
 }
 
 /** The rules for the files of one folder. */
 export class Selection {
   readonly #prefix: string;
   readonly #scope: Scope;
+  readonly #isMirror: boolean;
   readonly #secrets: SecretFiles;
   readonly #secret: Secret | undefined;
   /** The user's list, by the rules of `.gitignore`. Absent without rules: matching a name takes as long as finding a file. */
@@ -61,7 +64,8 @@ export class Selection {
   readonly #namesConflictCopy: boolean;
 
   /** `lines` are those of `.ringignore`. */
-  constructor(lines: readonly string[], { prefix, scope, secrets, secret }: SelectionOptions) {
+  constructor(lines: readonly string[], { prefix, scope, secrets, secret, isMirror = false }: SelectionOptions) {
+    this.#isMirror = isMirror;
     this.#secret = secret;
     this.#prefix = prefix.normalize();
     this.#scope = scope;
@@ -157,7 +161,7 @@ export class Selection {
 
   #reasonForLastPart(name: string): ExclusionReason | undefined {
     const reasonOf = this.#scope === "private" ? privateExclusionReason : exclusionReason;
-    const reason = reasonOf(basename(name));
+    const reason = reasonOf(basename(name), { isLasting: this.#isMirror && name.endsWith("/") });
     if (reason === undefined || !this.isWanted(name)) return reason;
     // A line such as `!*.html` is not meant for the losers of conflicts.
     const isLoser = this.#scope === "site" && isConflictCopy(basename(name));

@@ -14,7 +14,7 @@ import type { Reason } from "../folder/selection.ts";
 import type { Alarm } from "./alarm.ts";
 import { type LocalTree, ownFolder } from "./local_tree.ts";
 import type { MirroredNames } from "./mirrored_names.ts";
-import { choiceFor, type Notes } from "./notes.ts";
+import type { Notes } from "./notes.ts";
 import { Seal } from "./seal.ts";
 import { isSameFile, type MirrorState, sizeAndDate } from "./state.ts";
 
@@ -369,7 +369,7 @@ export class MirroredFolder implements Disposable {
 
   /** Whether a file takes part; or a folder, whose name ends in a slash. */
   #takesPart(name: string, { told, leftOut, unknown }: Search): boolean {
-    const { selection, notes } = this.#options;
+    const { selection } = this.#options;
     const reason = name.endsWith("/") ? selection.reasonForFolder(name.slice(0, -1)) : selection.reasonForFile(name);
     if (reason === undefined && system.allowsName(name)) return true;
     if (reason === undefined) {
@@ -381,9 +381,6 @@ export class MirroredFolder implements Disposable {
     if (isOutermost && (reason === "unfinished" || reason === "mirror")) this.#passedOver.add(name);
     if (isOutermost && told.includes(reason)) leftOut.push(name);
     if (isOutermost && reason !== "ignored" && isForNewFiles(reason)) unknown.push(name);
-    if (isOutermost && reason === "system" && /[#~]\/$/.test(name)) {
-      notes.note(`Left out ${name}: editors name their temporary files so. ${choiceFor(name)}`);
-    }
     return false;
   }
 

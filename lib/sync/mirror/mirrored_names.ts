@@ -18,7 +18,7 @@ import type { LeftOut, Notes } from "./notes.ts";
 import type { MirrorState } from "./state.ts";
 
 /** The parts and settings of {@linkcode MirroredNames}. */
-export interface MirroredNamesOptions extends Omit<SelectionOptions, "prefix"> {
+export interface MirroredNamesOptions extends Omit<SelectionOptions, "prefix" | "isMirror"> {
   readonly tree: LocalTree;
   readonly state: MirrorState;
   readonly ring: MirroredRing;
@@ -49,7 +49,7 @@ export class MirroredNames {
   readonly #folders = new Map<string, Reason | undefined>();
 
   constructor({ tree, state, ring, notes, ...options }: MirroredNamesOptions) {
-    this.#options = { ...options, prefix: "" };
+    this.#options = { ...options, prefix: "", isMirror: true };
     this.#tree = tree;
     this.#state = state;
     this.#ring = ring;

@@ -44,7 +44,7 @@ function nestedError(
 
 /** The rules of a folder. A private mirror takes the most files. */
 function readSelection(root: string): Promise<Selection> {
-  return Selection.read(root, { prefix: "", scope: "private", secrets: [] });
+  return Selection.read(root, { prefix: "", scope: "private", secrets: [], isMirror: true });
 }
 
 /** The first mirror below a folder that takes part. The names of folders end in a slash. */

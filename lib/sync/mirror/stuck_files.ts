@@ -83,11 +83,9 @@ export class StuckFiles {
     if (found.type === "reserved" && tree.list(parentOf(name)).some((one) => one.name === name)) {
       return { reason: `${name} is not sent: ${system.name} does not allow this name; rename it` };
     }
-    if (rule === "unfinished" && (found.type === "file" || found.type === "folder")) {
-      const ageMs = found.type === "file" ? Math.abs(clock.date() - found.facts.modified) : Infinity;
-      const reason = `${name} is not sent, as its name is that of an unfinished download. ${
-        choiceFor(isFolder ? `${name}/` : name)
-      }`;
+    if (rule === "unfinished" && found.type === "file") {
+      const ageMs = Math.abs(clock.date() - found.facts.modified);
+      const reason = `${name} is not sent, as its name is that of an unfinished download. ${choiceFor(name)}`;
       return ageMs < stuckMs ? "undecided" : { reason };
     }
     // This throws while the folder cannot be read.
