@@ -21,6 +21,7 @@ import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { databaseOf, filesOfDatabase, isLog, isOwnLog, rewritesOfDatabases } from "./database_logs.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
+import { resolveClash } from "./name_clashes.ts";
 import type { Put, RingStep } from "./plan.ts";
 import { isAddition, placesToClose } from "./private_folders.ts";
 import { stepsToSend } from "./ring_steps.ts";
@@ -337,11 +338,21 @@ export class RingChanges {
     await ring.refresh(new Set(changed.flatMap(filesOfDatabase)));
     const expected = new Map(steps.map(({ name, replaces }) => [name, replaces]));
     // If the ring still has the expected version, something else has refused the write, such as a lock.
+    const puts = new Set(steps.filter(({ type }) => type === "put").map(({ name }) => name));
+    let hasResolved = false;
     for (const name of changed) {
       const { stamp = "", deleted } = ring.find(name) ?? {};
       const isAsExpected = (deleted ? "" : stamp) === expected.get(name);
-      if (isAsExpected) this.#books.postpone(name, failed.get(name));
+      if (!isAsExpected) continue;
+      try {
+        // One clash may be the reason for all refusals. The next plan shows that.
+        hasResolved ||= puts.has(name) && await resolveClash(name, { parts: this.#parts, copies: this.#copies });
+        if (!hasResolved) this.#books.postpone(name, failed.get(name));
+      } catch (error) {
+        this.#books.postpone(name, error);
+      }
     }
+    if (hasResolved) this.#books.endWaits();
   }
 }
 
