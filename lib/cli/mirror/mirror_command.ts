@@ -44,6 +44,7 @@ import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { printLine } from "../output.ts";
 import { findServerFolders, isServerFolder } from "../server/server_folder.ts";
+import { confirmMerge } from "./first_merge.ts";
 
 /** The command `ring mirror`. */
 type MirrorAction = ClientAction & { type: "mirror" };
@@ -212,6 +213,11 @@ async function prepareRing(
   const canAsk = !context.json && Deno.stdin.isTerminal() && Deno.stdout.isTerminal();
   let answer: boolean | undefined;
   const askOnce = (prefix: string) => answer ??= askPrivate(prefix);
+  let isConfirmed = before !== undefined || action.dryRun || action.yes;
+  const confirm = async (place: MirroredPlace) => {
+    if (!isConfirmed) await confirmMerge(context, { folder: path, place });
+    isConfirmed = true;
+  };
   let tryCount = 0;
   const prepare = async () => {
     // The server that the user has named may have left the ring.
@@ -221,7 +227,12 @@ async function prepareRing(
     assertState();
     const check = { path, prefix: before?.prefix ?? "", state, status, acceptsNewRing };
     const isNew = await context.ask((client) => checkRing(client, check)) === "new";
-    return await preparePlace(context, action, { before, status, isNew, ...(canAsk && { askPrivate: askOnce }) });
+    return await preparePlace(context, action, {
+      before,
+      status,
+      isNew,
+      ...(canAsk && { askPrivate: askOnce, confirm }),
+    });
   };
   // A laptop starts its mirror before it has a network. At a first start, the address may be wrong.
   return await waitForRing(prepare, { context, signal, clock, waitsIf: isKnown ? isAway : isCut });

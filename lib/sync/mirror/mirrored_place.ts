@@ -115,12 +115,14 @@ const visitorTexts: Readonly<Record<Visitors, string>> = {
 export async function preparePlace(
   context: Remote & Report,
   action: WantedPlace & { readonly dryRun: boolean },
-  { before, status, isNew, askPrivate }: {
+  { before, status, isNew, askPrivate, confirm }: {
     readonly before: MirroredPlace | undefined;
     readonly status: StatusAnswer;
     readonly isNew: boolean;
     /** Asks the user whether to mirror this private folder. Absent if nobody can answer. */
     readonly askPrivate?: (prefix: string) => boolean;
+    /** Called before the ring is changed. Throws if the user does not want this place. */
+    readonly confirm?: (place: MirroredPlace) => Promise<void>;
   },
 ): Promise<MirroredPlace> {
   const { folder, dryRun } = action;
@@ -131,6 +133,7 @@ export async function preparePlace(
   if (areInBucket([{ name: prefix }], status.mounts)) {
     throw new LocalError(`Cannot mirror ${prefix}: its files are in a bucket, which keeps no versions`);
   }
+  await confirm?.(place);
   // In the site's folder, only this marker tells a deploy where the folder of a mirror begins.
   const needsMarker = isNew || (before === undefined && isInSite(prefix, status));
   await context.another(`private ${prefix}`).ask(async (client) => {
