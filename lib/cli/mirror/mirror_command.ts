@@ -399,6 +399,7 @@ async function openMirror(
   const alarm = new Alarm(clock);
   const notes = opened.use(new Notes(context, { ...place, clock }));
   const ring = new MirroredRing(context, { path, prefix: place.prefix, state, alarm, clock, notes, acceptsNewRing });
+  const { secret } = await context.connectOptions();
   const selection = new MirroredNames({
     tree,
     state,
@@ -406,7 +407,7 @@ async function openMirror(
     notes,
     scope: place.isPrivate ? "private" : "site",
     secrets: context.secrets,
-    secret: (await context.connectOptions()).secret,
+    secret,
   });
   const folder = opened.use(new MirroredFolder({ tree, selection, state, notes, alarm, clock, watchFs }));
   const writer = new FolderWriter(tree, clock);
@@ -430,6 +431,7 @@ async function openMirror(
     notes,
     alarm,
     yes,
+    hasKey: secret?.user !== undefined,
     clock,
     watchFs,
     [Symbol.dispose]: () => stack.dispose(),

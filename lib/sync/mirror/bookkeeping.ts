@@ -38,6 +38,8 @@ export interface MirrorParts {
   readonly place: MirroredPlace;
   /** Whether files are deleted in the ring even if that cannot be undone. */
   readonly yes: boolean;
+  /** Whether the mirror has a key, and not the secret of the ring. */
+  readonly hasKey: boolean;
   readonly tree: LocalTree;
   readonly selection: MirroredNames;
   readonly folder: MirroredFolder;

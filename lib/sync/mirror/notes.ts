@@ -129,3 +129,8 @@ export function choiceFor(name: string): string {
 function lineFor(name: string): string {
   return basename(name) + (name.endsWith("/") ? "/" : "");
 }
+
+/** The command that takes back another one. No key may run it. */
+export function undoText(command: string | undefined, { hasKey }: { readonly hasKey: boolean }): string {
+  return `${hasKey ? "ask the ring's owner to run " : ""}ring undo ${command}`;
+}

@@ -14,6 +14,7 @@ import { shellWord } from "../words.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
 import { ownFolder } from "./local_tree.ts";
 import { emptiedMin } from "./due_names.ts";
+import { undoText } from "./notes.ts";
 import type { FolderStep } from "./plan.ts";
 
 /** The old and the new name of a folder. */
@@ -90,7 +91,7 @@ function staysLeftOut({ from, to }: Renaming, parts: MirrorParts): boolean {
  *
  * @throws {LocalError} while it is gone, and this folder still has its files.
  */
-export function assertPlaceExists({ path, place, tree, ring, state, selection }: MirrorParts): void {
+export function assertPlaceExists({ path, place, tree, ring, state, selection, hasKey }: MirrorParts): void {
   const { prefix, isPrivate } = place;
   if (prefix === "" || ring.changed.size === 0) return;
   const endsPlace = (record: FileRecord) => {
@@ -114,7 +115,7 @@ export function assertPlaceExists({ path, place, tree, ring, state, selection }:
   const folder = shellWord(path);
   throw new LocalError(
     `Nothing is mirrored, as the folder ${prefix} is gone in the ring (${what}). ` +
-      (command === undefined ? "" : `To bring it back: ring undo ${command}. `) +
+      (command === undefined ? "" : `To bring it back: ${undoText(command, { hasKey })}. `) +
       `To follow it, delete ${path}/${ownFolder} and start again: ring mirror ${folder} --to NAME/` +
       `${isPrivate ? " --private" : ""}. If it is to be deleted, delete the files here, too`,
   );

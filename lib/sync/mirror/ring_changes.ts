@@ -22,6 +22,7 @@ import { ConflictCopies } from "./conflict_copies.ts";
 import { databaseOf, filesOfDatabase, isLog, isOwnLog, rewritesOfDatabases } from "./database_logs.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import { resolveClash } from "./name_clashes.ts";
+import { undoText } from "./notes.ts";
 import type { Put, RingStep } from "./plan.ts";
 import { isAddition, placesToClose } from "./private_folders.ts";
 import { stepsToSend } from "./ring_steps.ts";
@@ -106,14 +107,13 @@ export class RingChanges {
    * whose move has failed gets its old name, too.
    */
   async withAllowedMoves(planned: readonly RingStep[]): Promise<readonly RingStep[]> {
-    const { remote, ring } = this.#parts;
+    const { remote, ring, hasKey } = this.#parts;
     const steps = planned.map((step) => {
       const oldName = this.#books.of(step.name).movedFrom;
       const isPlain = step.type === "put" && (step.from ?? step.oldName) === undefined;
       return isPlain && oldName !== undefined ? { ...step, oldName } : step;
     });
     const moves = steps.filter((step) => step.type === "put").filter(({ from }) => from);
-    const hasKey = (await remote.connectOptions()).secret?.user !== undefined;
     if (!hasKey || moves.length === 0) return steps;
     const answers = await remote.ask((client) =>
       Array.fromAsync(askEach(moves, ({ from = "" }) => listVersions(client, ring.nameInRing(from))))
@@ -239,7 +239,9 @@ export class RingChanges {
       const also = addedCount === 0
         ? ""
         : `, and delete ${countText(addedCount, ["new file", "new files"])} everywhere`;
-      const undo = done.some(isWorthUndo) ? `; to take this back${also}: ring undo ${remote.commandId}` : "";
+      const undo = done.some(isWorthUndo)
+        ? `; to take this back${also}: ${undoText(remote.commandId, this.#parts)}`
+        : "";
       report.print(`${path}: ${counts}${undo}`);
     }
     await this.#reconsider(steps, failed);
@@ -264,7 +266,7 @@ export class RingChanges {
     notes.noteEvent({ type: "revert", name, count, ...optional("command", command) });
     report.note(
       `${numberText(count)} files have got the contents of older versions${namesText(names)}; ` +
-        `to take this back: ring undo ${command}`,
+        `to take this back: ${undoText(command, this.#parts)}`,
     );
   }
 

@@ -19,17 +19,15 @@ export type SentSteps = ReadonlyMap<Step, readonly RingStep[]>;
 /** Makes the steps for `send`. Moved files come first, and deletions last. */
 export async function stepsToSend(
   steps: readonly RingStep[],
-  { contents, kept, ...parts }: Pick<MirrorParts, "remote" | "tree" | "ring" | "state"> & {
+  { contents, kept, ...parts }: Pick<MirrorParts, "remote" | "tree" | "ring" | "state" | "hasKey"> & {
     readonly contents: Contents;
     readonly kept: KeptContents;
   },
 ): Promise<SentSteps> {
-  const { remote, tree, ring, state } = parts;
+  const { tree, ring, state, hasKey } = parts;
   const puts = steps.filter((step) => step.type === "put");
   const removals = new Map(steps.flatMap((step) => step.type === "remove" ? [[step.name, step]] : []));
   const sources = await findSources(puts, parts);
-  // The ring accepts only contents that a client with a key has sent.
-  const hasKey = (await remote.connectOptions()).secret?.user !== undefined;
   const deletionFor = ({ name, replaces, series }: RingStep): Deletion => ({
     type: "delete",
     name: ring.nameInRing(name),
@@ -69,6 +67,7 @@ export async function stepsToSend(
       ...(removal &&
         { old: { ...deletionFor(removal), more: factsOfMove(removal, put.name), isMoved: true } }),
     };
+    // The ring accepts only contents that a client with a key has sent.
     const step: Step = source !== undefined && !hasKey
       ? { type: "copy", ...base, content: { ...fields, sha256, size: upload.size } }
       : {

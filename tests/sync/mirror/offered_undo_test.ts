@@ -47,3 +47,11 @@ testAsOwner("the logs that go when a database is closed get no undo", async (own
   await mirrors.pass(30_000);
   assertEquals([await owner.names(), mirrors.a.output.match(/.*ring undo.*/g)], [["x.db"], null]);
 });
+
+testAsOwner("a mirror with a key leaves the undo to the owner", async (owner) => {
+  owner.save({ key: await owner.addKey({ name: "ada", read: ["ada/"], write: ["ada/"] }), ...manyTexts("a", 2) });
+  owner.secretFile = owner.path("key");
+  await owner.mirrorOnce("~/a --to ada/");
+  owner.save({ "a/0.txt": "new", "a/1.txt": "newer" });
+  assertMatch(await owner.mirrorOnce("~/a"), /to take this back: ask the ring's owner to run ring undo \w+/);
+});
