@@ -200,6 +200,7 @@ export class Remote {
     const order = preferred === undefined
       ? addresses
       : [preferred, ...addresses.filter((address) => address !== preferred)];
+    const failed = new Set<Address | undefined>();
     try {
       const client = await connectToFirst(order, {
         connect: (address, signal) =>
@@ -208,6 +209,9 @@ export class Remote {
             ...optional("command", this.#command),
             madePrivate: this.madePrivate,
             signal,
+          }).catch((error) => {
+            if (!signal.aborted) failed.add(address);
+            throw error;
           }),
         delayMs: isJoined ? nextServerMs : nextRingMs,
         prefersNearby: performance.now() - this.#openedAt > stayMs,
@@ -217,7 +221,9 @@ export class Remote {
       const expected = this.#answering ?? first ?? address;
       // A laptop that comes home, or leaves, changes its server without a word.
       if (isJoined && address !== expected && !isHidden(address) && !isHidden(expected)) {
-        this.remark(`${preferred} does not answer, using ${address}`);
+        // On a busy machine, a healthy server loses this race, too.
+        const why = failed.has(preferred) ? "does not answer" : `has not answered within ${nextServerMs} ms`;
+        this.remark(`${preferred} ${why}, using ${address}`);
       }
       this.#answering = address;
       this.#openedAt = performance.now();

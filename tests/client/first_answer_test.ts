@@ -81,3 +81,17 @@ testWithNet("a command says once which server it uses, and keeps to it", async (
     assertEquals(notes, [`${closed} does not answer, using ${address}`]);
   });
 });
+
+testWithNet("a server that is only slower than the next one is not said to be away", async () => {
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const slow = `127.0.0.1:${listener.addr.port}`;
+  await withServer(working, async (address) => {
+    const addresses = [slow, address];
+    const joined = { addresses, secret: new Secret("x".repeat(43)), joinedAt: 0 };
+    const context = new ClientContext({ addresses, joined, timeoutMs, json: false, verbose: false, quiet: false });
+    const notes: string[] = [];
+    context.note = (text) => notes.push(text);
+    (await context.connect()).close();
+    assertEquals(notes, [`${slow} has not answered within 300 ms, using ${address}`]);
+  });
+});
