@@ -9,7 +9,9 @@ import { basename, extname } from "node:path";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { isLongerThan, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
+import { splitAddress } from "../../reports/members.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import type { Member } from "../../ring/membership/member.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { syncPath } from "../../system/files.ts";
 import { hashFile } from "../folder/read_file.ts";
@@ -56,6 +58,15 @@ export function conflictName(
   return name.slice(0, -last.length) + start.join("") + end;
 }
 
+/** The writer of a file: the name of its key, or of the server on its machine, or else its IP address. */
+export function machineOf(
+  record: Pick<FileRecord, "more">,
+  { members }: { readonly members: readonly Pick<Member, "address" | "name">[] },
+): string {
+  const { by = "unknown" } = originOf(record);
+  return members.find(({ address }) => [by, `[${by}]`].includes(splitAddress(address).host))?.name ?? by;
+}
+
 /** Writes the copies of one mirror. Each method returns the name of the copy, and throws if there is none. */
 export class ConflictCopies {
   readonly #parts: MirrorParts;
@@ -82,7 +93,7 @@ export class ConflictCopies {
   }
 
   /** Keeps the current file of the ring, which loses against the file of the folder. */
-  keepRemote(name: string, record: FileRecord): Promise<string> {
+  async keepRemote(name: string, record: FileRecord): Promise<string> {
     const { remote, report, tree, ring, place } = this.#parts;
     const { sha256, modified = stampMillis(record.stamp) } = record;
     const write = async (path: string, copy: string) => {
@@ -107,8 +118,8 @@ export class ConflictCopies {
       await sendAll(remote, [upload], { mode: "alone", report });
       return true;
     };
-    const loser = { sha256, modified, machine: originOf(record).by ?? "unknown" };
-    return this.#keep(name, { loser, record, write });
+    const loser = { sha256, modified, machine: machineOf(record, await remote.status()) };
+    return await this.#keep(name, { loser, record, write });
   }
 
   /**

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { exclusionReason, privateExclusionReason } from "../../../lib/protocol/records/excluded_names.ts";
 import { isFromGuest } from "../../../lib/protocol/records/guest_files.ts";
-import { conflictName } from "../../../lib/sync/mirror/conflict_copies.ts";
+import { conflictName, machineOf } from "../../../lib/sync/mirror/conflict_copies.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
@@ -80,4 +80,12 @@ testAsOwner("a write into a replaced file is kept when the mirror ends", async (
   late.writeSync(new TextEncoder().encode(" and more"));
   await b.stop();
   assertEquals(textsIn(owner, "b"), ["one and more", "two"]);
+});
+
+Deno.test("the copy of another machine's file has the name of the server there", () => {
+  const members = [{ address: "10.0.0.2:9001", name: "attic" }, { address: "[fd00::3]:9001", name: "cellar" }];
+  const names = ["10.0.0.2", "fd00::3", "10.0.0.9", "ada"].map((by) =>
+    machineOf({ more: JSON.stringify({ by }) }, { members })
+  );
+  assertEquals(names, ["attic", "cellar", "10.0.0.9", "ada"]);
 });
