@@ -9,9 +9,7 @@ import { basename, extname } from "node:path";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { isLongerThan, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
-import { splitAddress } from "../../reports/members.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { Member } from "../../ring/membership/member.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { syncPath } from "../../system/files.ts";
 import { hashFile } from "../folder/read_file.ts";
@@ -61,10 +59,10 @@ export function conflictName(
 /** The writer of a file: the name of its key, or of the server on its machine, or else its IP address. */
 export function machineOf(
   record: Pick<FileRecord, "more">,
-  { members }: { readonly members: readonly Pick<Member, "address" | "name">[] },
+  { members }: { readonly members: readonly { readonly address: string; readonly name?: string }[] },
 ): string {
   const { by = "unknown" } = originOf(record);
-  return members.find(({ address }) => [by, `[${by}]`].includes(splitAddress(address).host))?.name ?? by;
+  return members.find(({ address }) => address.startsWith(`${by}:`) || address.startsWith(`[${by}]:`))?.name ?? by;
 }
 
 /** Writes the copies of one mirror. Each method returns the name of the copy, and throws if there is none. */
