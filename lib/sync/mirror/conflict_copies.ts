@@ -24,7 +24,7 @@ import { dateText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { databaseEndings } from "./database_logs.ts";
 import { copyChecked } from "./local_bodies.ts";
-import { hasPrivate, noteCopy } from "./private_folders.ts";
+import { noteCopy } from "./private_folders.ts";
 
 /** The longest name of a file on most disks, and the longest ending that a copy keeps, in bytes. */
 const nameBytesMax = 255;
@@ -171,7 +171,6 @@ export class ConflictCopies {
     const { writer } = this.#parts;
     const { copy, isThere } = await this.#chooseName(name, loser);
     if (isThere) return copy;
-    const isPrivate = await hasPrivate([name], this.#parts);
     const path = writer.newTemporaryPath();
     try {
       const dated = { ...record, modified: loser.modified };
@@ -184,7 +183,7 @@ export class ConflictCopies {
     await writer.syncFolder(parentOf(copy));
     this.#books.planAgain(copy);
     this.#parts.notes.noteEvent({ type: "conflict", name, count: 1 });
-    if (isPrivate) noteCopy(copy, this.#parts);
+    noteCopy(copy, this.#parts);
     return copy;
   }
 

@@ -177,7 +177,7 @@ export class Mirror {
     if (!hasRules) return lookMs.busy;
     assertPlaceExists(this.#parts);
     await closeLost(this.#parts);
-    noteMissingPlaces(this.#parts);
+    await noteMissingPlaces(this.#parts);
     await receiveFolders(this.#parts);
     const now = clock.now();
     if (!this.#names.expectsMore) this.#togetherSince = now;

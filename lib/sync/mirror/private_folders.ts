@@ -9,6 +9,7 @@
 import type { RingClient } from "../../client/client.ts";
 import { isClosing } from "../../protocol/own_files/marker.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { isConflictCopy, originalOf } from "../../protocol/records/excluded_names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -30,18 +31,17 @@ export function noteMarker(name: string, marker: Pick<FileRecord, "more" | "dele
   writeKnown(isClosing(marker) && !marker.deleted ? [...others, name] : others, parts);
 }
 
-/** Notes the conflict copy of a private file. The ring never has the copy, and so cannot tell that it is private. */
+/** Notes a conflict copy. The ring never has it, but it is as private as its file. */
 export function noteCopy(name: string, parts: MirrorParts): void {
-  writeKnown([...readKnown(parts), name], parts);
+  if (!parts.place.isPrivate) writeKnown([...readKnown(parts), name], parts);
 }
 
-/** Looks for private folders and conflict copies that are missing. */
-export function noteMissingPlaces(parts: MirrorParts): void {
-  const known = readKnown(parts);
-  const left = known.filter((name) => !isGone(name, parts));
-  if (left.length === known.length) return;
-  noteMissing(parts);
-  writeKnown(left, parts);
+/** Looks for private folders, and conflict copies of private files, that are missing. */
+export async function noteMissingPlaces(parts: MirrorParts): Promise<void> {
+  const gone = readKnown(parts).filter((name) => isGone(name, parts));
+  if (gone.length === 0) return;
+  if (!gone.every(isConflictCopy) || await hasPrivate(gone.map(originalOf), parts)) noteMissing(parts);
+  writeKnown(readKnown(parts).filter((name) => !gone.includes(name)), parts);
 }
 
 /** Looks for private files that are missing. Call this before the `steps` for the `entries` are carried out. */
@@ -141,7 +141,7 @@ async function needsClosing({ place, remote }: MirrorParts): Promise<boolean> {
 }
 
 /** Whether one of these files is private by a mark or a password, or was when it was deleted. */
-export async function hasPrivate(names: readonly string[], parts: MirrorParts): Promise<boolean> {
+async function hasPrivate(names: readonly string[], parts: MirrorParts): Promise<boolean> {
   const { remote, ring } = parts;
   if (names.length === 0 || !await needsClosing(parts)) return false;
   const act = async (client: RingClient, name: string) =>

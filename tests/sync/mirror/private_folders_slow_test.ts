@@ -169,6 +169,18 @@ testAsOwner("the conflict copy of a private file stays private under another nam
   await owner.assertFiles({ private: ["site/mine", "site/pay"] });
 });
 
+testAsOwner("the conflict copy of a private file stays private after the file is deleted", async (owner) => {
+  owner.save({ "a/pay": "1" });
+  for (const folder of ["a", "b"]) await owner.mirrorOnce(`~/${folder} --to site/`);
+  await owner.set("private site/pay");
+  await makeConflict(owner);
+  await owner.run("delete site/pay");
+  await owner.mirrorOnce("~/b");
+  rename(owner, findCopy(owner, "b"), "b/mine");
+  await owner.mirrorOnce("~/b");
+  await owner.assertFiles({ private: ["site/mine"] });
+});
+
 testAsOwner("a conflict copy has the permissions of its file on every machine", async (owner) => {
   owner.save({ "a/pay": "1" });
   for (const folder of ["a", "b"]) await owner.mirrorOnce(`~/${folder} --to docs/ --private`);
