@@ -5,6 +5,7 @@ import { connectToFirst } from "../../lib/client/first_answer.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { testWithNet } from "../permission.ts";
+import { replaceMethod } from "../server/double.ts";
 import { answering, withServer } from "./fake_server.ts";
 
 const timeoutMs = 60_000;
@@ -83,8 +84,13 @@ testWithNet("a command says once which server it uses, and keeps to it", async (
 });
 
 testWithNet("a server that is only slower than the next one is not said to be away", async () => {
-  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const slow = `127.0.0.1:${listener.addr.port}`;
+  const slow = "127.0.0.1:1";
+  using _ = replaceMethod(
+    RingClient,
+    "connect",
+    (connect) => (address, options) =>
+      address === slow ? connectUnlessOff([])(off, options.signal ?? AbortSignal.abort()) : connect(address, options),
+  );
   await withServer(working, async (address) => {
     const addresses = [slow, address];
     const joined = { addresses, secret: new Secret("x".repeat(43)), joinedAt: 0 };
