@@ -11,11 +11,11 @@ import { isClosing } from "../../protocol/own_files/marker.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { isConflictCopy, originalOf } from "../../protocol/records/excluded_names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersOf } from "../../protocol/records/name.ts";
+import { foldersOf, isWithin } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { planAccess } from "../access/access_plan.ts";
 import { LocalError } from "../local_error.ts";
-import { findPublic, isProtected } from "../public_places.ts";
+import { findPublic } from "../public_places.ts";
 import { sendAll } from "../send/send.ts";
 import { namesText, shellWord } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
@@ -144,8 +144,12 @@ async function needsClosing({ place, remote }: MirrorParts): Promise<boolean> {
 async function hasPrivate(names: readonly string[], parts: MirrorParts): Promise<boolean> {
   const { remote, ring } = parts;
   if (names.length === 0 || !await needsClosing(parts)) return false;
-  const act = async (client: RingClient, name: string) =>
-    factOf(ring.find(name) ?? {}, "acl") === "private" || await isProtected(client, ring.nameInRing(name));
+  const act = async (client: RingClient, name: string) => {
+    const [inRing, places] = [ring.nameInRing(name), new Set<string>()];
+    const { value: record } = await client.list(inRing, { places, tombstones: true }).next();
+    return (record?.name.normalize() === inRing && factOf(record, "acl") === "private") ||
+      places.values().some((place) => isWithin(inRing, place.normalize()));
+  };
   return (await Array.fromAsync(remote.each(names, { act }))).includes(true);
 }
 
