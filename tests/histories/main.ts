@@ -5,8 +5,9 @@
 import { parseArgs } from "@std/cli";
 import { mirrorBugs } from "./mirrors/planted_bugs.ts";
 import { type PlantedBug, plantedBugs } from "./planted_bugs.ts";
-import { formatPlayed, Player } from "./players.ts";
+import { formatPlayed, type Job, Player } from "./players.ts";
 import type { Played } from "./script.ts";
+import { readShortest } from "./shortest.ts";
 
 const usage = `\
 deno task histories [FLAGS]
@@ -99,7 +100,7 @@ async function huntBugs(text: string, options: Options): Promise<boolean> {
   return found === chosen.length;
 }
 
-/** Says which seed finds a bug, and with how few steps; `undefined` if none does. */
+/** Says which history finds a bug, and with how few steps; `undefined` if none does. */
 async function hunt(
   bug: PlantedBug,
   { first, seeds, steps, shrinks, isQuick, isVerbose, isLarge }: Options,
@@ -107,8 +108,14 @@ async function hunt(
   const { name, rule } = bug;
   const hasMirrors = mirrorBugs.includes(bug);
   await using player = new Player({ bug: name });
+  // The histories that once failed find most bugs of the mirror sooner than random ones.
+  const known = hasMirrors ? readShortest().filter(({ script }) => script.setup.mirrors).reverse() : [];
+  const jobs: Job[] = known.map(({ script }) => ({ type: "replay", script }));
   for (let seed = first; seed < first + seeds; seed++) {
-    let { played } = await player.run({ type: "seed", seed, steps, isQuick, hasMirrors, isLarge });
+    jobs.push({ type: "seed", seed, steps, isQuick, hasMirrors, isLarge });
+  }
+  for (const job of jobs) {
+    let { played } = await player.run(job);
     const findings = played.findings.filter((finding) => finding.rule === rule);
     if (findings.length === 0) continue;
     if (shrinks > 0) {
@@ -119,7 +126,7 @@ async function hunt(
     const again = await sound.run({ type: "replay", script: played.script });
     if (again.played.findings.length > 0) continue;
     if (isVerbose) console.log(`${name}:\n${formatPlayed(played)}`);
-    return `seed ${seed}, ${played.script.steps.length} steps`;
+    return `${job.type === "seed" ? `seed ${job.seed}` : "shortest"}, ${played.script.steps.length} steps`;
   }
   return undefined;
 }

@@ -36,12 +36,14 @@ const changes = [
   "save",
   "twin",
   "rename",
+  "renameOddly",
   "duplicate",
   "unlink",
   "makeFolder",
   "dropFolder",
   "ignore",
   "restoreFolder",
+  "copyBack",
   "dropState",
 ];
 

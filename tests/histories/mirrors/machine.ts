@@ -22,8 +22,8 @@ export interface MirroredRing {
   readonly secret: Secret | undefined;
   /** It is another object whenever the ring may have changed. */
   readonly files: RingFiles;
-  /** Whether an empty folder of the ring has this name, or is below it. */
-  hasMarker?(name: string): boolean;
+  /** Whether a file of this name was ever purged. */
+  wasPurged?(name: string): boolean;
 }
 
 /** How a mirror spends some time. */
@@ -44,6 +44,7 @@ export class Machine implements Host {
   readonly disk: WatchedDisk;
   now = 0;
   isOnline = true;
+  hasLostAnswer = false;
   /** How long the transfers take that have at least so many bytes. */
   slowLine: { readonly ms: number; readonly bytesMin: number } | undefined;
   /** Whether its mirror was equal with the ring after a rest, and the person has changed nothing since. */
@@ -217,8 +218,8 @@ export class Machine implements Host {
 
   /** Whether a file has to wait for the person. */
   #mayBeStuck(name: string): boolean {
-    // After a backup, a mirror asks about a file that may have been purged or deleted.
-    if (this.output.includes(`${name} is not sent, as it was `)) return true;
+    // A mirror in doubt holds back a file that may be the purged one.
+    if (this.#ring.wasPurged?.(name) && this.reportsStuck(name)) return true;
     const here = [...this.folder.files.keys()];
     // The situations `database` and `makeRoom` check when these two are reported, and when not.
     const database = name.replace(/-wal$/, "");
@@ -228,14 +229,7 @@ export class Machine implements Host {
         this.folder.isIgnored(name) && this.#ring.files.get(name)?.content !== content
       );
     }
-    // A file and a folder of the same name stay apart.
-    const clashes = (name: string) =>
-      this.folder.typeOf(name) === "folder" || this.#ring.hasMarker?.(name) === true ||
-      [...here, ...this.#ring.files.keys()].some((other) =>
-        name.startsWith(`${other}/`) || other.startsWith(`${name}/`)
-      );
-    // The old name of a renamed file waits with the new one.
-    return clashes(name) || hasTwin(name, here) || (this.reportsStuck(name) && here.some(clashes));
+    return hasTwin(name, here);
   }
 }
 

@@ -8,6 +8,7 @@
  * 2. A mirror says that it is equal with the ring, and is not. After a rest, that also holds for what it has said earlier,
  *    and its report names exactly the files that stay behind.
  * 3. A mirror destroys the last copy of a content, even of a purged or deleted one (`destroyed_contents.ts`).
+ * 4. A mirror takes back the last action of a person, without a change by somebody else or a doubt (`last_actions.ts`).
  *
  * One mirror runs at a time, in virtual time (`mirror_process.ts`), with the events that the history chooses
  * (`watched_disk.ts`).
@@ -24,6 +25,7 @@ import { changedNames, type View } from "../view.ts";
 import { DestroyedContents } from "./destroyed_contents.ts";
 import { EmptyFolders } from "./empty_folders.ts";
 import { type Copy, type Folder, twinOf } from "./folder.ts";
+import { changedPlaces, LastActions } from "./last_actions.ts";
 import { Machine, type MirroredRing, type RingFiles, type Stretch } from "./machine.ts";
 import { MirrorProcess } from "./mirror_process.ts";
 import type { Fate } from "./watched_disk.ts";
@@ -41,6 +43,9 @@ const restMs = 130_000;
 /** How often each mirror may rest until no other one changes the ring any more. */
 const roundsMax = 12;
 
+/** A folder that had so many files, and is suddenly empty, may be a disk that is not mounted. */
+const suddenlyEmptyMin = 10;
+
 /** The findings of the model of mirrors. */
 export interface MirrorFindings {
   readonly lost: readonly string[];
@@ -57,12 +62,13 @@ export class Machines implements MirroredRing, AsyncDisposable {
   files: RingFiles = new Map();
   /** The copies of folders, by the IDs of the steps that have made them. */
   readonly copies = new Map<number, Copy>();
-  /** The names in the ring that have the loser of a conflict among their older versions. */
-  readonly withLosers = new Set<string>();
+  /** The losers of conflicts among the older versions, by their names in the ring. A deletion can lose, too. */
+  readonly losers = new Map<string, Set<Content | undefined>>();
   /** The stamps of the writes of each command. A mirror sends many files in several batches. */
   readonly stampsOfCommands = new Map<string, Set<string>>();
   readonly emptyFolders: EmptyFolders;
   readonly destroyed: DestroyedContents;
+  readonly #lastActions: LastActions;
   readonly #ring: Ring;
   readonly #transcript: string[];
   readonly #intercepted = new DisposableStack();
@@ -72,6 +78,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
   readonly #released = new Set<Content>();
   /** The content and the name of each file and older version that the ring has had. */
   readonly #everInRing = new Set<string>();
+  /** Those of them that were purged. */
+  readonly #purged = new Set<string>();
+  readonly #purgedPlaces: string[] = [];
   readonly #lost: string[] = [];
   readonly #unequal: string[] = [];
   readonly #crashes: string[] = [];
@@ -86,6 +95,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
     this.flags = ["--from", this.prefix || "/", ...mirrors === "private" ? ["--private"] : []];
     this.all = machineNames.map((name) => new Machine(name, this));
     this.destroyed = new DestroyedContents(ring, this.all);
+    this.#lastActions = new LastActions(this, this.all);
     this.#intercepted.use(MirrorProcess.intercept());
     for (const name of ["statSync", "lstatSync"] as const) {
       const missing = new Map<string | URL, Error>();
@@ -106,8 +116,16 @@ export class Machines implements MirroredRing, AsyncDisposable {
     return new Secret(this.#ring.at(0).owner.login?.password ?? "");
   }
 
-  hasMarker(name: string): boolean {
-    return this.emptyFolders.isMarked(this.prefix + name);
+  wasPurged(name: string): boolean {
+    return this.#purgedPlaces.some((place) => isWithin((this.prefix + name).normalize(), place));
+  }
+
+  /** Notes that a file or a folder of the ring is purged. */
+  notePurge(place: string): void {
+    this.#purgedPlaces.push(place.normalize());
+    for (const version of this.#everInRing) {
+      if (isWithin(this.prefix + version.slice(version.indexOf(" ") + 1), place)) this.#purged.add(version);
+    }
   }
 
   get(name: MachineName): Machine {
@@ -116,15 +134,17 @@ export class Machines implements MirroredRing, AsyncDisposable {
 
   /**
    * Lets a person change a folder. The contents that this removes from it may disappear everywhere, unless `isKept`. With
-   * `isRestore`, a file that comes back as the ring once had it is an old one, and no new name of a removed file.
+   * `isRestore`, a file that comes back as the ring once had it is an old one, and no new name of a removed file. With
+   * `causesDoubt`, the mirror cannot be sure what the person has done.
    */
   change(
     machine: Machine,
-    { act, events, isKept = () => false, isRestore = false }: {
+    { act, events, isKept = () => false, isRestore = false, causesDoubt = false }: {
       readonly act: (folder: Folder) => void;
       readonly events: Fate;
       readonly isKept?: (name: string, content: Content) => boolean;
       readonly isRestore?: boolean;
+      readonly causesDoubt?: boolean;
     },
   ): void {
     const before = machine.folder.files;
@@ -133,6 +153,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
     this.emptyFolders.change(machine, () => machine.change(act, events));
     this.destroyed.accept(machine);
     const after = machine.folder.files;
+    const isEmptied = after.size === 0 && Math.max(before.size, this.files.size) >= suddenlyEmptyMin;
+    if (causesDoubt || isEmptied) this.#lastActions.noteDoubt(machine);
+    if (!causesDoubt) this.#lastActions.noteAction(changedPlaces(before, after), { after, machine });
     const isOld = (name: string, content: Content) =>
       isRestore && before.get(name) !== content && this.#everInRing.has(`${content} ${name}`);
     const countIn = (files: typeof before, content: Content) =>
@@ -164,12 +187,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
     this.#released.add(content);
   }
 
-  /** Releases the older versions in a folder. A mirror that has lost its state gives such files their newer contents. */
-  releaseVersions({ folder }: Machine): void {
-    for (const [name, content] of folder.files) {
-      const isVersion = this.#everInRing.has(`${content} ${name}`) && this.files.get(name)?.content !== content;
-      if (isVersion && this.#saved.get(content)?.startsWith("backup on")) this.release(content);
-    }
+  /** Notes that a change may have lost a conflict. `name` is that in the ring. */
+  noteLoser(name: string, content: Content | undefined): void {
+    this.losers.getOrInsert(name, new Set()).add(content);
   }
 
   /** Notes that a person has saved a new content. */
@@ -201,6 +221,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
         this.#lost.push(`${machine.name} has changed ${name} in the ring, and its person has not`);
       }
       const hasChanged = this.emptyFolders.follow({ isByMirror: true }) || changed.length > 0;
+      this.#lastActions.noteSent(machine, placesBetween(this.files, files));
       if (hasChanged) this.files = files;
       this.#takeLines(machine);
       if (hasChanged) yield;
@@ -210,6 +231,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
 
   #checkDisk(machine: Machine): void {
     this.#lost.push(...this.destroyed.check(machine));
+    // A write was cut off: the mirror cannot know whether the file in the ring is its own.
+    if (machine.hasLostAnswer) this.#lastActions.noteDoubt(machine);
+    machine.hasLostAnswer = false;
   }
 
   /** Lets the mirrors run until none of them has anything to do. Yields as {@linkcode run} does. */
@@ -230,7 +254,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
       this.#released.clear();
       this.#unequal.push(...this.emptyFolders.differences(working));
     }
+    this.#lost.push(...this.#lastActions.takenBack());
     for (const machine of working) {
+      this.#lastActions.noteRest(machine);
       machine.isUntouched = machine.isCurrent;
       for (const text of [...machine.differences({ hasRested: true }), ...machine.reportErrors()]) {
         this.#unequal.push(`${machine.name} is at rest, but ${text}`);
@@ -240,7 +266,11 @@ export class Machines implements MirroredRing, AsyncDisposable {
 
   /** Reads the files of the ring again. All mirrors have news then. */
   lookAtRing({ isByMirror }: { readonly isByMirror: boolean }): void {
+    const before = this.files;
     this.files = this.#readRing();
+    const places = placesBetween(before, this.files);
+    if (isByMirror) this.#lastActions.noteUpheaval(places);
+    else this.#lastActions.noteAction(places, { after: contentsOf(this.files) });
     this.emptyFolders.follow({ isByMirror });
   }
 
@@ -269,8 +299,12 @@ export class Machines implements MirroredRing, AsyncDisposable {
         this.#everInRing.add(`${content} ${name.slice(this.prefix.length)}`);
       }
       const isKnown = before.stored.some((other) => other.name === name && other.stamp === stamp);
-      if (!isKnown && after.files.get(name)?.stamp !== stamp) this.withLosers.add(name);
+      if (!isKnown && after.files.get(name)?.stamp !== stamp) this.noteLoser(name, content);
     }
+    this.#lastActions.followDoubts((name, content) =>
+      this.#purged.has(`${content} ${name}`) ||
+      stored.some((one) => one.content === content && one.name.normalize() === this.prefix + name.normalize())
+    );
     const missing = new Map(this.#saved);
     for (const { content } of after.files.values()) missing.delete(content);
     for (const { folder } of this.all) {
@@ -279,7 +313,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
       }
     }
     const lost = [...missing].map(([content, place]) => `${content}, which was saved as ${place}, is no file any more`);
-    lost.push(...this.#lost.splice(0));
+    lost.push(...this.#lost.splice(0), ...this.#lastActions.takenBack());
     return { lost, unequal: this.#unequal.splice(0), crashes: this.#crashes.splice(0) };
   }
 
@@ -314,6 +348,16 @@ export class Machines implements MirroredRing, AsyncDisposable {
     using _ = this.#intercepted;
     for (const machine of this.all) await machine.stop();
   }
+}
+
+function contentsOf(files: RingFiles): Map<string, Content> {
+  return new Map(files.entries().map(([name, { content }]) => [name, content]));
+}
+
+/** The places that differ between two states of the ring, also by their records alone. */
+function placesBetween(before: RingFiles, after: RingFiles): string[] {
+  const stampsOf = (files: RingFiles) => new Map(files.entries().map(([name, { stamp }]) => [name, stamp]));
+  return changedPlaces(stampsOf(before), stampsOf(after));
 }
 
 /**

@@ -37,6 +37,8 @@ export interface Host {
   hear(): void;
   /** Gets each request when its answer has arrived, and may change the folder or end the network then. */
   handleAnswer(request: ClientRequest): void;
+  /** Set when the ring has carried out a write, and the mirror gets no answer. */
+  hasLostAnswer: boolean;
   readonly watchFs: WatchFs;
 }
 
@@ -207,6 +209,7 @@ export class MirrorProcess {
       await this.#wait({ until });
     }
     if (host.isOnline && !this.#end.signal.aborted) return answer;
+    host.hasLostAnswer ||= isWrite;
     pipeline.close(networkDown);
     throw new RingError("unknown", `Cannot get the answer: ${networkDown}`);
   }

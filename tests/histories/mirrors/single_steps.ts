@@ -9,7 +9,7 @@ import { type Content, foldersOf, isFolder, isWithin, leafOf, textOf } from "../
 import type { Step } from "../script.ts";
 import type { Plan, Scene } from "../steps/step.ts";
 import type { MirrorDice } from "./dice.ts";
-import { contentIn, type Copy, dateOfSave, type Folder, ignoreFile, stateFolder, twinOf } from "./folder.ts";
+import { contentIn, dateOfSave, type Folder, ignoreFile, stateFolder, twinOf } from "./folder.ts";
 import type { Machine, Stretch } from "./machine.ts";
 import type { MachineName, Machines } from "./machines.ts";
 import type { Fate } from "./watched_disk.ts";
@@ -155,6 +155,16 @@ export const rename: MachineKind<{ readonly place: string; readonly to: string }
   },
 };
 
+/** Gives a folder a name that would be that of a temporary file, if it were a file. */
+const renameOddly: typeof rename = {
+  weight: 2,
+  choose: (dice, { folder }) => ({
+    place: dice.pick(foldersOf(folder.files.keys())),
+    to: dice.pick(["~arch~/", "#Inbox#/", "1.part/", "~$ budget/"]),
+  }),
+  plan: rename.plan,
+};
+
 /** Copies a file. A mirror may take the copy for a renamed file. */
 const duplicate: MachineKind<{ readonly name: string; readonly to: string }> = {
   weight: 4,
@@ -237,7 +247,7 @@ const ignore: MachineKind<{ readonly places: readonly string[] }> = {
       const { on, places, events } = step;
       const lines = places.map((place) => `/${place}\\n`).join("");
       say(scene, step, `printf '${lines}' > ${on}/${ignoreFile}`);
-      scene.machines.change(scene.machine, { act: (folder) => folder.ignored = places, events });
+      scene.machines.change(scene.machine, { act: (folder) => folder.ignored = places, events, causesDoubt: true });
     }),
 };
 
@@ -255,8 +265,8 @@ const copyFolder: MachineKind = {
 interface Restore {
   /** The step that has made the copy, perhaps on another machine. Without it, the folder itself is copied. */
   readonly step?: number;
-  /** `over` keeps newer files, `rsync` deletes them, and `new` makes another folder. */
-  readonly how: "over" | "rsync" | "new";
+  /** `over` keeps newer files, `rsync` deletes them, and `new` makes another folder. `bare` does so without the state. */
+  readonly how: "over" | "rsync" | "new" | "bare";
   /** The file or folder that a new folder lacks, and the file that is cut off there: the copying has ended early. */
   readonly lacks?: string;
   readonly cut?: string;
@@ -267,7 +277,7 @@ const restoreFolder: MachineKind<Restore> = {
   weight: 7,
   choose(dice, machine) {
     const step = dice.machines.copies.size > 0 && dice.chance(0.8) ? dice.pick(dice.machines.copies.keys()) : undefined;
-    const how = step === undefined ? "new" : dice.oneOf("over", "rsync", "new");
+    const how = step === undefined ? "new" : dice.oneOf("over", "rsync", "new", "bare");
     const place = how === "new" && dice.chance(0.7) ? dice.localPlace(machine) : undefined;
     const damage = place && (isFolder(place) || dice.chance(0.7) ? { lacks: place } : { cut: place });
     return { how, ...(step && { step }), ...damage };
@@ -278,7 +288,8 @@ const restoreFolder: MachineKind<Restore> = {
     const { folder } = machine;
     const whole = step.step === undefined ? folder.copy() : machines.copies.get(step.step);
     if (!whole || !foldersOf(whole.keys()).includes(stateFolder)) return undefined;
-    const copy = new Map([...whole].filter(([path]) => !lacks || !isWithin(path, lacks)));
+    const left = how === "bare" ? stateFolder : lacks;
+    const copy = new Map([...whole].filter(([path]) => !left || !isWithin(path, left)));
     const isDraft = (file?: { bytes: Uint8Array }) => file && contentIn(file.bytes).startsWith("draft");
     if (cut !== undefined) {
       if (!isDraft(copy.get(cut))) return undefined;
@@ -290,13 +301,16 @@ const restoreFolder: MachineKind<Restore> = {
       over: [`cp -a ${source}/. ${on}`, () => folder.overwrite(copy)],
       rsync: [`rsync -a --delete ${source}/ ${on}`, () => folder.equalize(copy)],
       new: [`mv ${on} old; cp -a ${source} ${on}`, () => folder.replace(copy)],
+      bare: [`mv ${on} old; cp -a ${source} ${on}; rm -r ${on}/${stateFolder}`, () => folder.replace(copy)],
     } as const;
     const [command, act] = commands[how];
     const damage = lacks ? ` (ends before ${lacks})` : cut ? ` (ends within ${cut})` : "";
     const isKept = (_: string, content: Content) => machines.files.values().some((file) => file.content === content);
-    return locally(() => {
+    return locally(async () => {
+      // The machine is installed again.
+      if (how === "bare") await stop.plan(step, scene)?.run();
       say(scene, step, command + damage);
-      machines.change(machine, { act, events, isKept, isRestore: true });
+      machines.change(machine, { act, events, isKept, isRestore: true, causesDoubt: true });
       for (const [path, file] of whole) {
         if (copy.get(path) === file) continue;
         const [name, content] = [path.normalize(), contentIn(file.bytes)];
@@ -311,34 +325,35 @@ const restoreFolder: MachineKind<Restore> = {
   },
 };
 
-/** Saves two files twice, and restores both from a backup without the state, while the mirror runs. */
-const restoreFiles: MachineKind<{ readonly rounds: readonly (readonly Content[])[] }> = {
-  weight: 2,
-  choose: (dice) => ({ rounds: [0, 1].map(() => [dice.content(), dice.content()]) }),
+interface CopyBack {
+  /** The step that has made the copy. */
+  readonly step: number;
+  /** The folder that is deleted first, and alone comes back, as from an archive. */
+  readonly place?: string;
+}
+
+/** Copies older files back with their dates, and without the state. These are saves like any other. */
+const copyBack: MachineKind<CopyBack> = {
+  weight: 6,
+  choose(dice, { folder }) {
+    const step = dice.pick(dice.machines.copies.keys());
+    return dice.chance(0.5) ? { step } : { step, place: dice.pick(foldersOf(folder.files.keys())) };
+  },
   plan(step, scene) {
+    const { on, place, events } = step;
     const { machines, machine } = scene;
-    if (!machine.isWorking || !machine.isOnline) return undefined;
-    const nameAt = (index: number) => `restored${step.id}-${index}.txt`;
-    async function* turns() {
-      let backup: Copy | undefined;
-      for (const contents of step.rounds) {
-        for (const [index, content] of contents.entries()) {
-          await save.plan({ ...step, name: nameAt(index), content }, scene)?.run();
-        }
-        backup ??= new Map([...machine.folder.copy()].filter(([path]) => [0, 1].map(nameAt).includes(path)));
-        yield* machines.run(machine, { ms: 3000 });
-        if (contents.some((content, index) => machines.files.get(nameAt(index))?.content !== content)) return;
-      }
-      say(scene, step, `cp -a backup/restored${step.id}-* ${step.on}`);
-      const act = (folder: Folder) => folder.overwrite(backup ?? new Map());
-      machines.change(machine, { act, events: undefined, isKept: () => true });
-      // The person may have wanted exactly that.
-      for (const content of step.rounds[0] ?? []) {
-        machines.noteSaved(content, `backup on ${step.on}`);
-      }
-      yield* machines.run(machine, { ms: 3000 });
-    }
-    return inTurns(turns(), scene);
+    const isChosen = (path: string) => isWithin(path, place ?? "") && !isWithin(path, stateFolder);
+    const files = [...machines.copies.get(step.step) ?? []].filter(([path]) => isChosen(path));
+    if (files.length === 0) return undefined;
+    const act = (folder: Folder) => {
+      if (place !== undefined) folder.remove(place);
+      folder.overwrite(new Map(files.map(([path, file]) => [folder.pathOf(path), file])));
+    };
+    return locally(() => {
+      const source = `copy${step.step}`;
+      say(scene, step, place ? `rm -r ${on}/${place}; tar xf ${source}.tar ${place}` : `cp -a ${source}/* ${on}`);
+      machines.change(machine, { act, events, isRestore: true });
+    });
   },
 };
 
@@ -399,8 +414,7 @@ const dropState: MachineKind = {
     locally(() => {
       say(scene, step, `rm -rf ${step.on}/${stateFolder}`);
       const act = () => scene.machine.folder.remove(stateFolder);
-      scene.machines.releaseVersions(scene.machine);
-      scene.machines.change(scene.machine, { act, events: step.events });
+      scene.machines.change(scene.machine, { act, events: step.events, causesDoubt: true });
     }),
 };
 
@@ -503,6 +517,7 @@ const slowLine: MachineKind<{ readonly ms: number }> = {
 export const singleKinds: Readonly<Record<string, MachineKind>> = {
   save,
   rename,
+  renameOddly,
   unlink,
   makeFolder,
   dropFolder,
@@ -510,7 +525,7 @@ export const singleKinds: Readonly<Record<string, MachineKind>> = {
   copyFolder,
   restoreFolder,
   dropState,
-  restoreFiles,
+  copyBack,
   duplicate,
   unfinished,
   twin,

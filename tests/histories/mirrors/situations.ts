@@ -3,12 +3,14 @@ import { cpSync } from "node:fs";
 import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { type Content, encodePath, hashOf, textOf } from "../names.ts";
+import { visitors } from "../people.ts";
 import type { Step } from "../script.ts";
 import type { Server } from "../servers.ts";
 import { NoChoice } from "../steps/step.ts";
 import { ignoreFile } from "./folder.ts";
 import { type MachineName, machineNames } from "./machines.ts";
 import { inTurns, type MachineKind, type MachineScene, type OnMachine, restAll, singleKinds } from "./single_steps.ts";
+import type { Fate } from "./watched_disk.ts";
 
 /** Lets all mirrors rest. Returns whether they are equal with the ring then. */
 async function* comeToRest(scene: MachineScene): AsyncGenerator<void, boolean> {
@@ -41,7 +43,7 @@ async function putInRing(
 }
 
 /** The changes of one person. */
-type Changes = readonly ({ readonly do: "save"; readonly name: string } | {
+type Changes = readonly ({ readonly do: "save"; readonly name: string; readonly content: Content } | {
   readonly do: "rename" | "unlink";
   readonly place: string;
   readonly to?: string;
@@ -74,7 +76,8 @@ const apart: MachineKind<{ readonly laptop: Changes; readonly desktop: Changes }
       await ring.settle();
       machines.lookAtRing({ isByMirror: true });
       for (const change of step[on]) {
-        machines.withLosers.add(machines.prefix + ("name" in change ? change.name : change.place));
+        if (change.do === "save") machines.noteLoser(machines.prefix + change.name, change.content);
+        else machines.noteLoser(machines.prefix + change.place, undefined);
         await act({ id: step.id, on, ...change }, scene);
         await pass(scene, { on, ms: 30_000 });
       }
@@ -105,6 +108,8 @@ interface ServerRestore {
   readonly areShared: boolean;
   /** The file that somebody saves in the restored ring, before a mirror connects. */
   readonly edit?: { readonly name: string; readonly content: Content };
+  /** Whether the ring lists a second server, which has been off since before the backup. */
+  readonly hasDeadServer?: true;
 }
 
 /** Makes a backup of the only server, lets a person work, and restores the server. */
@@ -121,10 +126,10 @@ const restoreServer: MachineKind<ServerRestore> = {
       [{ do: "rename", place: name, to: `renamed${dice.id}.txt` }],
     ]);
     const edit = dice.chance(0.6) && { edit: { name, content: dice.content() } };
-    return { changes, areShared: dice.chance(0.5), ...edit };
+    return { changes, areShared: dice.chance(0.5), ...edit, ...(dice.chance(0.4) && { hasDeadServer: true }) };
   },
   plan(step, scene) {
-    const { id, on, changes, areShared, edit } = step;
+    const { id, on, changes, areShared, edit, hasDeadServer } = step;
     const { actor, machines, ring } = scene;
     if (ring.servers.length > 1) return undefined;
     const copyData = async (from: string, to: string) => {
@@ -141,19 +146,34 @@ const restoreServer: MachineKind<ServerRestore> = {
     const describe = () => [...machines.files].map(([name, { content }]) => `${name}: ${content}`).sort().join(", ");
     async function* turns() {
       if (!(yield* comeToRest(scene))) return;
+      const dead = hasDeadServer && await ring.startNewcomer();
+      if (dead) {
+        actor.say(`# ${dead.name} joins, and goes off for good`);
+        await ring.settle();
+        await dead.stop();
+      }
       await copyData("data1", `backup${id}`);
+      const backedUp = machines.files;
       for (const change of changes) await act({ id, on, ...change }, scene);
       for (const name of areShared ? [on, ...machineNames] : [on]) {
         await pass(scene, { on: name, ms: 30_000 });
       }
-      const wanted = describe();
+      const [wanted, sent] = [describe(), machines.files];
       await copyData(`backup${id}`, "data1");
       if (edit !== undefined) await putInRing(scene, edit);
       for (const machine of machines.all) machine.isUntouched = false;
       yield;
       yield* restAll(scene);
-      if (edit !== undefined || describe() === wanted) return;
-      machines.noteUnequal(`the restored ring has ${describe()}, and not ${wanted}`);
+      for (const [name, { content }] of sent) {
+        if (backedUp.get(name)?.content === content || name === edit?.name) continue;
+        if (edit !== undefined && backedUp.get(edit.name)?.content === content) continue;
+        if (machines.files.get(name)?.content !== content) machines.noteUnequal(`the ring still lacks ${name}`);
+      }
+      // While a server is away, a mirror cannot be sure that the ring was restored, and may delete nothing.
+      if (dead) await ring.remove(dead);
+      else if (edit === undefined && describe() !== wanted) {
+        machines.noteUnequal(`the restored ring has ${describe()}, and not ${wanted}`);
+      }
     }
     return inTurns(turns(), scene);
   },
@@ -163,6 +183,124 @@ const restoreServer: MachineKind<ServerRestore> = {
 function otherThan(on: MachineName): MachineName {
   return on === "laptop" ? "desktop" : "laptop";
 }
+
+interface OldFiles {
+  readonly contents: readonly Content[];
+  /** `copy` writes over the newer files, `unpack` deletes their folder first, and `install` begins without a state. */
+  readonly how: "copy" | "unpack" | "install";
+  /** Whether the mirror is off meanwhile. */
+  readonly isOff: boolean;
+}
+
+/**
+ * Copies a folder, then changes, deletes and renames its files, and brings the copy back with its dates. With the state of
+ * the mirror, the copy is the last action of a person. At a first start, it loses.
+ */
+const oldFiles: MachineKind<OldFiles> = {
+  weight: 4,
+  choose: (dice) => ({
+    contents: Array.from({ length: 6 }, () => dice.content()),
+    how: dice.oneOf("copy", "unpack", "install"),
+    isOff: dice.chance(0.5),
+  }),
+  plan(step, scene) {
+    const { id, on, contents, how, isOff } = step;
+    const { machines, machine } = scene;
+    const place = `papers${id}/`;
+    const nameAt = (index: number) => `${place}${index % 4}.txt`;
+    const saveAt = (index: number) => act({ id, on, do: "save", name: nameAt(index), content: contents[index] }, scene);
+    async function* turns() {
+      for (const index of [0, 1, 2, 3]) await saveAt(index);
+      if (!(yield* comeToRest(scene))) return;
+      await act({ id, on, do: "copyFolder" }, scene);
+      for (const index of [4, 5]) await saveAt(index);
+      await act({ id, on, do: "unlink", place: nameAt(2) }, scene);
+      await act({ id, on, do: "rename", place: nameAt(3), to: `${place}renamed.txt` }, scene);
+      if (!(yield* comeToRest(scene))) return;
+      if (isOff) await act({ id, on, do: "stop" }, scene);
+      const printed = isOff ? 0 : machine.output.length;
+      if (how === "install") await act({ id, on, do: "restoreFolder", step: id, how: "bare" }, scene);
+      else await act({ id, on, do: "copyBack", step: id, ...how === "unpack" && { place } }, scene);
+      yield;
+      if (!(yield* comeToRest(scene))) return;
+      if (how !== "install" && !machine.output.includes("ring undo", printed)) {
+        machines.noteUnequal(`${on} offers no undo for the older files in ${place}`);
+      }
+      for (const loser of how === "install" ? contents.slice(0, 4) : []) {
+        if (machine.folder.replaced.some(({ content }) => content === loser)) continue;
+        if (loser !== contents[3]) machines.noteUnequal(`${on} has not set ${loser} aside`);
+      }
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Gives a file on one machine and a folder on another the same name. That is a conflict: both contents stay. */
+const fileAndFolder: MachineKind<{ readonly contents: readonly Content[]; readonly isFileFirst: boolean }> = {
+  weight: 2,
+  choose: (dice) => ({ contents: [dice.content(), dice.content()], isFileFirst: dice.chance(0.5) }),
+  plan({ id, on, contents: [file, inner], isFileFirst }, scene) {
+    async function* turns() {
+      if (!(yield* comeToRest(scene))) return;
+      await act({ id, on, do: "save", name: `plans${id}`, content: file }, scene);
+      await act({ id, on: otherThan(on), do: "save", name: `plans${id}/x.txt`, content: inner }, scene);
+      yield* scene.machines.run(scene.machines.get(isFileFirst ? on : otherThan(on)), { ms: 3000 });
+      yield* restAll(scene);
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+interface RenamePrivate {
+  readonly contents: readonly Content[];
+  /** Whether the owner has closed the folder of the file, instead of the file. */
+  readonly isInFolder: boolean;
+  /** `off` stops the mirror meanwhile. With `away`, the file is outside the mirror for some minutes. */
+  readonly how?: "off" | "away";
+  /** The fate of the events for its old name. */
+  readonly fate?: Fate;
+}
+
+/** Renames and changes a private file in a public mirror. No stranger may read it, and the mirror has to say why. */
+const renamePrivate: MachineKind<RenamePrivate> = {
+  weight: 5,
+  choose: (dice) => ({
+    contents: [dice.content(), dice.content()],
+    isInFolder: dice.chance(0.4),
+    ...(dice.chance(0.5) && { how: dice.oneOf("off", "away") }),
+    ...(dice.chance(0.4) && { fate: dice.oneOf("late", "never") }),
+  }),
+  plan(step, scene) {
+    const { id, on, contents: [first, changed], isInFolder, how, fate } = step;
+    const { actor, machines, machine, ring, setup } = scene;
+    // With a site folder, only the place of a file says who reads it.
+    if (setup.mirrors === "private" || setup.site !== undefined) return undefined;
+    const [folder, to] = [`diary${id}/`, `memo${id}.md`];
+    const name = `${folder}secret.txt`;
+    async function* turns() {
+      await act({ id, on, do: "save", name, content: first }, scene);
+      if (!(yield* comeToRest(scene))) return;
+      if (!(await actor.ring("private", machines.prefix + (isInFolder ? folder : name))).isOk) return;
+      machines.lookAtRing({ isByMirror: true });
+      yield;
+      if (!(yield* comeToRest(scene))) return;
+      if (how === "off") await act({ id, on, do: "stop" }, scene);
+      const printed = how === "off" ? 0 : machine.output.length;
+      await act({ id, on, do: "unlink", place: name, events: fate }, scene);
+      if (how === "away") yield* restAll(scene);
+      await act({ id, on, do: "save", name: to, content: changed }, scene);
+      for await (const _ of restAll(scene)) {
+        const { status } = await ring.at(0).get(visitors.stranger, encodePath(machines.prefix + to));
+        if (status === 200) machines.noteUnequal(`${on} has published ${to}, while the private ${name} is missing`);
+        yield;
+      }
+      if (!machine.output.includes("private", printed)) {
+        machines.noteUnequal(`${on} does not say that ${to} is private`);
+      }
+    }
+    return { ...inTurns(turns(), scene), hasSeveralCommands: true };
+  },
+};
 
 /** Renames a folder with a hidden file. On another machine, it has permissions of its own and a file that takes no part. */
 const renameFolder: MachineKind<{ readonly contents: readonly Content[]; readonly isInRing: boolean }> = {
@@ -472,6 +610,9 @@ const movePlace: MachineKind = {
 export const situations: Readonly<Record<string, MachineKind>> = {
   apart,
   restoreServer,
+  oldFiles,
+  fileAndFolder,
+  renamePrivate,
   renameFolder,
   database,
   staleDatabase,

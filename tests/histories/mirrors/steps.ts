@@ -1,5 +1,5 @@
 /** All kinds of steps of a history with mirrors. */
-import { contentOf } from "../names.ts";
+import { hashOf } from "../names.ts";
 import type { Step } from "../script.ts";
 import { kinds } from "../steps/kinds.ts";
 import type { Plan, Scene } from "../steps/step.ts";
@@ -25,8 +25,19 @@ export function planBesideMirrors(
   const batchCount = scene.machines.stampsOfCommands.get(command)?.size ?? 0;
   if (step.do === "undo" && batchCount > 1) return undefined;
   const plan = kinds.get(step.do)?.plan(step, scene);
+  if (plan?.purges !== undefined) return withPurge(plan, { place: plan.purges, machines: scene.machines });
   if (plan === undefined || !["undo", "restore"].includes(step.do)) return plan;
   return withLosers(withoutBlocked(plan, scene), scene);
+}
+
+/** Tells the machines of a purge that succeeds. */
+function withPurge(plan: Plan, { place, machines }: { place: string; machines: Machines }): Plan {
+  const run = async () => {
+    const result = await plan.run();
+    if (result.isOk) machines.notePurge(place);
+    return result;
+  };
+  return { ...plan, run };
 }
 
 /** Expects that no file comes back in the place of an empty folder: a mirror marks that in a command of its own. */
@@ -38,17 +49,19 @@ function withoutBlocked(plan: Plan, { machines, view }: Scene & { machines: Mach
   return { ...plan, returnsTo: { ...plan.returnsTo, files: new Map(files) } };
 }
 
-/** Lets a step bring back the loser of a conflict: that is an older version which never was the file. */
+/** Lets a step bring back the loser of a conflict instead of what it plans: an older version that never was the file. */
 function withLosers(plan: Plan, { machines, ring, model }: Scene & { machines: Machines }): Plan {
-  if (machines.withLosers.size === 0) return plan;
+  if (machines.losers.size === 0) return plan;
   const { returnsTo: _, ...inexact } = plan;
   const writes = [...plan.writes ?? []];
   const run = async () => {
     const result = await plan.run();
-    for (const name of machines.withLosers) {
+    for (const [name, losers] of machines.losers) {
       const record = ring.at(0).store.look(name);
-      const content = record && !record.deleted ? contentOf(record.sha256) : undefined;
-      writes.push({ name, content, isRestored: true });
+      for (const content of losers) {
+        const isBack = content === undefined ? !record || record.deleted : record?.sha256 === hashOf(content);
+        if (isBack) writes.push({ name, content, isRestored: true });
+      }
       model.guarded.add(name);
     }
     return result;
