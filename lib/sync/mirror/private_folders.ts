@@ -49,13 +49,22 @@ export async function noteMissingFiles(
   { steps, entries }: { readonly steps: readonly RingStep[]; readonly entries: readonly Entry[] },
   parts: MirrorParts,
 ): Promise<void> {
-  const { folder, state } = parts;
-  if (parts.place.isPrivate) return;
+  const { tree, selection, state, place } = parts;
+  if (place.isPrivate) return;
+  if (entries.some(({ remote }) => remote && factOf(remote, "acl") === "private")) state.noteFact("hasPrivate", "true");
   const moved = new Set(steps.map((step) => step.type === "put" ? step.from ?? step.oldName : undefined));
-  // A deletion waits longer than a new file.
-  const names = steps.some(isAddition) ? [...folder.changed.keys()] : entries.map(({ name }) => name);
-  const gone = names.filter((name) => !moved.has(name) && state.findFile(name) && !parts.tree.findFacts(name));
+  const names = steps.some(isAddition) ? await findSuspects(parts) : entries.map(({ name }) => name);
+  const gone = names.filter((name) =>
+    !moved.has(name) && !tree.findFacts(name) && state.findFile(name) && selection.reasonForFile(name) === undefined
+  );
   if (await hasPrivate(gone, parts)) noteMissing(parts);
+}
+
+/** The files that a new one may have been. The event of a deletion can be lost, so with private files here, these are all. */
+async function findSuspects(parts: MirrorParts): Promise<readonly string[]> {
+  const { folder, state } = parts;
+  const isCareful = state.fact("hasPrivate") + state.fact("privateFolders") !== "" && await needsClosing(parts);
+  return [...isCareful ? state.names() : folder.changed.keys()];
 }
 
 /** Whether a step puts a content whose origin is not known under a new name. */

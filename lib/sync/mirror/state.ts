@@ -61,6 +61,8 @@ type FactName =
   | "closed"
   /** When something private was missing last, in milliseconds since 1970: see `private_folders.ts`. */
   | "missing"
+  /** Whether a public mirror has had a file that is private by itself. */
+  | "hasPrivate"
   /** Whether the servers have lost files, and perhaps permissions. */
   | "ringRestored"
   /** The path of the folder at the last start. */

@@ -103,6 +103,21 @@ testAsOwner("new files are private while a private file is missing, and for an h
   await owner.assertFiles({ private: ["hr/stays", "moved", "pay", "within"], public: ["after", "before", "page"] });
 });
 
+for (const place of ["hr/", "hr/salary"]) {
+  testAsOwner(`a new file is private if the system has not reported that a file of ${place} is gone`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    owner.save({ "a/hr/salary": "100" });
+    await mirrors.pass(1000);
+    await owner.set(`private ${place}`);
+    await mirrors.pass(1000);
+    owner.save({ "a/hr/salary": undefined });
+    mirrors.a.disk.report({ now: mirrors.a.now, fate: "never" });
+    owner.save({ "a/pay": "200" });
+    await mirrors.pass(1000);
+    await owner.assertFiles({ private: ["hr/salary", "pay"] });
+  });
+}
+
 for (const files of [{}, { "a/in/same": "1", "a/in/edited": "2" }]) {
   testAsOwner(`a renamed private folder of ${Object.keys(files).length} files is private for good`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
