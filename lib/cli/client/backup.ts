@@ -49,7 +49,9 @@ export async function backUp(
     throw error;
   });
   const { failures: { length: failed }, doneCount: got } = tally;
-  await report(failed === 0 ? undefined : `${numberText(failed)} of its files could not be saved`);
+  const lacking = lackOf(backup.next);
+  const lacks = lacking === 0 ? undefined : `its server lacked about ${countText(lacking, ["file", "files"])}`;
+  await report(failed === 0 ? lacks : `${numberText(failed)} of its files could not be saved`);
   const { bytes, deleted } = backup;
   const lack = reportLack(context, backup);
   const keptCount = lack.kept?.length ?? 0;
@@ -73,16 +75,15 @@ function reportLack(
   context: ClientContext,
   { next, folder }: { readonly next: NextFiles; readonly folder: string },
 ): { readonly kept?: readonly string[]; readonly uncompared?: readonly string[] } {
-  const { address, members, compared, completeness } = next.ring.status;
+  const { address, members, completeness } = next.ring.status;
   const server = localAddressOf(address);
   const kept = next.kept.map(({ name }) => name).filter((name) => !isOwnFile(name));
   const uncompared = members.filter(({ id }) => completeness?.uncompared.includes(id))
     .map(({ name, address }) => name ?? localAddressOf(address));
   if (uncompared.length > 0) {
-    const { lacking = 0 } = completeness ?? {};
+    const lacking = lackOf(next);
     const others = uncompared.join(", ");
-    // A server that is joining has passed on the list of another one.
-    if (lacking > 0 && compared === undefined) {
+    if (lacking > 0) {
       context.note(
         `${server} lacks about ${countText(lacking, ["file", "files"])} of ${others}; the backup may lack them, too`,
       );
@@ -95,4 +96,11 @@ function reportLack(
     );
   }
   return { ...(kept.length > 0 && { kept }), ...(uncompared.length > 0 && { uncompared }) };
+}
+
+/** How many files the server of a backup is known to lack. One that is joining has passed on the list of another one. */
+function lackOf({ ring: { status: { members, compared, completeness } } }: NextFiles): number {
+  const { lacking = 0, uncompared = [] } = completeness ?? {};
+  // The files of a forgotten server are a problem of the ring, and no later backup would have them.
+  return compared === undefined && members.some(({ id }) => uncompared.includes(id)) ? lacking : 0;
 }

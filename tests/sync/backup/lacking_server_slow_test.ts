@@ -117,6 +117,7 @@ testWithServers(
       output,
       /lacks about 1 file of .*\nThe backup keeps 1 file .*: "large".*\n.*1 deleted, 1 unchanged, 1 kept/,
     );
+    assertMatch((await owner.run("status")).output, /^backup .*failed .*: its server lacked about 1 file$/m);
     await servers.stop("full");
     await servers.start("full");
     await owner.run(`forget ${address}`);
