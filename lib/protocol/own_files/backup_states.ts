@@ -29,7 +29,7 @@ export interface ListedBackup extends BackupReport {
   readonly doneAt?: number;
   /** The time between the last two complete backups, in milliseconds. */
   readonly intervalMs?: number;
-  /** The trouble that was sent to the webhook since the last complete backup. */
+  /** The trouble that a server of an older release has sent to the webhook since the last complete backup. */
   readonly told?: BackupTrouble;
 }
 

@@ -126,7 +126,8 @@ export class Notifier implements Job {
     const problems = await this.#register(this.#problems);
     this.#isListed = backend.isCurrent && this.#webhooks.isSaved && this.#problems.isSaved;
     const [sender] = this.#inTurn(problems);
-    if (health.ownVersion !== this.#alertedAt) {
+    // A server that catches up may not know the sender yet.
+    if (health.ownVersion !== this.#alertedAt && (sender !== undefined || backend.isCurrent)) {
       this.#alertedAt = health.ownVersion;
       if (sender !== undefined && sender.id !== self) await health.alert(sender);
     }

@@ -13,9 +13,11 @@ import { MirrorFile } from "../../../lib/web/status/mirror_file.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 import { eventually } from "../../eventually.ts";
 import { testWithNet } from "../../permission.ts";
+import { healthWith } from "../../reports/seen_servers.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 import { replaceMethod } from "../double.ts";
 import { FakeWebhook } from "../fake_webhook.ts";
+import { fakeHealth } from "./fake_health.ts";
 
 const dayMs = 86_400_000;
 
@@ -80,25 +82,22 @@ testWithNet("each trouble of a backup is sent once, without its folder", async (
       address: "a:4043",
       page: undefined,
       backend,
-      credentials: () => undefined,
       members: () => [{ id: "a", incarnation: 1, status: "alive", address: "a:4043", position: "a" }],
-      dialler: { ask: () => Promise.resolve(undefined) },
-      dropped: () => undefined,
+      health: fakeHealth(async () => healthWith({ a: {} }, { backups: (await file.read()).backups })),
       notify: { url: webhook.url, settleMs: 1 },
     });
     const jobs = new Jobs({ lookMs: 2 });
-    jobs.start(notifier.jobs);
+    jobs.start([notifier]);
     return { [Symbol.asyncDispose]: () => jobs.close() };
   };
-  const tell = async (report: { triedAt: number; failure?: string }, told: string) => {
-    await using _ = start();
-    const tried = { machine: "nas", path: "/secret", ...report };
-    await file.change((list) => ({ ...list, backups: withReport(list.backups, tried) }));
-    await eventually(async () => (await file.read()).backups[0]?.told === told);
-  };
-  await tell({ triedAt: Date.now(), failure: "secret.txt is in the way" }, "failed");
-  await tell({ triedAt: Date.now(), failure: "secret.txt is still in the way" }, "failed");
-  await tell({ triedAt: Date.now() - 4.5 * dayMs }, "late");
+  const report = (fields: { path: string; triedAt: number; failure?: string }) =>
+    file.change((list) => ({ ...list, backups: withReport(list.backups, { machine: "nas", ...fields }) }));
+  await using _ = start();
+  await report({ path: "/secret", triedAt: Date.now(), failure: "secret.txt is in the way" });
+  await eventually(() => webhook.texts.length > 0);
+  await report({ path: "/secret", triedAt: Date.now(), failure: "secret.txt is still in the way" });
+  await report({ path: "/other/secret", triedAt: Date.now() - 4.5 * dayMs });
+  await eventually(() => webhook.texts.length > 1);
   assertEquals(webhook.texts.map((text) => text.split("\n")[0]), [
     "The backup on nas has failed",
     "The backup on nas has not succeeded for 4 days",

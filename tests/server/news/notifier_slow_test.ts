@@ -1,17 +1,18 @@
 /** News of a ring: only one server sends each message, and only once. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { configureLog } from "../../../lib/log.ts";
-import type { Credentials } from "../../../lib/protocol/wire/credentials.ts";
 import type { ListedMember } from "../../../lib/ring/request.ts";
 import { Jobs } from "../../../lib/server/jobs.ts";
 import { Notifier } from "../../../lib/server/news/notifier.ts";
 import { eventually } from "../../eventually.ts";
 import { freePort } from "../../free_port.ts";
 import { needs, testWithNet } from "../../permission.ts";
+import { healthWith } from "../../reports/seen_servers.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 import { ServerChild } from "../child.ts";
 import { FakeWebhook } from "../fake_webhook.ts";
 import { ip, Ring } from "../ring.ts";
+import { fakeHealth } from "./fake_health.ts";
 
 const timing = { lookMs: 2, settleMs: 10, pausesMs: [1, 1] };
 
@@ -31,11 +32,7 @@ class Servers implements AsyncDisposable {
   /** Starts the notifier of one server. */
   start(
     self: string,
-    { hasFlag = true, credentials, url = this.webhook.url }: {
-      hasFlag?: boolean;
-      credentials?: Credentials;
-      url?: string;
-    } = {},
+    { hasFlag = true, url = this.webhook.url }: { hasFlag?: boolean; url?: string } = {},
   ): void {
     const notifier = new Notifier({
       self,
@@ -43,13 +40,11 @@ class Servers implements AsyncDisposable {
       page: undefined,
       backend: this.backend,
       members: () => this.members,
-      dialler: { ask: () => Promise.resolve(undefined) },
-      dropped: () => undefined,
-      credentials: () => credentials,
+      health: fakeHealth(() => healthWith(Object.fromEntries(this.members.map(({ id, status }) => [id, { status }])))),
       notify: hasFlag ? { url, ...timing } : undefined,
     });
     const jobs = new Jobs({ lookMs: hasFlag ? timing.lookMs : undefined });
-    jobs.start(notifier.jobs);
+    jobs.start([notifier]);
     this.#notifiers.set(self, jobs);
   }
 
@@ -76,11 +71,14 @@ class Servers implements AsyncDisposable {
   /** Waits until the notices in the ring contain `part`. */
   async untilStored(part: string): Promise<void> {
     await eventually(() => {
-      const record = this.backend.look("_ring/notices/told.json");
-      const body = record && this.backend.openBody(record.sha256);
-      const text = new TextDecoder().decode(body?.bytes);
-      body?.close();
-      return text.includes(part);
+      const texts = ["told", "problems"].map((name) => {
+        const record = this.backend.look(`_ring/notices/${name}.json`);
+        const body = record && this.backend.openBody(record.sha256);
+        const text = new TextDecoder().decode(body?.bytes);
+        body?.close();
+        return text;
+      });
+      return texts.join().includes(part);
     }, { what: part });
   }
 
@@ -95,20 +93,20 @@ testWithNet("the first live server with --notify sends each message, and the nex
   servers.start("a", { hasFlag: false });
   for (const id of ["b", "c"]) {
     servers.start(id);
-    await servers.untilStored(`"${id}"`);
+    await servers.untilStored(`"${id}":"`);
   }
   await servers.change("d", "dead");
   const [first, sender] = await servers.next(1);
-  assertMatch(first, /^d:4043 has not answered since \d\d:\d\d$/);
+  assertEquals(first, "d:4043 does not answer");
   assertEquals(sender, "b");
-  await servers.untilStored('"d":"gone"');
+  await servers.untilStored("gone d");
   await servers.change("b", "dead");
-  assertEquals(await servers.next(2), ["2 of 4 servers do not answer", "c"]);
-  await servers.untilStored('"b":"gone"');
+  assertEquals(await servers.next(2), ["b:4043 does not answer", "c"]);
+  await servers.untilStored("gone b");
   await servers.change("d", "alive");
   const [back] = await servers.next(3);
-  assertMatch(back, /^d:4043 is back since/);
-  await servers.untilStored('"told":{"b":"gone"}');
+  assertMatch(back, /^d:4043 is back/);
+  await servers.untilStored('"told":{"gone b"');
   assertEquals(servers.webhook.requests, 3);
 });
 
@@ -122,20 +120,20 @@ testWithNet(
     await servers.change("d", "dead");
     assertEquals((await servers.next(1))[1], "a");
     await servers.change("c", "dead");
-    assertEquals((await servers.next(2))[0], "2 of 4 servers do not answer");
+    assertEquals((await servers.next(2))[0], "c:4043 does not answer");
     await servers.change("c", "alive");
     assertMatch((await servers.next(3))[0], /^c:4043 is back/);
     assertEquals(servers.webhook.requests, 5);
   },
 );
 
-testWithNet("the server gives up on a message that the webhook does not accept", async () => {
+testWithNet("a problem is sent again until the webhook accepts it", async () => {
   await using servers = new Servers();
-  servers.webhook.answers.push(500, 500, 500);
+  servers.webhook.answers.push(...Array(7).fill(500));
   servers.start("a");
   await servers.change("d", "dead");
-  await servers.untilStored('"d":"gone"');
-  assertEquals([servers.webhook.requests, servers.webhook.texts], [3, []]);
+  await servers.untilStored("gone d");
+  assertEquals([servers.webhook.requests, servers.webhook.texts.length], [8, 1]);
 });
 
 testWithNet("the log says that a message was not sent, without the address, which may be secret", async () => {
@@ -147,13 +145,13 @@ testWithNet("the log says that a message was not sent, without the address, whic
     await using servers = new Servers();
     servers.start("a", { url: `http://127.0.0.1:${freePort("127.0.0.1")}/services/token` });
     await servers.change("d", "dead");
-    await servers.untilStored('"d":"gone"');
+    await eventually(() => lines.some((line) => line.includes("The message was: d:4043")), { what: "the line" });
   } finally {
     console.error = original;
     configureLog({ verbose: false, format: "text", quiet: true });
   }
   const log = lines.join("\n");
-  assertMatch(log, /Cannot send to 127\.0\.0\.1:\d+ \(--notify\): .*d:4043 has not answered since/);
+  assertMatch(log, /Cannot send to 127\.0\.0\.1:\d+ \(--notify\): .*d:4043 does not answer/);
   assertEquals(log.includes("token"), false, log);
 });
 
@@ -200,21 +198,6 @@ testWithNet(
   },
 );
 
-testWithNet("the expiry of a certificate that all servers share is reported once", async () => {
-  await using servers = new Servers();
-  const day = 86_400_000;
-  const credentials = {
-    hosts: "DNS:example.org, DNS:www.example.org",
-    validFrom: new Date(Date.now() - 81 * day),
-    validTo: new Date(Date.now() + 9 * day),
-  } as Credentials;
-  for (const id of ["a", "b"]) servers.start(id, { credentials });
-  assertMatch((await servers.next(1))[0], /^The certificate of example.org, www.example.org ends/);
-  await servers.untilStored("www.example.org");
-  await servers.change("d", "dead");
-  assertMatch((await servers.next(2))[0], /^d:4043/);
-});
-
 Deno.test({
   name: "one message reports several servers that stop at the same moment, and one their return",
   ...needs("read", "write", "net", "env", "run", "sys"),
@@ -251,11 +234,11 @@ Deno.test({
     await untilAll("alive");
     await untilMessage(2);
     const [gone = "", back = ""] = webhook.texts;
-    assertMatch(gone, /^2 of 3 servers do not answer\n/);
+    assertEquals(gone.match(/does not answer\n/g)?.length, 2);
     for (const { address } of children) {
       assertEquals([gone.includes(address), back.includes(address)], [true, true]);
     }
-    assertMatch(back, new RegExp(`are back since .*\\n[^]*Sent by ${ip}`));
+    assertMatch(back, new RegExp(`is back\\n[^]*Sent by ${ip}`));
     assertEquals(webhook.texts.length, 2);
   },
 });

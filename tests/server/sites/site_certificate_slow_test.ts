@@ -110,14 +110,23 @@ Deno.test({
 });
 
 Deno.test({
-  name: "when a server cannot order certificates in its turn, the next one does",
+  name: "when a server cannot order certificates in its turn, that is a problem until the next one does",
   ...needsPebble,
   fn: async () => {
     await using site = await Site.open("127.0.0.1");
     const unreachable = { directory: `https://127.0.0.1:${freePort("127.0.0.1")}/dir`, lookMs: 50 };
-    await site.start("127.0.0.1", { authority: unreachable });
+    const { address } = await site.start("127.0.0.1", { authority: unreachable });
+    using wire = await Wire.connect(address, secret);
+    const problems = async () => {
+      const answer = await wire.ask({ type: "STATUS", with: "health" });
+      return answer.type === "STATUS" && answer.health?.problems.map(({ title, risk }) => `${title}: ${risk}`).join();
+    };
+    await eventually(async () =>
+      /^There is no certificate for example.org.*order has failed: \S/.test(`${await problems()}`)
+    );
     await site.start("127.0.0.2");
     await untilTheSame(site);
+    await eventually(async () => await problems() === "", { what: "the end of the problem" });
   },
 });
 

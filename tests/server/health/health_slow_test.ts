@@ -1,0 +1,167 @@
+/** The health of real servers: in `ring status`, at a webhook, and after a restart. */
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { createHash } from "node:crypto";
+import type { Problem } from "../../../lib/ring/health_answer.ts";
+import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
+import { startServer } from "../../../lib/server/server.ts";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { eventually } from "../../eventually.ts";
+import { freePort } from "../../free_port.ts";
+import { FakeWebhook } from "../fake_webhook.ts";
+import { ip, untilAlive } from "../ring.ts";
+
+const photo = "wedding ".repeat(20_000);
+
+/** Servers with data in the owner's folder. The commands go to `a`. */
+class Servers implements AsyncDisposable {
+  readonly webhook = new FakeWebhook();
+  readonly notify = { url: this.webhook.url, lookMs: 10, settleMs: 200 };
+  readonly #running = new Map<string, RunningServer>();
+
+  constructor(readonly owner: Owner) {}
+
+  async start(name: string, options: Partial<ServerOptions> = {}): Promise<RunningServer> {
+    const { secret } = this.owner;
+    const previous = this.#running.get("a")?.address;
+    const server = await startServer({
+      ...{ ip, port: 0, name, dataDirectory: () => this.owner.path(name) },
+      ...(secret && { secret }),
+      ...(previous !== undefined && { previous }),
+      ...options,
+    });
+    this.#running.set(name, server);
+    if (name === "a") this.owner.address = server.address;
+    await untilAlive(server.address, this.#running.size, secret);
+    return server;
+  }
+
+  async stop(name: string): Promise<void> {
+    await this.#running.get(name)?.stop();
+    this.#running.delete(name);
+  }
+
+  /** Overwrites the content of the photo on the disk of a server. */
+  damage(name: string): void {
+    const sha256 = createHash("sha256").update(photo).digest("hex");
+    Deno.writeTextFileSync(this.owner.path(`${name}/bodies/${sha256.slice(0, 2)}/${sha256}`), photo.toUpperCase());
+  }
+
+  /** Waits until the problems are of these kinds, and returns them. */
+  async until(...kinds: readonly string[]): Promise<readonly Problem[]> {
+    let problems: readonly Problem[] = [];
+    await eventually(async () => {
+      const { health } = await this.owner.context().ask((client) => client.status({ withHealth: true }));
+      problems = health?.problems ?? [];
+      return health !== undefined && problems.map(({ kind }) => kind).join() === kinds.join();
+    }, { what: `the problems [${kinds}]` });
+    return problems;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const name of [...this.#running.keys()]) await this.stop(name);
+    await this.webhook[Symbol.asyncDispose]();
+  }
+}
+
+function testWithServers(name: string, body: (owner: Owner, servers: Servers) => Promise<void>): void {
+  testAsOwner(name, async (owner) => {
+    await using servers = new Servers(owner);
+    owner.save({ "wedding.jpg": photo });
+    await body(owner, servers);
+  });
+}
+
+testWithServers(
+  "a lost file is a problem with its name, also after a restart, until it is back",
+  async (owner, servers) => {
+    await servers.start("a", { notify: servers.notify });
+    await owner.run("put ~/wedding.jpg");
+    assertEquals((await owner.run("status --check")).exitCode, 0);
+    servers.damage("a");
+    await owner.run("verify");
+    const [plain, checked] = [await owner.run("status"), await owner.run("status --check")];
+    assertEquals([plain.exitCode, checked.exitCode], [0, 1]);
+    assertMatch(
+      plain.output,
+      /^copies {3}0 of[^]*^1 problem:\n\na \S+ has lost 1 file \(since [^]*^ {4}wedding\.jpg$/m,
+    );
+    await eventually(() => servers.webhook.texts.length > 0, { what: "a message" });
+    const [before] = await servers.until("lost");
+    await servers.stop("a");
+    await servers.start("a", { notify: servers.notify });
+    assertEquals((await servers.until("lost"))[0]?.since, before?.since);
+    await owner.run("put ~/wedding.jpg");
+    await servers.until();
+    assertMatch((await owner.run("status")).output, /\nAll is well.*\n$/);
+    assertEquals(servers.webhook.texts.map((text) => [/has lost 1 file/.test(text), /wedding/.test(text)]), [[
+      true,
+      false,
+    ]]);
+  },
+);
+
+testWithServers("the problem of a server without --notify is sent, and can be dismissed", async (owner, servers) => {
+  // The sender would look by itself only after a minute.
+  await servers.start("a", { notify: { ...servers.notify, settleMs: 6000 } });
+  await servers.start("b");
+  await servers.stop("b");
+  {
+    // The first page has the schema after its header.
+    using file = Deno.openSync(owner.path("b/ring.db"), { write: true });
+    file.seekSync(100, Deno.SeekMode.Start);
+    file.writeSync(new Uint8Array(100).fill(0xaa));
+  }
+  await servers.start("b");
+  await eventually(() => /database of b \S+ was damaged/.test(servers.webhook.texts.join()), { what: "a message" });
+  await servers.stop("b");
+  await servers.start("b");
+  const [problem] = await servers.until("rebuilt");
+  await assertRejects(() => owner.run("status --dismiss 00000000"), Error, "No problem has the ID");
+  const { output } = await owner.run(`status --dismiss ${problem?.id}`);
+  assertMatch(output, /^Dismissed: The database of b[^]*All is well, apart from 1 problem/);
+});
+
+testWithServers("a server that was stopped is a problem until it is forgotten", async (owner, servers) => {
+  await servers.start("a", { notify: servers.notify });
+  await servers.start("b");
+  await servers.until();
+  await servers.stop("b");
+  const [problem] = await servers.until("left");
+  assertMatch(problem?.risk ?? "", /^a \S+ has every file, and is the only full copy/);
+  await eventually(() => /^b \S+ was stopped/.test(servers.webhook.texts.join()), { what: "a message" });
+  await servers.stop("a");
+  await servers.start("a");
+  assertEquals((await servers.until("left"))[0]?.since, problem?.since);
+  await owner.run(`forget ${problem?.server}`);
+  await servers.until();
+});
+
+testWithServers("a server whose usual port is taken says so, until it has that port again", async (owner, servers) => {
+  const options = { port: freePort(ip), web: { ip } };
+  const usual = Number(new URL((await servers.start("a", options)).web ?? "").port);
+  await servers.until();
+  await servers.stop("a");
+  {
+    using _other = Deno.listen({ hostname: ip, port: usual });
+    await servers.start("a", options);
+    assertMatch((await servers.until("port"))[0]?.title ?? "", new RegExp(`instead of ${usual}$`));
+    await servers.stop("a");
+  }
+  await servers.start("a", options);
+  assertEquals((await owner.run("status --check")).exitCode, 0);
+});
+
+testWithServers("a ring that refuses writes for --min-copies is not well", async (_, servers) => {
+  await servers.start("a", { minCopies: 2 });
+  await servers.until("copies");
+  await servers.start("b", { minCopies: 2 });
+  await servers.until();
+});
+
+testAsOwner("a key gets no health, and no condition", async (owner) => {
+  owner.logIn(await owner.addKey({ name: "ci", read: [""], write: [] }));
+  const { health, condition } = await owner.context().ask((client) => client.status({ withHealth: true }));
+  assertEquals([health, condition], [undefined, undefined]);
+  assert(!/All is well/.test((await owner.run("status")).output));
+  await assertRejects(() => owner.run("status --check"), Error, "only with the ring's secret");
+});
