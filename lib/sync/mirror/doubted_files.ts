@@ -4,7 +4,7 @@
  * | doubt     | evidence                                              | names                                |
  * | --------- | ----------------------------------------------------- | ------------------------------------ |
  * | `noState` | the state is new                                      | all files that are there at first    |
- * | `copy`    | the file of the state is not the one of the last run  | missing files                        |
+ * | `copy`    | the file of the state is not the one of the last run  | files that differ from the state     |
  * | `rules`   | `.ringignore` has changed                             | missing files                        |
  * | `emptied` | all files are gone (`due_names.ts`)                   | missing files                        |
  * | `cut`     | a copy or a power failure has left a part of a file   | that file                            |
@@ -99,15 +99,11 @@ export class DoubtedFiles {
     }
     if (isCopy) state.noteFact("copied", state.lastWrite());
     const isDoubted = isCopy || rules !== this.#seen.rules;
-    if (!this.#hasCollected) this.#doubtUnknown();
-    this.#hasCollected = true;
     const doubt = isCopy ? "copy" : "rules";
     if (isDoubted) doubtFolders(this.#parts);
     for (const name of isDoubted ? folder.changed.keys() : []) {
-      const synced = state.findFile(name);
-      if (synced === undefined) continue;
-      const size = tree.findFacts(name)?.size;
-      if (size === undefined || (isCopy && size < synced.facts.size)) this.#books.note(name, { doubt });
+      const isMissing = state.findFile(name) !== undefined && tree.findFacts(name) === undefined;
+      if (isCopy || isMissing) this.#books.note(name, { doubt });
     }
     // A file that is being sent gets into the state only when its transfer ends.
     for (const name of isDoubted ? this.#books.namesIn("held") : []) {
@@ -115,6 +111,8 @@ export class DoubtedFiles {
       this.#books.note(name, { doubt });
       this.#books.planAgain(name);
     }
+    if (!this.#hasCollected) this.#doubtUnknown();
+    this.#hasCollected = true;
     this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
   }
 
@@ -166,12 +164,14 @@ export class DoubtedFiles {
     // The first upload of a file ends this doubt, also if the file is saved or deleted meanwhile.
     if (raised === "noState") return entry.synced === undefined ? raised : undefined;
     if (content === undefined) return raised;
-    const before = state.findFile(entry.name)?.facts;
-    if (before === undefined || content.facts.size >= before.size) return undefined;
-    // A power failure comes before a start, so only the first scan can find its damage.
-    const isScanned = folder.changed.get(entry.name) === -Infinity;
-    if (isScanned && isDamaged(content.facts, { before, wasInterrupted: state.wasInterrupted })) return "cut";
-    return raised !== undefined && await this.#mayBeCut(entry, content) ? "cut" : undefined;
+    const { sha256, facts: before } = state.findFile(entry.name) ?? {};
+    if (before !== undefined && content.facts.size < before.size) {
+      // A power failure comes before a start, so only the first scan can find its damage.
+      const isScanned = folder.changed.get(entry.name) === -Infinity;
+      if (isScanned && isDamaged(content.facts, { before, wasInterrupted: state.wasInterrupted })) return "cut";
+      if (raised !== undefined && await this.#mayBeCut(entry, content)) return "cut";
+    }
+    return raised === "copy" && content.sha256 !== sha256 ? raised : undefined;
   }
 
   /** Whether a shorter file may be cut off: it is the start of the ring's file, or the ring's file has changed and cannot tell. */

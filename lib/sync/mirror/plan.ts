@@ -227,15 +227,9 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
   if (there === undefined) return synced?.sha256 === undefined ? put : { ...put, undeletes: true };
   const hasOnlyNewBit = there.sha256 === synced?.sha256 && isExecutable(there) !== wasExecutable;
   if (hasOnlyNewBit) return { ...put, isExecutable: isExecutable(there) };
-  return decideConflict(put, { entry, there });
-}
-
-/** Decides between the content of `put` and the file of the ring. */
-function decideConflict(put: Put, { entry, there }: { entry: Entry; there: FileRecord }): Put | Get {
-  const { name, sha256 } = put;
-  const mayWin = sha256 !== emptySha256 && entry.doubt !== "cut" && !entry.isReadOnly;
-  const isNewer = (entry.local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
-  return mayWin && isNewer ? { ...put, loser: there } : { type: "get", name, sha256, record: there, keep: true };
+  const mayWin = here !== emptySha256 && !entry.isReadOnly;
+  const isNewer = mayWin && (local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
+  return isNewer ? { ...put, loser: there } : { type: "get", name, sha256: here, record: there, keep: true };
 }
 
 /** The rule for doubts. `step` is the one that the name would get without a doubt. */
@@ -246,9 +240,9 @@ function withDoubt(step: Step | undefined, entry: Entry): Step | undefined {
   if (local !== undefined && entry.past === "had") {
     return { type: remote.deleted ? "erase" : "get", name, sha256: local.sha256, record: remote, doubt };
   }
-  if (step.type !== "put" || remote.deleted) return step;
-  const decided = decideConflict(step, { entry, there: remote });
-  return decided.type === "get" ? { ...decided, doubt } : decided;
+  // Any other content has a conflict already, unless the ring's file is unchanged. Then a whole file is a plain save.
+  if (step.type !== "put" || remote.deleted || doubt !== "cut") return step;
+  return { type: "get", name, sha256: step.sha256, record: remote, keep: true, doubt };
 }
 
 /**

@@ -71,3 +71,16 @@ testAsOwner("a file that a copy has cut off replaces nothing, but a shorter save
   const read = (name: string) => Deno.readTextFileSync(owner.path(name));
   assertEquals([read("b/cut.txt"), read("b/saved.txt")], ["the whole text", "a plan"]);
 });
+
+testAsOwner("an older state that is copied into a folder brings no deleted or purged file back", async (owner) => {
+  owner.save({ "a/kept.txt": "kept", "a/changed.txt": "first" });
+  await owner.mirrorOnce("~/a");
+  cpSync(owner.path("a/.ring"), owner.path("state"), { recursive: true });
+  owner.save({ "a/changed.txt": "second", "a/deleted.txt": "deleted", "a/purged.txt": "password" });
+  await owner.mirrorOnce("~/a");
+  for (const line of ["delete changed.txt", "delete deleted.txt", "purge purged.txt"]) await owner.run(line);
+  owner.save({ "a/.ring": undefined });
+  Deno.renameSync(owner.path("state"), owner.path("a/.ring"));
+  assertMatch(await owner.mirrorOnce("~/a"), /purged.txt is not sent[^]*is a copy .* 2 files stay as in the ring/);
+  assertEquals(await owner.names(), ["kept.txt"]);
+});
