@@ -1,0 +1,103 @@
+/** The first steps of a server: opens its ports and its data, checks its settings, and finds out how others reach it. */
+import { setTimeout as delay } from "node:timers/promises";
+import { privacyQuery } from "../files/access/ring_privacy.ts";
+import { privacyOf } from "../protocol/own_files/privacy.ts";
+import { type Address, formatAddress, hideAddress } from "../ring/address.ts";
+import { startDelayMs } from "../ring/stamp.ts";
+import type { Store } from "../storage/store.ts";
+import { linesOfSite } from "./access/site_setting.ts";
+import { HealthNotes } from "./health/health_notes.ts";
+import { probe, type Reach } from "./hidden/probe.ts";
+import { isUnused, openStore, storeAtStart } from "./open_store.ts";
+import { ServerError, type ServerOptions } from "./options.ts";
+import { advertised, assertCertified, assertReachable, decideHidden, othersIn } from "./own_address.ts";
+import { Dialler } from "./peers/dialler.ts";
+import { choosePrevious } from "./peers/previous.ts";
+import { listen } from "./port/ring_port.ts";
+import { RingSecrets } from "./ring_secrets.ts";
+import { finishChange } from "./sites/change_lists.ts";
+import { separatePageLine } from "./sites/page_origin.ts";
+import { hasDomains, listenForWeb, type WebFront } from "./web_front.ts";
+
+/** Opens all that a server needs, and passes it to `run`. Closes it again if either of the two fails. */
+export async function openServer<Server>(
+  options: ServerOptions,
+  { isDamaged, run }: { readonly isDamaged: boolean; readonly run: (opened: Opened) => Promise<Server> },
+): Promise<Server> {
+  let listener = listen(options);
+  const { hostname: host, port } = listener.addr;
+  let web: WebFront | undefined;
+  let store: Store | undefined;
+  try {
+    const address = advertised(options.advertise, { host, port });
+    assertCertified(address, options.credentials);
+    web = await listenForWeb({ options, address, port });
+    let hasLoss = false;
+    store = openStore(options, { port, isDamaged, onLoss: () => hasLoss = true });
+    const folder = options.dataDirectory?.(port);
+    const notes = new HealthNotes(folder);
+    if (hasLoss) notes.noteRebuilt();
+    await finishChange(store);
+    assertReachable(address, store);
+    // A server whose first join has failed must not start a ring of its own.
+    if (options.follow?.via !== undefined && isUnused(store)) options = { previous: options.follow.via, ...options };
+    const given = options.secret ?? options.secretIn?.(folder, othersIn(store));
+    const secrets = given && new RingSecrets(given, folder);
+    const secret = secrets?.known;
+    if (secret === undefined) assertNeedsNoSecret(options, store);
+    if (options.members !== undefined) {
+      const dialler = new Dialler({
+        ...(secret && { party: { secret, id: "" } }),
+        credentials: () => options.credentials,
+      });
+      const own = [address, formatAddress({ host, port })];
+      options = { ...options, ...await choosePrevious(options.members, { own, store, dialler }) };
+    }
+    const hidden = decideHidden(options, { address, store, secret });
+    let reach: Reach = hidden === true ? "hidden" : "unknown";
+    if (hidden === "ask" && secret !== undefined && options.previous !== undefined) {
+      const party = { secret, id: store.id };
+      const dialler = new Dialler({ party, credentials: () => options.credentials });
+      reach = await probe(options.previous, { address, listener, dialler });
+      listener = listen({ ip: host, port });
+    }
+    const delayMs = startDelayMs(store.load().highestStamp, Date.now());
+    if (delayMs > 0) await delay(delayMs);
+    const isNewRing = options.previous === undefined && !isDamaged && isUnused(store);
+    if (secret !== undefined && options.separatesPage?.(isNewRing)) await storeAtStart(store, [separatePageLine]);
+    if (isNewRing && options.web?.site !== undefined) await storeAtStart(store, linesOfSite(options.web.site));
+    const own = reach === "hidden" ? hideAddress(address, store.id) : address;
+    return await run({ listener, web, store, notes, secrets, options, reach, address: own });
+  } catch (error) {
+    // Unlike `close`, this accepts a listener that the probe has closed.
+    listener[Symbol.dispose]();
+    await web?.close();
+    store?.close();
+    throw error;
+  }
+}
+
+/** The open ports and data of a server, and its settings. */
+export interface Opened {
+  readonly listener: Deno.TcpListener;
+  readonly web: WebFront | undefined;
+  readonly store: Store;
+  readonly notes: HealthNotes;
+  readonly address: Address;
+  readonly secrets: RingSecrets | undefined;
+  readonly options: ServerOptions;
+  readonly reach: Reach;
+}
+
+/** Throws if a setting or the ring needs a secret. */
+function assertNeedsNoSecret({ web }: ServerOptions, store: Store): void {
+  const flag = web?.isPrivate ? "--private" : web?.site ? "--site" : hasDomains(web) ? "--domain" : undefined;
+  const needs = flag ?? (privacyOf(store.scan(privacyQuery)).isPrivate && "This ring is private, and");
+  if (needs === undefined) return;
+  throw new ServerError(
+    "usage",
+    `${needs} needs a secret: give the file that contains it with --secret-file${
+      flag ? " (`ring secret` prints one)" : ""
+    }`,
+  );
+}
