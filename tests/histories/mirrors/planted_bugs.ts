@@ -42,7 +42,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror sends a file that a copy of its folder has cut off",
     rule: "saves",
     file: "lib/sync/mirror/doubted_files.ts",
-    find: "isCopy && size < synced.facts.size",
+    find: "raised !== undefined && await this.#mayBeCut(entry, content)",
     replace: "false",
   },
   {

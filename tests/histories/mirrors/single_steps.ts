@@ -155,12 +155,15 @@ export const rename: MachineKind<{ readonly place: string; readonly to: string }
   },
 };
 
-/** Gives a folder a name that would be that of a temporary file, if it were a file. */
+/** Folders with the names of temporary files. Mirrors take them, and `ring sync` leaves them out. */
+export const oddFolders = ["~arch~/", "#Inbox#/", "1.part/", "~$ budget/"];
+
+/** Gives a folder such a name. */
 const renameOddly: typeof rename = {
   weight: 2,
   choose: (dice, { folder }) => ({
     place: dice.pick(foldersOf(folder.files.keys())),
-    to: dice.pick(["~arch~/", "#Inbox#/", "1.part/", "~$ budget/"]),
+    to: dice.pick(oddFolders),
   }),
   plan: rename.plan,
 };

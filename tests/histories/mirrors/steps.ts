@@ -5,7 +5,7 @@ import { kinds } from "../steps/kinds.ts";
 import type { Plan, Scene } from "../steps/step.ts";
 import type { Machines } from "./machines.ts";
 import { situations } from "./situations.ts";
-import { type MachineKind, type OnMachine, singleKinds } from "./single_steps.ts";
+import { type MachineKind, oddFolders, type OnMachine, singleKinds } from "./single_steps.ts";
 
 /** The kinds of steps of the machines, by the names that scripts use. */
 export const machineKinds: ReadonlyMap<string, MachineKind> = new Map(
@@ -20,6 +20,9 @@ export function planBesideMirrors(
   const { on = "laptop" } = step;
   const kind = machineKinds.get(step.do);
   if (kind) return kind.plan({ ...step, on }, { ...scene, machine: scene.machines.get(on) });
+  // The model of `ring sync` knows no folders that are left out.
+  const isOdd = (name: string) => oddFolders.some((folder) => name.includes(folder));
+  if (step.do === "sync" && (scene.files.keys().some(isOdd) || isOdd(JSON.stringify(step)))) return undefined;
   // The model knows only commands of one step.
   const { command = "" } = ("step" in step && scene.model.steps.get(Number(step.step))) || {};
   const batchCount = scene.machines.stampsOfCommands.get(command)?.size ?? 0;
