@@ -185,6 +185,7 @@ export const quickFiles = {
   "server/access/lost_permissions_test.ts": () => import("./server/access/lost_permissions_test.ts"),
   "server/access/site_folder_test.ts": () => import("./server/access/site_folder_test.ts"),
   "server/bad_input_test.ts": () => import("./server/bad_input_test.ts"),
+  "server/blocked_loop_test.ts": () => import("./server/blocked_loop_test.ts"),
   "server/bodies/body_connections_test.ts": () => import("./server/bodies/body_connections_test.ts"),
   "server/bodies/body_transfers_test.ts": () => import("./server/bodies/body_transfers_test.ts"),
   "server/bodies/growing_body_test.ts": () => import("./server/bodies/growing_body_test.ts"),

@@ -10,6 +10,7 @@
  * reserve (`disk_space.ts`), which fails if the disk is broken.
  */
 import { constants } from "node:os";
+import { timeAction } from "./action_times.ts";
 import { FileTooLargeError, StoreDamagedError, StoreFailedError, StoreFullError, StoreOpenError } from "./store.ts";
 
 /**
@@ -78,7 +79,7 @@ export function fullError(action: string, cause?: unknown): StoreFullError {
 /** Returns the result of `body`, and converts its errors with {@linkcode diskError}. */
 export function attempt<Result>(action: string, body: () => Result): Result {
   try {
-    return body();
+    return timeAction(action, body);
   } catch (error) {
     throw diskError(action, error);
   }

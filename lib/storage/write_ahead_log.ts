@@ -19,6 +19,7 @@
  * Source: SQLite, "Write-Ahead Logging", section 2.1, and `wal.c`; Linux, `fdatasync(2)`.
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
+import { timeAction } from "./action_times.ts";
 import { changeMark, ifFound } from "./data_directory.ts";
 import { ifRoom } from "./disk_error.ts";
 import { StoreFailedError } from "./store.ts";
@@ -269,7 +270,7 @@ export class WriteAheadLog implements Disposable {
    */
   syncNow(): void {
     try {
-      this.#log.syncDataSync();
+      timeAction("wait for the disk", () => this.#log.syncDataSync());
     } catch (error) {
       throw syncError(error);
     }
@@ -287,7 +288,7 @@ export class WriteAheadLog implements Disposable {
   waitUntilWritable(): void {
     if (this.#syncing === undefined) return;
     try {
-      if (this.#failure === undefined) this.#file.syncDataSync();
+      if (this.#failure === undefined) timeAction("wait for the disk", () => this.#file.syncDataSync());
     } catch (cause) {
       this.#fail(cause);
     }
