@@ -24,7 +24,7 @@ import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.
 import { doubtFolders } from "./empty_folders.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import type { Doubt, Entry, FolderStep } from "./plan.ts";
-import { findNewest, findPurge, findVersion } from "./ring_versions.ts";
+import { askEach, findNewest, findPurge, findVersion, hasDroppedRecords } from "./ring_versions.ts";
 import { type FileFacts, isSameFile } from "./state.ts";
 
 /** The evidence of each doubt, as a sentence about the folder. */
@@ -136,8 +136,13 @@ export class DoubtedFiles {
       marked.push(doubt === undefined ? entry : { ...entry, doubt });
     }
     const differing = marked.filter(({ doubt, local, remote }) => doubt && local && local.sha256 !== remote?.sha256);
-    const act = async (client: RingClient, entry: Entry) => [entry, await this.#withPast(client, entry)] as const;
-    const found = new Map(await Array.fromAsync(this.#parts.remote.each(differing, { act })));
+    if (differing.length === 0) return marked;
+    const found = await this.#parts.remote.ask(async (client) => {
+      // A first upload would take twice as long with these requests for each new file.
+      const asksAll = await hasDroppedRecords(client, this.#parts.ring.nameInRing(""));
+      const asked = differing.filter(({ remote }) => asksAll || remote !== undefined);
+      return new Map(await Array.fromAsync(askEach(asked, (entry) => this.#withPast(client, entry))));
+    });
     return marked.map((entry) => found.get(entry) ?? entry);
   }
 

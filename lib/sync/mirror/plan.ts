@@ -150,7 +150,9 @@ export function planMirror(
     step: decideStep(entry, copied),
   }));
   const sent = new Set(
-    decided.flatMap(({ entry, step }) => step?.type === "put" && entry.doubt !== "cut" ? step.sha256 : []),
+    decided.flatMap(({ entry, step }) =>
+      step?.type === "put" && entry.doubt !== "cut" && !entry.past ? step.sha256 : []
+    ),
   );
   const steps = decided.flatMap(({ entry, step: usual }) => {
     // A renamed file is not gone, and only its move keeps it private.

@@ -3,6 +3,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
+import { stampZero } from "../../ring/stamp.ts";
 
 /** How many requests for versions are sent before their answers are read. */
 const askedAtOnceMax = 64;
@@ -56,6 +57,13 @@ export async function findPurge(client: RingClient, name: string): Promise<FileR
   if (nameError(purgedFolder + name) !== undefined) return undefined;
   const mark = await ifAllowed(() => client.newestVersion(purgedFolder + name));
   return mark === undefined || mark.deleted ? undefined : { ...mark, name, deleted: true };
+}
+
+/** Whether a name below a folder may have a past although the ring has no record of it. Most rings have never had a GC. */
+export async function hasDroppedRecords(client: RingClient, prefix: string): Promise<boolean> {
+  if ((await client.status()).completeness?.collectedUpTo !== stampZero) return true;
+  // The GC of an older release has left no stamp, but the marks of its purges.
+  return !(await ifAllowed(() => client.list(purgedFolder + prefix).next()))?.done;
 }
 
 /** A key that may only read a file does not get its versions. */

@@ -23,7 +23,7 @@ for (const hasTombstones of [true, false]) {
     // A copy may give its files new dates.
     owner.save({ "old/changed": "old", "old/own": "own" });
     const output = await owner.mirrorOnce("~/old --to docs/");
-    assertMatch(output, /has no state from an earlier run, so 3 files stay as in the ring/);
+    assertMatch(output, /has no state from an earlier run, so .* as in the ring: .*"deleted"/);
     assertEquals(await owner.names(), ["docs/changed", "docs/own", "docs/there"]);
     assertEquals(folderTexts(owner, "old"), { changed: "newer", own: "own", purged: "password", there: "moved" });
     assertEquals(asideTexts(owner.path("old")), ["changed: old", "deleted: deleted"]);
