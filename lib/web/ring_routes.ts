@@ -13,7 +13,7 @@ import type { Logins } from "./auth/logins.ts";
 import { putPacked } from "./files/packed_puts.ts";
 import type { Passwords } from "./files/passwords.ts";
 import type { HandlersByKey } from "./handlers.ts";
-import { redirect, refuseMethod, type Reply, stopping, withFields } from "./http/reply.ts";
+import { jsonReply, redirect, refuseMethod, type Reply, stopping, withFields } from "./http/reply.ts";
 import { queryOf, type WebRequest } from "./http/request.ts";
 import type { Origins } from "./origins.ts";
 import { pageReply } from "./page.ts";
@@ -27,6 +27,9 @@ import { lacksVersions, pastFileIn, type PastFiles, type PastHandler, refuseOwn 
 import { listShares } from "./status/shares.ts";
 import { UploadRoutes } from "./upload_routes.ts";
 import type { Side, WebOptions } from "./web_options.ts";
+
+/** How old the health may be, in milliseconds: for a new one, this server asks all others. */
+const healthAgeMsMax = { page: 2000, metrics: 30_000 };
 
 /** The parts of a site that its routes use. Those for logins and keys are absent in a ring without a secret. */
 export interface RouteParts {
@@ -128,8 +131,23 @@ export class RingRoutes {
   }
 
   async metrics(call: Call): Promise<Reply> {
-    const list = await readCurrentList(this.#backend);
-    return this.controlFor(call, this.parts.handlers.metricsControl).metrics(list);
+    const [list, health] = await Promise.all([
+      readCurrentList(this.#backend),
+      this.#backend.health?.({ ageMsMax: healthAgeMsMax.metrics }),
+    ]);
+    return this.controlFor(call, this.parts.handlers.metricsControl).metrics({ list, health });
+  }
+
+  /** Answers with the health of the ring, without the names that the client may not read. */
+  async health(call: Call): Promise<Reply> {
+    const health = await this.#backend.health?.({ ageMsMax: healthAgeMsMax.page });
+    if (health === undefined) return { status: 404, detail: "This server does not know the health of its ring" };
+    const problems = health.problems.map((problem) => ({
+      ...problem,
+      // The folder of a backup is a path on another machine, which `mirrors.json` shows, too.
+      names: problem.names?.filter((name) => problem.kind === "backup" || !this.#isHidden(call, name)),
+    }));
+    return jsonReply({ ...health, problems });
   }
 
   /** Streams the events, until the login of the client ends. */
@@ -150,10 +168,14 @@ export class RingRoutes {
     return listShares(this.#backend, request);
   }
 
-  listMirrors({ request }: Call): Promise<Reply> {
+  listMirrors(call: Call): Promise<Reply> {
+    return listMirrors(this.#backend, (name) => this.#isHidden(call, name));
+  }
+
+  /** Whether a client that may write must not see a name. In a ring without a secret, everybody may write. */
+  #isHidden({ request }: Call, name: string): boolean {
     const { passwords, rules } = this.parts;
-    const hasSecret = passwords.hasSecret(request);
-    return listMirrors(this.#backend, (name) => !hasSecret && rules.isProtected(name));
+    return !passwords.hasSecret(request) && rules.isProtected(name);
   }
 
   /** Answers a request with many small files, as it would answer a PUT of each. */

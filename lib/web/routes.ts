@@ -95,6 +95,12 @@ export const routes: readonly Route[] = [
     whileCatchingUp: "secret",
     handle: report((control, request) => control.status(request)),
   },
+  {
+    path: "_ring/health.json",
+    ...forWriters,
+    whileCatchingUp: "secret",
+    handle: (routes, call) => routes.health(call),
+  },
   { path: "_ring/files.json", ...forReaders, handle: report((control, request) => control.files(request)) },
   { path: "_ring/folder.json", ...forReaders, handle: report((control, request) => control.folder(request)) },
   { path: "_ring/locks.json", ...forReaders, handle: report((control) => control.listLocks()) },

@@ -4,6 +4,7 @@ import { type Activity, bucketSeconds, type Histogram } from "../../load/activit
 import { troubleOf } from "../../protocol/own_files/backup_states.ts";
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { oldServers } from "../../reports/releases.ts";
+import { type Health, problemKinds } from "../../ring/health_answer.ts";
 import { memberStatuses } from "../../ring/membership/member.ts";
 
 /** The content type of metrics. */
@@ -20,8 +21,14 @@ interface Metric {
   readonly samples: readonly (readonly [Labels, number])[];
 }
 
-/** All metrics of a server; `now` is milliseconds of `performance.now()`. `list` is absent if it cannot be read. */
-export function metricsText(backend: Backend, now: number, list?: MirrorList): string {
+/** The facts about the whole ring. Each is `undefined` if the server cannot read it. */
+export interface RingReports {
+  readonly list: MirrorList | undefined;
+  readonly health: Health | undefined;
+}
+
+/** All metrics of a server; `now` is milliseconds of `performance.now()`. */
+export function metricsText(backend: Backend, now: number, { list, health }: RingReports): string {
   const { activity } = backend;
   return [
     ...trafficMetrics(activity).map(metricText),
@@ -36,6 +43,7 @@ export function metricsText(backend: Backend, now: number, list?: MirrorList): s
     }),
     ...stateMetrics(backend, now).map(metricText),
     ...(list === undefined ? [] : listMetrics(list)).map(metricText),
+    ...(health === undefined ? [] : healthMetrics(health)).map(metricText),
   ].join("");
 }
 
@@ -105,6 +113,14 @@ function listMetrics({ mirrors, backups }: MirrorList): Metric[] {
   return [
     gauge("ring_stuck_mirrors", "Running mirrors that cannot transfer some files.", stuck.length),
     gauge("ring_failing_backups", "Backups that have failed, or are late.", failing.length),
+  ];
+}
+
+function healthMetrics({ problems, copies }: Health): Metric[] {
+  const byKind = problemKinds.map((kind) => [{ kind }, problems.filter((one) => one.kind === kind).length] as const);
+  return [
+    gauge("ring_problems", "Problems of the ring that are not dismissed, by kind.", byKind),
+    gauge("ring_least_copies", "Servers that answer and have the least safe file; no sample if unknown.", copies ?? []),
   ];
 }
 

@@ -72,6 +72,7 @@ const rows: readonly Row[] = [
   ["-- bps- ---- AWRDS- - -", 404, `GET /_ring/at/${now}/_ring/keys/_ring/writer`],
   ["-- bps- ---- ------ - -", 200, "GET /_ring/previews.json"],
   ["-- bps- ---- ------ - -", 200, "GET /_ring/mirrors.json"],
+  ["-- bps- ---- ------ - -", 200, "GET /_ring/health.json"],
 
   ["-- bps- ---- AW--S- - -", 404, `POST /_ring/restore?name=team/none&stamp=${"0".repeat(12)}-0000-${"f".repeat(32)}`],
   ["-- bps- ---- ------ - -", 200, `POST /_ring/restore?at=${now}`],

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { StatusAnswer } from "../../../lib/ring/request.ts";
 import { needs } from "../../permission.ts";
 import type { FakeBackend } from "../fake_backend.ts";
@@ -205,5 +206,23 @@ Deno.test({
     }]);
     site.backend.isCurrent = false;
     assertEquals((await site.ask("/_ring/locks.json")).status, 503);
+  },
+});
+
+Deno.test({
+  name: "/_ring/health.json has the names of files that need a password only for clients with the secret",
+  ...needs("net"),
+  fn: async () => {
+    const names = ["members/a.txt", "open.txt"];
+    const lost = { key: "lost", kind: "lost", since: 0, title: "2 files are lost", risk: "", steps: [], names };
+    const backup = { ...lost, key: "backup", kind: "backup", names: ["/mnt/backup"] };
+    const text = Secret.generate();
+    for (const [options, shown] of [[{}, ["open.txt"]], [{ secret: new Secret(text) }, names]] as const) {
+      await using site = await openSite(options, { "_headers": "/members/*\n  Basic-Auth: ada:password\n" });
+      const health = site.backend.knownHealth = { problems: [lost, backup], dismissed: 1, servers: [] };
+      const headers = "secret" in options ? { "Authorization": `Bearer ${text}` } : {};
+      const answer = await site.ask({ target: "/_ring/health.json", headers });
+      assertEquals(JSON.parse(answer.text), { ...health, problems: [{ ...lost, names: shown }, backup] });
+    }
   },
 });

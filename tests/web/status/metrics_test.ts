@@ -1,6 +1,7 @@
 /** Reads metrics as strictly as Prometheus does. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { testWithNet } from "../../permission.ts";
+import { problemKinds } from "../../../lib/ring/health_answer.ts";
 import type { MemberMessage } from "../../../lib/ring/message.ts";
 import { openSite } from "../open_site.ts";
 
@@ -19,6 +20,8 @@ const wanted: Readonly<Record<string, "counter" | "gauge" | "histogram">> = {
   ring_repaired_records_total: "counter",
   ring_damaged_records_total: "counter",
   ring_disk_full: "gauge",
+  ring_problems: "gauge",
+  ring_least_copies: "gauge",
 };
 
 /** All samples that belong together. */
@@ -103,4 +106,19 @@ testWithNet("all metrics are valid, and each appears once", async () => {
   }
   const requests = families.get("ring_http_requests_total")?.samples;
   assertEquals(requests?.get('ring_http_requests_total{method="OTHER",status="405"}'), 2);
+});
+
+testWithNet("the metrics count the problems of each kind, and have the copies only if they are known", async () => {
+  await using site = await openSite();
+  const samplesOf = async (
+    name: string,
+  ) => [...parseFamilies((await site.ask("/_ring/metrics")).text).get(name)!.samples];
+  assertEquals(await samplesOf("ring_least_copies"), [["ring_least_copies", 1]]);
+  const problems = ["a", "b"].map((key) => ({ key, kind: "gone", since: 0, title: "", risk: "", steps: [] }));
+  site.backend.knownHealth = { problems, dismissed: 0, servers: [] };
+  assertEquals(
+    await samplesOf("ring_problems"),
+    problemKinds.map((kind) => [`ring_problems{kind="${kind}"}`, kind === "gone" ? 2 : 0]),
+  );
+  assertEquals(await samplesOf("ring_least_copies"), []);
 });
