@@ -4,6 +4,7 @@
  * 1. Adds the flags to the settings in `/etc/ring.env`, and checks them all. Nothing is written if they are not valid.
  * 2. Writes the settings and the fixed unit, and makes the user.
  * 3. Restarts the service. If it does not become ready, the former files come back.
+ * 4. Prints the problems of the ring. They do not change the exit code: a failure means that nothing was installed.
  */
 import { dirname } from "node:path";
 import { quoteText } from "../../protocol/records/name.ts";
@@ -17,6 +18,7 @@ import { readVariable, variableOf } from "../flags/variables.ts";
 import { printLine } from "../output.ts";
 import { findRunning, folderOf, isServerFolder } from "./server_folder.ts";
 import { checkFiles, textsOf, writtenFolders } from "./service_flags.ts";
+import { printServiceHealth } from "./service_health.ts";
 import { execute, isPackaged, packagedProgram, systemctl } from "./systemctl.ts";
 import { fixedUnit, foldersDropIn, settingsFile, unitFolder } from "./systemd_units.ts";
 
@@ -34,7 +36,7 @@ type Files = ReadonlyMap<string, string | undefined>;
  *
  * @throws {LocalError} if that fails. A service that ran before runs again then.
  */
-export function installServer(args: readonly string[], program: string): void {
+export async function installServer(args: readonly string[], program: string): Promise<void> {
   assertSystemd();
   const before: Files = new Map([settingsFile, unitFile, dropInFile].map((path) => [path, readPrivateFile(path)]));
   const settings = mergeSettings(before.get(settingsFile) ?? "", { args, folder: Deno.cwd(), variables: readVariable });
@@ -60,7 +62,8 @@ export function installServer(args: readonly string[], program: string): void {
   const hadLeft = exists(leftFile);
   if (hadLeft) Deno.removeSync(leftFile);
   if (systemctl("enable", "--quiet", "ring") && systemctl("restart", "ring")) {
-    return printLine(`the service runs with the settings in ${settingsFile}; sudo ring status shows its ring`);
+    printLine(`the service runs with the settings in ${settingsFile}; sudo ring status shows its ring`);
+    return await printServiceHealth(printLine, { hasDomain: variables.has(variableOf("domain")), tls: command.tls });
   }
   const reason = lastError(startedAt);
   systemctl(...before.get(unitFile) === undefined && !hasPackageUnit ? ["disable", "--now"] : ["stop"], "ring");

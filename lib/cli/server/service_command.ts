@@ -75,7 +75,7 @@ export async function runService(words: readonly string[]): Promise<ExitCode> {
     } else if (installs) {
       const problem = findPrivateProgram(place.program);
       if (problem !== undefined) throw new LocalError(problem);
-      installServer(args, place.program);
+      await installServer(args, place.program);
     } else await printServer(args, place);
     return exitCode.done;
   } catch (error) {
