@@ -131,7 +131,6 @@ export const quickFiles = {
   "readme_test.ts": () => import("./readme_test.ts"),
   "reports/health_test.ts": () => import("./reports/health_test.ts"),
   "reports/members_test.ts": () => import("./reports/members_test.ts"),
-  "reports/news_test.ts": () => import("./reports/news_test.ts"),
   "reports/problem_news_test.ts": () => import("./reports/problem_news_test.ts"),
   "reports/state_test.ts": () => import("./reports/state_test.ts"),
   "reports/units_test.ts": () => import("./reports/units_test.ts"),

@@ -114,6 +114,7 @@ const ring = new Ring({
   },
   onLock: () => files.locks.load(),
   onOwn: handleOwn,
+  onHealth: showRing,
 });
 const moving: Context = { ring, beginCommand, isPrivate: (name) => files.entryOf(name)?.isPrivate === true };
 /** Absent until files are added. */
@@ -373,7 +374,8 @@ function showRing(): void {
     // Closes the panel if the server was forgotten, or is not in the list yet.
     else if (servers.length > 0) panel.close();
   }
-  const isEqual = servers.every(({ state, equality }) => state === "alive" && equality === "equal");
+  const isEqual = facts.health?.problems.length === 0 &&
+    servers.every(({ state, equality }) => state === "alive" && equality === "equal");
   picture.show(servers, {
     title: count === undefined ? "" : count.toLocaleString("en"),
     text: count === undefined ? "" : isEqual && servers.length > 1 ? "files on each" : "files",

@@ -81,22 +81,3 @@ export function describeBackup(backup: ListedBackup, now: number): string {
   const late = troubleOf(backup, now) === "late" ? "late, " : "";
   return late + done + (failure === undefined ? "" : `; failed ${formatPast(triedAt, now)}: ${failure}`);
 }
-
-/**
- * The trouble of a backup, for a webhook and the top of the page; `undefined` if all is well. It names no folder and
- * no reason, which may name files: others may read these messages.
- *
- * @param now milliseconds since 1970
- */
-export function alertOf(backup: ListedBackup, now: number): State | undefined {
-  const trouble = troubleOf(backup, now);
-  if (trouble === undefined) return undefined;
-  const { machine, doneAt, triedAt } = backup;
-  const days = formatCount(Math.floor((now - (doneAt ?? triedAt)) / 86_400_000), "day");
-  const what = trouble === "failed" ? "has failed" : `has not succeeded for ${days}`;
-  return {
-    tone: "late",
-    title: `The backup on ${machine} ${what}`,
-    why: ["Is that machine on, and its disk mounted? For the folder and the reason: ", { code: "ring status" }],
-  };
-}

@@ -1,12 +1,13 @@
 /**
- * Describes the state of the ring in a sentence, with its meaning and what to do. This is a pure function of the facts
- * from the servers.
+ * The sentence at the top of the page, with its meaning and what to do. Whether the files are safe comes only from the
+ * health (`health.ts`). The other sentences say what the page observes.
  *
  * The rules are sorted from the worst state to the best, and the first one that applies decides. Three tones make the
- * sentence more prominent: `late` if something needs attention, `warn` if a server is gone, and `alarm` if at least
- * half of the ring is gone.
+ * sentence more prominent: `late` if something needs attention, `warn` if a server or a file is gone, and `alarm` if at
+ * least half of the ring is gone.
  */
-import { capitalize, formatCount, formatMoment, formatPast, formatSize } from "./units.ts";
+import { type Health, type Problem, stateOfProblem } from "./problems.ts";
+import { formatCount, formatMoment, formatPast, formatSize } from "./units.ts";
 
 /** A text, a heading, a command, a link, or a button. */
 export type Part =
@@ -60,8 +61,8 @@ export interface RingFacts {
   lacksStatus?: boolean;
   /** The time, the folder and its number of files, if the list shows the past. */
   past?: { at: number; folder: string; files?: number };
-  /** The backups that have failed, or are late. */
-  alerts?: readonly State[];
+  /** Absent until it has arrived, and if this user may not read it. */
+  health?: Health | undefined;
   /** Milliseconds since 1970. */
   now?: number;
 }
@@ -83,6 +84,14 @@ export interface State {
   key?: string;
 }
 
+/** A state for the page, which may show the names of files. */
+export interface PageState extends State {
+  /** The files that it is about. */
+  names?: readonly string[] | undefined;
+  /** The other problems, the worst first. An alarm has steps of its own, and lists all problems here. */
+  more?: readonly PageState[];
+}
+
 /** The route of the page to the command that adds a server. */
 export const addRoute = "#/servers/add";
 
@@ -92,8 +101,8 @@ const namedMax = 3;
 /** The command that starts a server that was installed as a service. */
 export const startCommand = "sudo systemctl start ring";
 
-export function describeState(facts: RingFacts): State {
-  const { servers } = facts;
+export function describeState(facts: RingFacts): PageState {
+  const { servers, health, past, now = Date.now() } = facts;
   const members = servers.filter(({ state }) => state !== "left");
   const silent = members.filter(({ state }) => state === "dead");
   const live = members.filter(({ state }) => state !== "dead");
@@ -104,21 +113,38 @@ export function describeState(facts: RingFacts): State {
   }
   if (facts.isGuest) return describeForGuest(facts);
   if (facts.silentSince !== undefined) return describeOwnGone(facts, live);
+  const [worst, ...more] = health?.problems.map((problem) => describeProblem(problem, now)) ?? [];
+  const title = `${live.length} of ${formatCount(members.length, "server")} answer${live.length === 1 ? "s" : ""}`;
+  const why = [`${nameAll(silent)} ${silent.length === 1 ? "is" : "are"} silent.`];
   if (silent.length > 1 && silent.length * 2 >= members.length) {
-    return describeMostGone(facts, { live, silent });
+    const told = worst && { why: [`${worst.title}. `, ...worst.why], names: worst.names, more: [worst, ...more] };
+    return { tone: "alarm", title, why, steps: alarmSteps, ...told };
   }
-  if (silent.length > 0) return describeSilent(facts, { live, silent });
-  if (facts.past !== undefined) return describePast(facts.past, facts.now);
-  const full = live.filter(({ state }) => state === "full");
-  if (full.length > 0) return describeFull({ full, live });
-  if (facts.alerts?.[0] !== undefined) return facts.alerts[0];
+  if (worst !== undefined && (past === undefined || worst.tone === "warn")) return { ...worst, more };
+  if (silent.length > 0) return { tone: "warn", title, why, links: [{ href: "#/servers", text: "See the servers" }] };
+  if (past !== undefined) return describePast(past, now);
   const [slow] = live.filter(({ state }) => state === "slow");
   if (slow !== undefined) return describeSlow(slow, live);
-  if (members.length === 1 && members[0]?.state === "alive") return describeAlone(facts);
-  const joining = live.filter(({ state }) => state === "joining");
-  if (joining.length > 0) return describeJoining(joining, live.length);
+  if (members.length === 1) return describeAlone(facts);
   return describeCalm(facts, members);
 }
+
+function describeProblem(problem: Problem, now: number): PageState {
+  return { ...stateOfProblem(problem, now), names: problem.names };
+}
+
+const alarmSteps: Part[][] = [
+  [{ strong: "Save a copy now" }, "The files of this server, as one archive on this computer.", {
+    action: "save",
+    text: "Download all",
+  }],
+  [
+    { strong: "Find what they share" },
+    "They probably have one common cause: check the network, the power and the provider’s account.",
+    { href: "#/servers", text: "See the servers" },
+  ],
+  [{ strong: "Start them again" }, "Type this on each of them.", { command: startCommand }],
+];
 
 /** Guests cannot repair servers: they only learn whether their page works. */
 function describeForGuest({ silentSince }: RingFacts): State {
@@ -146,45 +172,11 @@ function describeOwnGone({ servers, silentSince = 0, now }: RingFacts, live: rea
     };
   }
   const name = own === undefined ? "This server" : serverName(own.name);
-  const more = others.length === 0
-    ? `${seen} Another server may answer:`
-    : `The ring goes on: ${theOthers(others.length)} every file. ${seen} Continue at another server:`;
   return {
     tone: "warn",
     title: `${name} does not answer, and this page came from it`,
-    why: [more],
+    why: [`${seen} ${others.length === 0 ? "Another server may answer" : "Continue at another server"}:`],
     links: links.slice(0, namedMax),
-  };
-}
-
-function describeMostGone(
-  { now }: RingFacts,
-  { live, silent }: { live: readonly ServerFacts[]; silent: readonly ServerFacts[] },
-): State {
-  const total = live.length + silent.length;
-  const since = commonSince(silent, now);
-  const [only, ...others] = live;
-  const left = only !== undefined && others.length === 0
-    ? `${serverName(only.name)} still has every file and serves visitors, but it is the only copy that can be reached.`
-    : `The other ${live.length} still have every file and serve visitors.`;
-  return {
-    tone: "alarm",
-    title: `${live.length} of ${total} servers ${live.length === 1 ? "answers" : "answer"}`,
-    why: [`${silent.length} are silent${since}. ${left}`],
-    steps: [
-      [{ strong: "Save a copy now" }, "All files, as one archive on this computer.", {
-        action: "save",
-        text: "Download all",
-      }],
-      [
-        { strong: "Find what they share" },
-        "They probably have one common cause: check the network, the power and the provider’s account.",
-        { href: "#/servers", text: `See the ${silent.length} servers` },
-      ],
-      [{ strong: "Start them again" }, "Type this on each of them. They fetch the files that they have missed.", {
-        command: startCommand,
-      }],
-    ],
   };
 }
 
@@ -195,63 +187,6 @@ function describePast({ at, folder, files }: NonNullable<RingFacts["past"]>, now
     tone: "past",
     title: `As it was ${formatPast(at, now)}`,
     why: [`${count}You are looking at the past; visitors see the current files.`],
-  };
-}
-
-export type Named = Pick<ServerFacts, "name" | "since">;
-
-/** Some servers do not answer. At most `namesMax` of them are named. */
-export function describeSilent(
-  { now, namesMax }: { now?: number | undefined; namesMax?: number },
-  { live, silent }: { live: readonly Named[]; silent: readonly Named[] },
-): State {
-  const [first, ...more] = silent;
-  const since = commonSince(silent, now);
-  const isOne = more.length === 0;
-  const title = isOne && first !== undefined
-    ? `${serverName(first.name)} ${since === "" ? "does not answer" : `has not answered${since}`}`
-    : `${silent.length} of ${live.length + silent.length} servers do not answer`;
-  const who = isOne ? "" : `${nameAll(silent, namesMax)}${since}. `;
-  return {
-    tone: "warn",
-    title,
-    why: [
-      `${who}${capitalize(theOthers(live.length))} every file and ${
-        live.length === 1 ? "goes" : "go"
-      } on; visitors notice nothing. When ${isOne ? "it is" : "they are"} back, ${
-        isOne ? "it catches" : "they catch"
-      } up by ${isOne ? "itself" : "themselves"}.`,
-    ],
-    steps: [
-      isOne
-        ? ["Is the machine on, and does it have a network?"]
-        : ["Are the machines on? Do they share a rack, a switch or a provider?"],
-      ["Start ring there: ", { code: startCommand }, ". It fetches what it has missed."],
-      ["Gone for good? ", { href: "#/servers", text: "Forget it, and add another server" }, "."],
-    ],
-  };
-}
-
-/** Some of the live servers have no room. At most `namesMax` of them are named. */
-export function describeFull(
-  { full, live, namesMax }: { full: readonly Named[]; live: readonly Named[]; namesMax?: number },
-): State {
-  const isOne = full.length === 1;
-  const left = live.length - full.length;
-  const none = live.length === 1 ? "There is no other server" : "No server has room";
-  return {
-    tone: "late",
-    title: `${nameAll(full, namesMax)} ${isOne ? "is full, and takes" : "are full, and take"} no new files`,
-    why: [
-      left === 0
-        ? `${none}: nothing can be uploaded until there is room.`
-        : `New files are on ${formatCount(left, "server")} instead of ${live.length} until there is room.`,
-    ],
-    steps: [
-      ["Free room on that disk, or let ring use more of it: ", { code: "--max-bytes 80GB" }],
-      ["Or delete what nobody needs: new files then take its room."],
-      ["It catches up by itself as soon as there is room."],
-    ],
   };
 }
 
@@ -280,56 +215,32 @@ function describeAlone({ joinCommand }: RingFacts): State {
   };
 }
 
-/** @param count of live servers */
-function describeJoining(joining: readonly ServerFacts[], count: number): State {
-  const [first] = joining;
-  const share = first?.share === undefined ? "" : ` has ${Math.floor(first.share * 100)} % of the files`;
-  const progress = joining.length > 1 || first === undefined || share === ""
-    ? `${nameAll(joining)} fetch${joining.length === 1 ? "es" : ""} every file.`
-    : `${serverName(first.name)}${share}.`;
-  return {
-    tone: "calm",
-    title: `${count} servers, ${joining.length === 1 ? "one" : joining.length} of them catching up`,
-    why: [`${progress} You can use everything in the meantime.`],
-  };
-}
-
-/** @param members all alive */
+/** The health has no problem, or is not known. All `members` answer. */
 function describeCalm(
-  { servers, files, bytes, uploads = 0, isReader, now }: RingFacts,
+  { files, bytes, uploads = 0, isReader, health }: RingFacts,
   members: readonly ServerFacts[],
 ): State {
-  const count = `${members.length} of ${formatCount(members.length, "server")}`;
-  const found = new Set(members.map(({ equality }) => equality));
-  const isEqual = !found.has("differs") && !found.has("changing") && !found.has("unknown");
-  const size = bytes === undefined ? "" : `, ${formatSize(bytes)}`;
-  const stored = files === undefined ? "" : `${formatCount(files, "file")}${size}`;
-  const left = servers.flatMap(({ state, name, since }) =>
-    state !== "left"
-      ? []
-      : [`${serverName(name)} has left${since === undefined ? "" : ` (${formatMoment(since, now)})`}`]
-  ).slice(0, namedMax);
-  const because = (...sentences: (string)[]) => ({
-    tone: "calm" as const,
+  const count = members.length;
+  const calm = (title: string, ...sentences: (string | false | undefined)[]): State => ({
+    tone: "calm",
+    title,
     why: [
-      [...sentences, ...left, ...(isReader ? ["You can look and download; log in to change files"] : [])].filter((
-        text,
-      ) => text !== "").map((text) => `${text}.`).join(" "),
+      [...sentences, isReader && "You can look and download; log in to change files"].filter(Boolean)
+        .map((text) => `${text}.`).join(" "),
     ],
   });
-  if (uploads > 0 || found.has("changing")) {
-    const title = `Copying files to ${members.length === 2 ? "both" : `all ${members.length}`} servers`;
-    return { title, ...because(`Each file is safe as soon as it is on all ${members.length}`) };
+  if (uploads > 0 || members.some(({ equality }) => equality === "changing")) {
+    return calm(`Copying files to ${count === 2 ? "both" : `all ${count}`} servers`);
   }
-  if (files === 0 && isEqual) {
-    return { title: `${everyServer(members.length)} ready`, ...because("No files") };
+  const size = bytes === undefined ? "" : `, ${formatSize(bytes)}`;
+  const stored = files === 0 ? "No files" : files !== undefined && `${formatCount(files, "file")}${size}`;
+  // The events of the servers may be newer than the health.
+  if (health === undefined || members.some(({ state, equality }) => state !== "alive" || equality === "differs")) {
+    return calm(`${count} of ${count} servers answer`, stored);
   }
-  if (found.has("differs")) {
-    const title = `${count}, not yet equal`;
-    return { title, ...because(stored, "They fetch from each other what they lack") };
-  }
-  if (!isEqual) return { title: `${count}`, ...because(stored) };
-  return { title: `${everyServer(members.length)} up to date`, ...because(stored && `${stored}, the same on each`) };
+  const dismissed = health.dismissed > 0 && `You have dismissed ${formatCount(health.dismissed, "problem")}`;
+  if (files === 0) return calm(`${everyServer(count)} ready`, stored, dismissed);
+  return calm(`${everyServer(count)} up to date`, stored && `${stored}, the same on each`, dismissed);
 }
 
 /** The beginning of a sentence about every server, with its verb. */
@@ -343,23 +254,12 @@ export function serverName(name: string): string {
   return /^\d+$/.test(name) ? `Server ${name}` : name;
 }
 
-export function nameAll(servers: readonly Named[], max: number = namedMax): string {
+export function nameAll(servers: readonly { name: string }[], max: number = namedMax): string {
   const names = servers.slice(0, max).map(({ name }) => name);
   const rest = servers.length - names.length;
   if (rest > 0) return `${names.join(", ")} and ${rest} more`;
   const last = names.pop() ?? "";
   return names.length === 0 ? serverName(last) : `${names.join(", ")} and ${last}`;
-}
-
-/** When the servers became silent, if this is known, and is the same minute for all of them. */
-export function commonSince(servers: readonly Named[], now?: number): string {
-  const moments = new Set(servers.map(({ since }) => since === undefined ? "" : formatMoment(since, now)));
-  const [moment] = moments;
-  return moments.size === 1 && moment ? ` since ${moment}` : "";
-}
-
-function theOthers(count: number): string {
-  return count === 1 ? "the other one has" : `the other ${count} have`;
 }
 
 export function formatMs(ms: number): string {

@@ -1,6 +1,7 @@
 /** The sentence that says the state of the ring, for each state that it can be in. */
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { describeState } from "../../lib/reports/state.ts";
+import { type Health, type Problem, problemKinds } from "../../lib/ring/health_answer.ts";
 
 type Facts = Parameters<typeof describeState>[0];
 type Server = Facts["servers"][number];
@@ -21,7 +22,21 @@ function servers(count: number, change: (index: number) => Partial<Server> = () 
   }));
 }
 
-const stored = { files: 5238, bytes: 951_000_000, now };
+function healthWith(...problems: Problem[]): Health {
+  return { problems, dismissed: 0, servers: [] };
+}
+
+function problem(kind: string, title: string): Problem {
+  return { key: kind, kind, since: now - 9 * minute, title, risk: "That is the risk.", steps: ["Type `ring verify`."] };
+}
+
+const gone = problem("gone", "10.0.0.2 does not answer");
+const lost = { ...problem("lost", "2 files are lost"), names: ["a.txt", "b.txt"] };
+const behind = problem("behind", "10.0.0.3 is catching up");
+const past = { at: now - 1440 * minute, folder: "photos/", files: 12 };
+
+const stored = { files: 5238, bytes: 951_000_000, now, health: healthWith() };
+const forReader = { ...stored, health: undefined, isReader: true };
 const silent = { state: "dead", since: now - 9 * minute } as const;
 
 /** Each state with its tone and its sentence, and a part of what it means. */
@@ -30,17 +45,29 @@ const states: Record<string, readonly [Facts, string, string, string]> = {
     { servers: servers(3), ...stored },
     ...["calm", "All 3 servers are up to date", "5,238 files, 951 MB, the same on each."] as const,
   ],
-  "one is silent": [
-    { servers: servers(3, (index) => index === 1 ? silent : {}), ...stored },
-    ...["warn", "10.0.0.2 has not answered since 07:43", "The other 2 have every file"] as const,
+  "the health has a problem": [
+    { servers: servers(3, (index) => index === 1 ? silent : {}), ...stored, health: healthWith(gone, behind) },
+    ...["warn", gone.title, "That is the risk."] as const,
   ],
-  "three of a hundred are silent": [
-    { servers: servers(100, (index) => index > 96 ? silent : {}), ...stored },
-    ...["warn", "3 of 100 servers do not answer", "10.0.0.98, 10.0.0.99 and 10.0.0.100"] as const,
+  "the owner has dismissed a problem": [
+    { servers: servers(3), ...stored, health: { ...healthWith(), dismissed: 1 } },
+    ...["calm", "All 3 servers are up to date", "You have dismissed 1 problem."] as const,
+  ],
+  "one is silent, and the health does not have that yet": [
+    { servers: servers(3, (index) => index === 1 ? silent : {}), ...stored },
+    ...["warn", "2 of 3 servers answer", "10.0.0.2 is silent."] as const,
+  ],
+  "three of a hundred are silent, and a reader looks": [
+    { servers: servers(100, (index) => index > 96 ? silent : {}), ...forReader },
+    ...["warn", "97 of 100 servers answer", "10.0.0.98, 10.0.0.99 and 10.0.0.100 are silent."] as const,
   ],
   "most are gone": [
-    { servers: servers(20, (index) => index > 0 ? silent : {}), ...stored },
-    ...["alarm", "1 of 20 servers answers", "the only copy that can be reached"] as const,
+    { servers: servers(20, (index) => index > 0 ? silent : {}), ...stored, health: healthWith(gone) },
+    ...["alarm", "1 of 20 servers answers", "That is the risk."] as const,
+  ],
+  "most are gone, and a reader looks": [
+    { servers: servers(20, (index) => index > 0 ? silent : {}), ...forReader },
+    ...["alarm", "1 of 20 servers answers", "and 16 more are silent."] as const,
   ],
   "the server is gone that the page came from": [{
     servers: servers(3, (index) => index === 0 ? silent : {}),
@@ -56,33 +83,28 @@ const states: Record<string, readonly [Facts, string, string, string]> = {
     { servers: servers(2, () => silent), now, silentSince: now },
     ...["warn", "10.0.0.1 does not answer, and this page came from it", "may answer"] as const,
   ],
-  "a disk is full": [
-    { servers: servers(3, (index) => index === 2 ? { state: "full" } : {}), ...stored },
-    ...["late", "10.0.0.3 is full, and takes no new files", "2 servers instead of 3"] as const,
+  "somebody looks at the past": [
+    { servers: servers(3), ...stored, past, health: healthWith(behind) },
+    ...["past", "As it was yesterday at 07:52", "12 files in photos/ then."] as const,
   ],
-  "somebody looks at the past": [{
-    servers: servers(3),
-    ...stored,
-    past: { at: now - 1440 * minute, folder: "photos/", files: 12 },
-  }, ...["past", "As it was yesterday at 07:52", "12 files in photos/ then."] as const],
+  "a server goes while somebody looks at the past": [
+    { servers: servers(3), ...stored, past, health: healthWith(gone) },
+    ...["warn", gone.title, "That is the risk."] as const,
+  ],
   "one is slow": [{
     servers: servers(3, (index) => index === 2 ? { state: "slow", answerMs: 840 } : { answerMs: 3 }),
     ...stored,
   }, ...["late", "10.0.0.3 is slow", "It answers in 840 ms, the others in 3.0 ms."] as const],
-  "one is joining": [{
-    servers: servers(4, (index) => index === 3 ? { state: "joining", share: 0.62 } : {}),
-    ...stored,
-  }, ...["calm", "4 servers, one of them catching up", "10.0.0.4 has 62 % of the files."] as const],
-  "one has left": [{
-    servers: servers(3, (index) => index === 2 ? { state: "left", since: now - 1440 * minute } : {}),
-    ...stored,
-  }, ...["calm", "Both servers are up to date", "10.0.0.3 has left (yesterday 07:52)."] as const],
+  "one is joining, and the health does not have that yet": [
+    { servers: servers(4, (index) => index === 3 ? { state: "joining", share: 0.62 } : {}), ...stored },
+    ...["calm", "4 of 4 servers answer", "5,238 files, 951 MB."] as const,
+  ],
   "there is one server": [
     { servers: servers(1), ...stored, joinCommand: "ring server --prev-port 4043" },
     ...["late", "1 server, and no second copy", "One line on another machine"] as const,
   ],
   "there are no files": [
-    { servers: servers(3), files: 0, now },
+    { servers: servers(3), ...stored, files: 0 },
     ...["calm", "All 3 servers are ready", "No files."] as const,
   ],
   "no server has answered yet": [{ servers: [] }, "calm", "Asking the servers…", ""],
@@ -92,15 +114,15 @@ const states: Record<string, readonly [Facts, string, string, string]> = {
   ],
   "files are on their way": [
     { servers: servers(3), ...stored, uploads: 2 },
-    ...["calm", "Copying files to all 3 servers", "as soon as it is on all 3."] as const,
+    ...["calm", "Copying files to all 3 servers", ""] as const,
   ],
-  "a server lacks files": [
+  "a server has other files, and the health does not have that yet": [
     { servers: servers(3, (index) => index === 2 ? { equality: "differs" } : {}), ...stored },
-    ...["calm", "3 of 3 servers, not yet equal", "what they lack."] as const,
+    ...["calm", "3 of 3 servers answer", "5,238 files, 951 MB."] as const,
   ],
   "this person can only read": [
-    { servers: servers(3), ...stored, isReader: true },
-    ...["calm", "All 3 servers are up to date", "log in to change files."] as const,
+    { servers: servers(3), ...forReader },
+    ...["calm", "3 of 3 servers answer", "951 MB. You can look and download; log in to change files."] as const,
   ],
 };
 
@@ -122,7 +144,31 @@ Deno.test("describeState() says what to do whenever somebody has to do something
 
 Deno.test("describeState() does not mistake a port for the name of a server", () => {
   const ports = servers(3, (index) => ({ name: `${4043 + index}`, ...(index === 1 ? silent : {}) }));
-  assertEquals(describeState({ servers: ports, now }).title, "Server 4044 has not answered since 07:43");
+  assertEquals(describeState({ servers: ports, now }).why, ["Server 4044 is silent."]);
+});
+
+Deno.test("describeState() shows a problem of each kind, however calm the servers look", () => {
+  for (const kind of [...problemKinds, "of a later release"]) {
+    for (const count of [1, 3]) {
+      const health = healthWith(problem(kind, "It is wrong"));
+      const state = describeState({ servers: servers(count), ...stored, uploads: 1, health });
+      assertEquals(state.title, "It is wrong", kind);
+      for (const part of ["07:43", "That is the risk.", "ring verify"]) {
+        assert(JSON.stringify(state).includes(part), part);
+      }
+    }
+  }
+});
+
+Deno.test("describeState() has all problems with their names, also in an alarm", () => {
+  const health = healthWith(lost, gone, behind);
+  const shownWith = (silentCount: number) => {
+    const all = servers(4, (index) => index >= 4 - silentCount ? silent : {});
+    const { names, more = [] } = describeState({ servers: all, ...stored, health });
+    return [names, more.map(({ title }) => title)];
+  };
+  assertEquals(shownWith(1), [lost.names, [gone.title, behind.title]]);
+  assertEquals(shownWith(2), [lost.names, [lost.title, gone.title, behind.title]]);
 });
 
 Deno.test("guests learn only whether their page works, and nothing about servers", () => {

@@ -15,6 +15,8 @@ export type ListedFacts = ServerFacts & Partial<Numbers> & {
   id: string;
   aheadMs?: number;
   way?: string;
+  /** Whether it has everything, in the words of the health. */
+  holding?: string | undefined;
   certifiedUntil?: number;
 };
 
@@ -47,7 +49,7 @@ export function factsOf(
     ...(first === undefined || status === undefined || ring.takesInvitations
       ? {}
       : { joinCommand: joinCommand(first, ring) }),
-    alerts: ring.alerts,
+    health: ring.health,
     ...(past === undefined ? {} : { past }),
     uploads,
     now,
@@ -90,6 +92,7 @@ function serversOf(ring: Ring, silentSince: number | undefined): ListedFacts[] {
       isOwn,
       state,
       equality: ring.equality(id),
+      holding: ring.health?.servers.find((server) => server.id === id)?.text,
       ...(way && { way }),
       ...(since === undefined ? {} : { since }),
       ...(web === undefined || !hasPage ? {} : { href: ringUrl(web) }),

@@ -22,8 +22,8 @@ export class MirrorsView {
 
   /** Reads the list, unless it was read a moment ago. */
   async show(ring: Ring): Promise<void> {
-    const { mirrorDigest, needsLogin, rights } = ring.status ?? {};
-    if (needsLogin || rights !== undefined) return this.#render([]);
+    if (!ring.isOwner) return this.#render([]);
+    const { mirrorDigest } = ring.status ?? {};
     if (document.hidden || performance.now() - this.#readAt < readMs) return;
     // The status tells when the first mirror has come.
     if (mirrorDigest === undefined && performance.now() - this.#statusAt > statusMs) {

@@ -2,18 +2,20 @@
  * Notifications: the browser shows the news of the ring while the page is hidden, if the user has switched that on.
  */
 import { find } from "../../browser/element.ts";
-import { shortNames } from "../../reports/members.ts";
-import { describeEnding, describeNews, isEnding, NewsWatch, type Told } from "../../reports/server_news.ts";
+import { isLive, shortNames } from "../../reports/members.ts";
+import { ProblemNews, type Told } from "../../reports/news.ts";
+import type { Health } from "../../reports/problems.ts";
+import { serverName } from "../../reports/state.ts";
 import type { Ring } from "./ring.ts";
 import { notificationsKey, readStored, store } from "../../browser/stored.ts";
 
 /** Shows notifications while the switch is on. */
 export class Notifications {
   #switch = find("notify", HTMLInputElement);
-  #watch = new NewsWatch();
-  /** The states that the page has reported; absent before it has a list of servers. */
-  #told: Told | undefined;
-  #isEndTold = false;
+  #news = new ProblemNews();
+  #told: Told = {};
+  /** The last health that has arrived. */
+  #health: Health | undefined;
   #say;
 
   /** @param say shows a message on the page */
@@ -30,22 +32,11 @@ export class Notifications {
   }
 
   /** Shows the news. Changes that happen while notifications are switched off are not shown later. */
-  look({ members, status }: Ring): void {
-    if (members.length === 0) return;
-    const names = shortNames(members);
-    const [now, date] = [performance.now(), Date.now()];
-    this.#watch.observe(members.map((member) => ({ ...member, name: names.get(member.id) ?? member.address })), now);
-    const { news, told } = this.#watch.look(this.#told ?? this.#watch.current, { now, date });
+  look(ring: Ring): void {
+    this.#health = ring.health ?? this.#health;
+    const health = ring.health ?? withGoneServers(this.#health, ring);
+    const { states, told } = this.#news.look(health, this.#told, { now: performance.now(), date: Date.now() });
     this.#told = told;
-    const { certifiedFrom: from, certifiedUntil: until } = status ?? {};
-    const isEnd = from !== undefined && until !== undefined && isEnding({ from, until }, date);
-    const states = [
-      ...(news === undefined ? [] : describeNews(news, date)),
-      ...(isEnd && !this.#isEndTold && until !== undefined
-        ? [describeEnding({ hosts: location.hostname, until }, date)]
-        : []),
-    ];
-    this.#isEndTold = isEnd;
     if (!this.isOn) return;
     for (const { title, why } of states) {
       this.#show(title, why.filter((part) => typeof part === "string").join(""));
@@ -79,4 +70,27 @@ export class Notifications {
       this.#say("This browser cannot show notifications of a page");
     }
   }
+}
+
+/**
+ * Stands in for the health if this user may not read it, or if the server that the page came from is gone: adds the servers
+ * that the others report as gone to the `last` health. Their keys are those of the health, so each is shown once.
+ */
+function withGoneServers(last: Health | undefined, ring: Ring): Health {
+  const names = shortNames(ring.members);
+  const nameOf = (id: string) => serverName(names.get(id) ?? id);
+  const gone = ring.members.filter((member) => !isLive(member)).map(({ id, status }) => ({
+    key: `gone ${id}`,
+    kind: status === "left" ? "left" : "gone",
+    server: id,
+    since: ring.goneSince(id) ?? Date.now(),
+    title: `${nameOf(id)} does not answer`,
+    risk: "",
+    steps: [],
+  }));
+  return {
+    problems: [...gone, ...last?.problems.filter(({ key }) => !key.startsWith("gone ")) ?? []],
+    dismissed: 0,
+    servers: ring.members.map(({ id }) => ({ id, name: nameOf(id), has: "unknown", text: "answers" })),
+  };
 }

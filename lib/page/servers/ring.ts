@@ -6,8 +6,10 @@ import type { Hop } from "../../browser/travel.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { isHidden, isLive, type Member, mergeLists } from "../../reports/members.ts";
 import { readJson, type ServerJson } from "../read_json.ts";
-import type { Equality, State } from "../../reports/state.ts";
+import type { Equality } from "../../reports/state.ts";
+import { HealthReader } from "./health_reader.ts";
 import { type EventType, Streams } from "./streams.ts";
+import type { Health } from "../../reports/problems.ts";
 import { stampMillis } from "../../reports/units.ts";
 
 /** The numbers that a server reports every second. Counters start at 0 when the server starts. */
@@ -113,6 +115,8 @@ interface RingHandlers {
   onLock: () => void;
   /** The stream of the server that the page came from was opened or has ended. */
   onOwn: (isHeard: boolean) => void;
+  /** A request for the health has ended. */
+  onHealth: () => void;
 }
 
 /** How many digests of each server are kept. Servers send one each second, but not at the same time. */
@@ -139,6 +143,7 @@ export class Ring {
   /** How long each server took to answer its predecessor, in milliseconds. */
   #answers = new Map<string, number[]>();
   #streams;
+  #healthReader;
   /** The addresses of the servers whose events arrive. */
   #heard = new Set<string>();
   #isOwnHeard: boolean | undefined;
@@ -160,8 +165,6 @@ export class Ring {
    * open the event streams of the other servers. A ring without a secret has no tickets.
    */
   status: OwnStatus | undefined;
-  /** The backups that have failed, or are late. */
-  alerts: readonly State[] = [];
   members: readonly Member[] = [];
   /** The names of links as they were typed, by the names of their keys. */
   labels = new Map<string, string>();
@@ -174,7 +177,19 @@ export class Ring {
       onSleep: () => this.#handleSleep(),
       onWake: () => this.#handleWake(),
     }, () => this.status?.ticket ?? "");
+    this.#healthReader = new HealthReader(() => this.isOwner && this.#heard.has(home), handlers.onHealth);
     setInterval(() => this.loadStatus(), ticketMs);
+  }
+
+  /** The health according to the server that the page came from; `undefined` if it is not known now. */
+  get health(): Health | undefined {
+    return this.#healthReader.health;
+  }
+
+  /** Whether this user may read the health and the mirrors. */
+  get isOwner(): boolean {
+    const { status } = this;
+    return status !== undefined && !status.needsLogin && status.rights === undefined;
   }
 
   /** @param value whether the streams stay open while the page is hidden */
@@ -291,7 +306,9 @@ export class Ring {
     if (list[0] !== undefined) this.#ids.set(web, list[0].id);
     if (web === home) this.#properHref = properHref(list);
     this.#merge();
-    if (web === home) this.#noteOwn(true);
+    if (web !== home) return;
+    this.#noteOwn(true);
+    this.#healthReader.read();
   }
 
   #handleState(web: string, isOpen: boolean): void {
@@ -331,6 +348,7 @@ export class Ring {
     this.#heard.clear();
     this.#numbers.clear();
     this.#digests.clear();
+    this.#healthReader.forget();
     this.#isOwnHeard = undefined;
   }
 
@@ -374,6 +392,7 @@ export class Ring {
     this.silence ??= { since: this.#ownHeardAt, noticedAt: Date.now() };
     // The answer to an earlier request may never arrive.
     this.#loading = undefined;
+    this.#healthReader.forget();
   }
 
   /**
@@ -385,15 +404,8 @@ export class Ring {
       this.#loading = undefined;
       this.status = status;
       this.#merge();
-      this.#loadAlerts();
+      this.#healthReader.read();
     });
-  }
-
-  /** Requests the troubles of backups, if there may be any and this user may know them. */
-  async #loadAlerts(): Promise<void> {
-    const { mirrorDigest, needsLogin, rights } = this.status ?? {};
-    if (mirrorDigest === undefined || needsLogin || rights !== undefined) return;
-    this.alerts = (await readJson("mirrors.json"))?.alerts ?? this.alerts;
   }
 
   #merge(): void {

@@ -84,7 +84,7 @@ export class ServerPanel {
         }
         : {
           title: `Let ${name} leave the ring?`,
-          text: "It stops. The others have every file and go on. To bring it back, start it again.",
+          text: "It stops, and files that only it has leave with it. To bring it back, start it again.",
           confirm: "Let it leave",
         },
     );
@@ -102,9 +102,7 @@ function sentenceOf(server: ServerFacts): string {
   if (server.state !== "alive") {
     return `${capitalize(describeServer(server))}.`;
   }
-  const isEqual = server.equality === "equal";
-  if (server.isOwn) return "Shows you this page.";
-  return isEqual ? "Answers, and has the same files as the others." : "Answers.";
+  return server.isOwn ? "Shows you this page." : "Answers.";
 }
 
 function factsOf(server: ServerFacts): [string, string][] {
@@ -115,6 +113,7 @@ function factsOf(server: ServerFacts): [string, string][] {
   return [
     ["Address", address],
     ...known("Reached", server.way, (way) => way),
+    ...known("State", server.holding, (holding) => holding),
     ...known("Files", files, (files) => files.toLocaleString("en")),
     ...known("Size of files", storedBytes, formatSize),
     ...known("Older versions", pastBytes?.versions, formatSize),
@@ -138,6 +137,6 @@ function formatUptime(seconds: number): string {
 }
 
 function startHelp(): HTMLElement[] {
-  const text = "It is not lost: once it runs again, it catches up by itself.";
+  const text = "To start it again, type this on its machine:";
   return [element("p", { class: "small soft" }, text), copyLine(startCommand)];
 }

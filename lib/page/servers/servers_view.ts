@@ -61,15 +61,18 @@ class ServerRow {
   #sign = "";
 
   show(server: ServerFacts, { isChosen, isOld }: { isChosen: boolean; isOld: boolean }): void {
-    const { name, address, state, isOwn, equality, share, answerMs } = server;
+    const { name, address, state, isOwn, equality, share, answerMs, holding } = server;
     const sign = [state, isOwn, equality, share].join();
     if (sign !== this.#sign) this.#key.replaceChildren(keyOf(server));
     this.#sign = sign;
-    const answer = state === "alive" && answerMs !== undefined ? ` · ${formatMs(answerMs)}` : "";
+    const answer = state === "alive" && answerMs !== undefined && formatMs(answerMs);
     setAttributes(this.root, { class: state });
     setAttributes(this.#link, { href: serverRoute(address), "aria-current": isChosen && "true" });
     setText(this.#name, name);
-    const notes = [describeServer(server) + answer, server.way, isOld && `old version ${server.version}`];
+    // The page's own words for these states are about files, which the health knows better.
+    const isReplaced = state === "joining" || (state === "alive" && !isOwn) || holding?.startsWith(state);
+    const seen = !(holding && isReplaced) && describeServer(server);
+    const notes = [seen, holding, answer, server.way, isOld && `old version ${server.version}`];
     setText(this.#said, notes.filter(Boolean).join(" · "));
     showDisk(this.#disk, server);
   }

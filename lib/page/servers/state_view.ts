@@ -1,10 +1,11 @@
 /** Shows the state of the ring: the sentence at the top of the page, and the title and the icon of its tab. */
 import { Circle } from "./circle.ts";
 import { copyLine } from "../controls/copy_line.ts";
-import { element, setAttributes, setText } from "../../browser/element.ts";
+import { element, replaceContent, setAttributes, setText } from "../../browser/element.ts";
 import type { ListedFacts as ServerFacts } from "./facts.ts";
 import { icon } from "../controls/icon.ts";
-import type { Part, State } from "../../reports/state.ts";
+import type { PageState, Part } from "../../reports/state.ts";
+import { formatCount } from "../../reports/units.ts";
 
 /** The red icon of the tab during an alarm, which is easy to find among many tabs. */
 const alarmIcon = `data:image/svg+xml,${
@@ -25,11 +26,12 @@ export class StateView {
   #title = element("h1");
   #why = element("p", { class: "why" });
   #help = element("div", { class: "help" });
+  #steps = new Details();
+  #more = new Details();
   #icon = document.querySelector("link[rel=icon]");
   #calmIcon = this.#icon?.getAttribute("href") ?? "";
   /**
-   * The state that is shown, as JSON. The page is not rendered again for the same state, to keep the focus and open
-   * steps.
+   * The state that is shown, as JSON. The page is not rendered again for the same state, to keep a selected text.
    */
   #shown = "";
 
@@ -40,13 +42,13 @@ export class StateView {
     /** The circle next to the sentence, for pages whose right column has no room for it. */
     this.circle = new Circle(mini, { width: 104, radius: 40, size: 9, isSmall: true });
     this.#alarmCircle = new Circle(large, { width: 236, radius: 96, size: 9, isSmall: true });
-    root.append(mini, large, element("div", {}, this.#title, this.#why, this.#help));
+    root.append(mini, large, element("div", {}, this.#title, this.#why, this.#help, this.#steps.root, this.#more.root));
   }
 
-  show(state: State, servers: readonly ServerFacts[]): void {
+  show(state: PageState, servers: readonly ServerFacts[]): void {
     this.circle.show(servers);
     this.#alarmCircle.show(servers);
-    const { tone, title, why } = state;
+    const { tone, title, more = [] } = state;
     setText(this.#title, title);
     const isAlarm = tone === "alarm";
     document.title = document.body.dataset.title ?? `${isAlarm ? "⚠ " : ""}${title} – ring`;
@@ -61,31 +63,29 @@ export class StateView {
     const text = JSON.stringify(state);
     if (text === this.#shown) return;
     this.#shown = text;
-    this.#why.replaceChildren(...why.map((part) => this.#render(part)));
-    this.#help.replaceChildren(...this.#helpFor(state));
+    this.#why.replaceChildren(...this.#explain(state));
+    const steps = this.#listSteps(state);
+    replaceContent(this.#help, ...helpFor(state), ...isAlarm ? steps : []);
+    this.#steps.show("What to do", isAlarm ? [] : steps);
+    this.#more.show(
+      formatCount(more.length, isAlarm ? "problem" : "more problem"),
+      more.flatMap((other) => [
+        element("h2", {}, other.title),
+        element("p", {}, ...this.#explain(other)),
+        ...this.#listSteps(other),
+      ]),
+    );
   }
 
-  #helpFor({ tone, steps = [], links = [], command }: State): HTMLElement[] {
-    const list = element(
-      "ol",
-      { class: tone === "alarm" ? "todo" : false },
-      ...steps.map((step) => element("li", {}, element("span", {}, ...step.map((part) => this.#render(part))))),
+  #explain({ why, names = [] }: PageState): (string | HTMLElement)[] {
+    return [...why.map((part) => this.#render(part)), ...names.map((name) => element("b", { class: "named" }, name))];
+  }
+
+  #listSteps({ tone, steps = [] }: PageState): HTMLElement[] {
+    const items = steps.map((step) =>
+      element("li", {}, element("span", {}, ...step.map((part) => this.#render(part))))
     );
-    return [
-      ...(links.length === 0 ? [] : [
-        element(
-          "p",
-          { class: "buttons" },
-          ...links.map(({ href, text }) => element("a", { class: "button", href }, text)),
-        ),
-      ]),
-      ...(command === undefined ? [] : [copyLine(command)]),
-      ...(steps.length === 0
-        ? []
-        : tone === "alarm"
-        ? [list]
-        : [element("details", { class: "steps" }, element("summary", {}, "What to do", icon("next")), list)]),
-    ];
+    return items.length === 0 ? [] : [element("ol", { class: tone === "alarm" && "todo" }, ...items)];
   }
 
   #render(part: Part): string | HTMLElement {
@@ -97,5 +97,26 @@ export class StateView {
     const button = element("button", { type: "button" }, part.text);
     button.addEventListener("click", () => this.#actions[part.action]());
     return button;
+  }
+}
+
+function helpFor({ links = [], command }: PageState): HTMLElement[] {
+  const buttons = links.map(({ href, text }) => element("a", { class: "button", href }, text));
+  return [
+    ...(links.length === 0 ? [] : [element("p", { class: "buttons" }, ...buttons)]),
+    ...(command === undefined ? [] : [copyLine(command)]),
+  ];
+}
+
+/** A part that the user can open. It stays open while its content changes, and is hidden without content. */
+class Details {
+  #label = element("span");
+  #content = element("div");
+  root = element("details", { class: "steps" }, element("summary", {}, this.#label, icon("next")), this.#content);
+
+  show(label: string, content: readonly HTMLElement[]): void {
+    this.root.hidden = content.length === 0;
+    setText(this.#label, label);
+    replaceContent(this.#content, ...content);
   }
 }

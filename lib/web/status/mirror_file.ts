@@ -2,7 +2,8 @@
 import { ResourceError } from "../../files/backend.ts";
 import { OwnFiles } from "../../files/own_files.ts";
 import type { Backend } from "../../files/server_backend.ts";
-import { alertOf } from "../../reports/mirrors.ts";
+import { healthOf } from "../../reports/health.ts";
+import { stateOfProblem } from "../../reports/problems.ts";
 import {
   currentList,
   decodeMirrorList,
@@ -53,7 +54,8 @@ export class MirrorFile {
 export async function listMirrors(backend: Backend, isHidden: (name: string) => boolean): Promise<Reply> {
   try {
     const list = await new MirrorFile(backend).read();
-    const { mirrors, events, backups } = currentList(list, { members: backend.status().members, now: Date.now() });
+    const now = Date.now();
+    const { mirrors, events, backups } = currentList(list, { members: backend.status().members, now });
     return jsonReply({
       mirrors: mirrors.filter(({ folder }) => !isHidden(folder)).map((mirror) => ({
         ...mirror,
@@ -61,7 +63,7 @@ export async function listMirrors(backend: Backend, isHidden: (name: string) => 
       })),
       events: events.filter(({ name }) => !isHidden(name)),
       backups,
-      alerts: backups.flatMap((backup) => alertOf(backup, Date.now()) ?? []),
+      alerts: healthOf({ servers: [], mirrors: [], backups, now }).problems.map((one) => stateOfProblem(one, now)),
     });
   } catch (error) {
     if (!(error instanceof ResourceError)) throw error;

@@ -6,7 +6,10 @@ import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
-import type { Member, MemberStatus } from "../../../lib/ring/membership/member.ts";
+import { healthOf, type SeenServer } from "../../../lib/reports/health.ts";
+import type { Health } from "../../../lib/ring/health_answer.ts";
+import { isLive, type Member, type MemberStatus } from "../../../lib/ring/membership/member.ts";
+import type { StatusAnswer } from "../../../lib/ring/request.ts";
 import type { RingEvent } from "../../../lib/load/activity.ts";
 import { eventually } from "../../eventually.ts";
 import { isPagePath, servePage } from "../../../lib/web/page.ts";
@@ -50,6 +53,8 @@ export class FakeServer {
   incarnation = 1;
   /** The digest of its files; all servers have the same by default. */
   digest = "d".repeat(64);
+  /** The names of the files that it has lost. */
+  lost: readonly string[] = [];
   requests = 0;
   puts = 0;
   latencyMs = { p50: 0.4, p99: 1.2 };
@@ -90,6 +95,30 @@ export class FakeServer {
       position,
       web: `${this.origin}/`,
     };
+  }
+
+  /** The facts that the health depends on. */
+  get seen(): SeenServer {
+    const { member, id, digest, lost } = this;
+    if (!isLive(member)) return { member };
+    const isComplete = member.status === "alive";
+    const status: StatusAnswer = {
+      type: "STATUS",
+      status: 200,
+      id,
+      address: member.address,
+      version: "1.2.3",
+      members: [],
+      files: this.#ring.files.length,
+      bytes: 0,
+      digest,
+      completeness: { isComplete, uncompared: [], lacking: 0, collectedUpTo: "" },
+      condition: {
+        since: isComplete ? {} : { behind: 0 },
+        ...(lost.length > 0 && { lost: { since: 0, lastAt: 0, count: lost.length, names: lost } }),
+      },
+    };
+    return { member, status };
   }
 
   /** Sends an event to all listeners. */
@@ -146,6 +175,12 @@ export class FakeServer {
     const fixed = fixedAnswers[url.pathname];
     if (fixed !== undefined) {
       return void response.writeHead(200, { "Content-Type": "application/json" }).end(fixed);
+    }
+    if (url.pathname === "/_ring/health.json") {
+      this.#ring.healthRequests++;
+      return void response.writeHead(200, { "Content-Type": "application/json" }).end(
+        JSON.stringify(this.#ring.health),
+      );
     }
     if (url.pathname === "/_ring/picture") return void response.writeHead(204).end();
     if (url.pathname === "/_ring/files.json") return this.#list(url, response);
@@ -247,6 +282,9 @@ export class FakeRing implements AsyncDisposable {
   /** How many bytes of an upload are read while the gate is closed. The first chunk is always read. */
   bytesBeforeGate = 0;
   hasRoom = false;
+  /** How often a page has asked for the health. */
+  healthRequests = 0;
+  #health: Health | undefined;
   #sequence = 0;
 
   /** Starts a ring of `count` servers. */
@@ -268,6 +306,13 @@ export class FakeRing implements AsyncDisposable {
     this.servers.push(server);
     this.servers.sort((a, b) => a.position < b.position ? -1 : 1);
     this.tellLists();
+  }
+
+  get health(): Health {
+    const servers = this.servers.map(({ seen }) => seen);
+    const areDifferent = new Set(this.#live.map(({ digest }) => digest)).size > 1;
+    const facts = { servers, mirrors: [], backups: [], areDifferent, earlier: this.#health, now: Date.now() };
+    return this.#health = healthOf(facts);
   }
 
   membersFrom(first: FakeServer): Member[] {

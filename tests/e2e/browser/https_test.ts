@@ -33,7 +33,7 @@ Deno.test({
     await drop(watched.page, [machine.path("a.txt")]);
     await watched.waitForText("#uploads-list", "on 3 of 3 servers");
     await servers[1]?.stop("SIGKILL");
-    await watched.waitForText("#state h1", "Server 4044 has not answered");
+    await watched.waitForText("#state h1", ":4044 does not answer");
     watched.assertOnlyAsked(origins);
   },
 });

@@ -51,7 +51,7 @@ Deno.test({
     const browser = await openBrowser();
     await using watched = await WatchedPage.open(browser, `${foreign}/_ring/`);
     await watched.waitForText("#elsewhere", `${first.origin}/_ring/`);
-    await watched.waitForText("#state h1", "3 of 3 servers");
+    await watched.waitForText("#state h1", "All 3 servers are ready");
     ring.put(first, "a.html");
     await watched.waitForText("#files-body .name", "a.html");
     watched.assertOnlyAsked([foreign]);

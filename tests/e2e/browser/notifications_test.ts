@@ -35,11 +35,11 @@ Deno.test({
       await page.clock.runFor(60_000);
       ring.servers[2]!.status = "dead";
       ring.tellLists();
-      await watched.waitForText("#state h1", "4045 has not answered");
+      await watched.waitForText("#state h1", ":4045 does not answer");
       assertEquals((await shown()).length, 1);
       await page.clock.runFor(40_000);
       const [, gone = "", ...others] = await shown();
-      assertMatch(gone, /^Server 4045 has not answered since .*: The other 2 have every file/);
+      assertMatch(gone, /4045 does not answer: Since /);
       assertEquals(others, []);
       await page.reload();
       assertEquals(await page.isChecked("#notify"), false);

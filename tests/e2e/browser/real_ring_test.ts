@@ -81,7 +81,7 @@ Deno.test({
       await page.waitForSelector(".traveller.check", { state: "attached" });
       watched.forgive(origins[1]!);
       await second!.stop("SIGKILL");
-      await waitForState(watched, `Server ${port} has not answered`);
+      await waitForState(watched, `:${port} does not answer`);
       await waitForHistory(watched, `Server ${port} stopped answering`);
       await page.waitForSelector(`.server.dead >> text=${port}`);
 

@@ -34,6 +34,8 @@ export async function withScene(
 export async function waitForEquality(watched: WatchedPage, servers: number, hasFiles = true): Promise<void> {
   const state = `${everyServer(servers)} ${hasFiles ? "up to date" : "ready"}`;
   await watched.waitForText("#state h1", servers === 1 ? "1 server, and no second copy" : state);
+  // The health may arrive before the events of the other servers.
+  if (servers > 1) await watched.waitForText("#picture .centre", "files on each");
 }
 
 /** Opens the page of a server that stores and deletes every file except `refused.txt`. */

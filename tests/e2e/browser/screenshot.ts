@@ -73,7 +73,7 @@ async function takePicture(): Promise<void> {
     for (const name of names) await put(`${origins[1]}/${name}`);
     await first.runClient(["--delete", "photos/"]);
     await third.stop("SIGKILL");
-    await watched.waitForText("#state h1", "has not answered since");
+    await watched.waitForText("#state h1", "does not answer");
     await watched.waitForText("#lately", "stopped answering");
     await watched.waitForCount(".traveller.forward", 0);
     await put(`${origins[3]}/news.html`);

@@ -31,11 +31,12 @@ Deno.test({
     await watched.assertAccessible();
     await page.click("#panel button:text('Let it leave')");
     await page.click("#question-confirm");
-    await watched.waitForText("#state h1", "1 server, and no second copy");
+    await watched.waitForText("#state h1", `:${second.port} was stopped`);
     await page.click("#servers-list li.left a");
     await page.click("#panel button:text('Forget it')");
     await page.click("#question-confirm");
     await watched.waitForCount("#servers-list li", 1);
+    await watched.waitForText("#state h1", "1 server, and no second copy");
     assertEquals(await second.exited, 0);
   },
 });

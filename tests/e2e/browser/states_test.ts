@@ -80,7 +80,7 @@ Deno.test({
       assertEquals(new Set(before).size, 20);
       ring.servers[7]!.status = "dead";
       ring.tellLists();
-      await watched.waitForText("#state h1", "Server 4050 has not answered since ");
+      await watched.waitForText("#state h1", ":4050 does not answer");
       const dead = watched.page.locator("#picture .server.dead");
       assertMatch(await dead.getAttribute("aria-label") ?? "", /^4050 silent since \d\d:\d\d$/);
       const after = await settledPlaces(watched);
@@ -120,6 +120,8 @@ Deno.test({
       await watched.waitForText("#state.alarm h1", "1 of 4 servers answers");
       assertEquals(await watched.page.title(), "⚠ 1 of 4 servers answers – ring");
       assert(await icon() !== calm);
+      await watched.waitForText("#state .why", ":4043 has every file, and is the only full copy.");
+      await watched.page.click("#state summary:has-text('3 problems')");
       for (const colorScheme of ["light", "dark"] as const) {
         await watched.page.emulateMedia({ colorScheme });
         await watched.assertAccessible();
@@ -142,7 +144,7 @@ Deno.test({
   fn: () =>
     withScene({ servers: 3 }, async (ring, watched) => {
       await ring.add(3, "0000.5", "joining");
-      await watched.waitForText("#state h1", "4 servers, one of them catching up");
+      await watched.waitForText("#state h1", ":4046 is catching up");
       const places = await settledPlaces(watched);
       const labels = await watched.page.locator("#picture .server").evaluateAll((marks) =>
         marks.map((mark) => mark.getAttribute("aria-label")?.slice(0, 4) ?? "")
@@ -271,7 +273,7 @@ Deno.test({
     withScene({ servers: 3, files: 3 }, async (ring, watched) => {
       ring.servers[2]!.digest = "e".repeat(64);
       for (let told = 0; told < 5; told++) ring.tick();
-      await watched.waitForText("#state h1", "3 of 3 servers, not yet equal");
+      await watched.waitForText("#state h1", "The servers do not have the same files yet");
       await watched.waitForText("#picture", "not equal yet");
       ring.servers[2]!.digest = ring.servers[0]!.digest;
       ring.tick();
