@@ -60,6 +60,44 @@ testAsOwner(
   },
 );
 
+testAsOwner("a deletion and a renamed, edited file stand beside files that were copied back", async (owner) => {
+  saveOld(owner, { ...good, "a/old/one": "1", "a/draft": "2" });
+  await owner.mirrorOnce("~/a");
+  owner.save(spoilt);
+  await owner.mirrorOnce("~/a");
+  saveOld(owner, good);
+  owner.save({ "a/old": undefined, "a/draft": undefined, "a/final": "2, edited" });
+  for (const machine of ["a", "b"]) await owner.mirrorOnce(`~/${machine}`);
+  assertEquals(folderTexts(owner, "b"), { "plan.txt": "good plan", "list.txt": "good list", final: "2, edited" });
+});
+
+testAsOwner("a folder that is deleted, and unpacked from an older archive, is passed on", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const archive = { "a/work/plan": "1", "a/work/list": "2" };
+  saveOld(owner, archive);
+  await mirrors.pass(1000);
+  owner.save({ "a/work/plan": "3", "a/work/list": "4", "a/work/added": "5" });
+  await mirrors.pass(1000);
+  owner.save({ "a/work": undefined });
+  saveOld(owner, archive);
+  await mirrors.pass(30_000);
+  assertEquals(folderTexts(owner, "b/work"), { plan: "1", list: "2" });
+});
+
+testAsOwner("saves after files with future dates, as from a ZIP file, are no conflicts", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save(good);
+  await mirrors.pass(1000);
+  owner.save(spoilt);
+  for (const name in spoilt) Deno.utimeSync(owner.path(name), new Date(), new Date(Date.now() + 13 * 3_600_000));
+  await mirrors.pass(3000);
+  owner.save(good);
+  await mirrors.pass(3000);
+  for (const machine of ["a", "b"]) {
+    assertEquals(folderTexts(owner, machine), { "plan.txt": "good plan", "list.txt": "good list" });
+  }
+});
+
 testAsOwner("new contents with older dates, and one older content, are no event", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save(spoilt);
