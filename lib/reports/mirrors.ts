@@ -65,7 +65,7 @@ function wordsOf(event: ListedEvent): { title: string; advice: string } {
     case "exposure":
       return {
         title: `${mirror} may have made ${files} public`,
-        advice: "A private file is gone, and a similar one is new. To close it, move it to a private folder",
+        advice: "A private file has got a public name. To close it, move it to a private folder",
       };
   }
 }
