@@ -86,11 +86,14 @@ export async function placesToClose(
   if (names.length === 0 || !isRecent || !await needsClosing(parts)) return [];
   const filled = new Set(moved.flatMap(foldersOf));
   const isNew = (folder: string) => !filled.has(folder) && !state.hasFolder(folder) && !state.findFolder(folder)?.stamp;
-  const placeOf = (name: string) => {
-    const folder = foldersOf(name).find(isNew);
-    return ring.nameInRing(folder === undefined ? name : `${folder}/`);
-  };
-  const places = await remote.ask((client) => findPublic(client, [...new Set(names.map(placeOf))]));
+  const groups = Map.groupBy(names, (name) => foldersOf(name).find(isNew));
+  await ring.refresh(groups.keys().filter((folder) => folder !== undefined));
+  // With a marker, the ring would accept the folder beside a file of its name.
+  const wanted = [...groups].flatMap(([folder, inside]) => {
+    const isFree = folder !== undefined && (ring.find(folder) ?? { deleted: true }).deleted;
+    return isFree ? [`${folder}/`] : inside.filter((name) => !name.endsWith("/"));
+  });
+  const places = await remote.ask((client) => findPublic(client, wanted.map((name) => ring.nameInRing(name))));
   const [first] = places;
   if (first === undefined) return [];
   notes.note(

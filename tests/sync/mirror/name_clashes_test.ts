@@ -47,6 +47,18 @@ testAsOwner("a file makes way for an empty folder of the ring", async (owner) =>
   ]);
 });
 
+testAsOwner("a new folder that is stored as private has its conflict, too", async (owner) => {
+  owner.save({ "a/salary": "1" });
+  await owner.mirrorOnce("~/a");
+  await owner.set("private salary");
+  await owner.mirrorOnce("~/a");
+  await owner.send({ method: "PUT", target: "/x", body: "file" });
+  owner.save({ "a/salary": undefined, "a/x/in": "2" });
+  await owner.mirrorOnce("~/a");
+  assertEquals(folderTexts(owner, "a"), { "x (conflict)": "file", "x/in": "2" });
+  await owner.assertFiles({ private: ["x/in"] });
+});
+
 testAsOwner("a file that replaces a folder on one machine is no conflict", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/x/in": "1", "a/other": "2" });

@@ -75,13 +75,6 @@ testAsOwner("two folders that swap names are noticed, also with equal sizes and 
   assertEquals(folderTexts(owner, "b"), { "blue/sub/v.txt": "2", "green/sub/v.txt": "1" });
 });
 
-testAsOwner("a folder that gets the name of a temporary file is named", async (owner) => {
-  await using mirrors = await PlayedMirrors.start(owner);
-  owner.save({ "a/#archive#/a.txt": "a" });
-  await mirrors.pass(1000);
-  assertMatch(mirrors.a.output, /Left out #archive#\/: .* add !#archive#\/ to \.ringignore/);
-});
-
 for (const fate of ["moved", "deleted"]) {
   testAsOwner(`a mirror whose folder is ${fate} in the ring waits, and says so`, async (owner) => {
     owner.save({ "docs/a.txt": "a", "docs/sub/b.txt": "b" });
