@@ -1,5 +1,5 @@
 /** Folders that are renamed, swapped, or gone in the ring. */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
