@@ -55,6 +55,9 @@ const skewMs = 120_000;
 /** How many small bodies are fetched at the same time. Large ones are fetched one by one. */
 const fetchesMax = 16;
 
+/** How many versions share one transaction at most: it blocks the event loop while it runs. */
+const batchVersionsMax = 128;
+
 /** The longest pause between two fetches, in milliseconds. */
 const pauseMsMax = 200;
 
@@ -388,7 +391,7 @@ export class MissedVersions {
     for (let wanted = versions; wanted.length > 0;) {
       if (!this.#options.driver.isCurrent) throw new Error("This server lacks files again");
       const began = performance.now();
-      const next = batchOf(wanted);
+      const next = this.#batchOf(wanted);
       wanted = wanted.slice(next.length);
       const fetched = await Promise.all(next.map(({ record }) => this.#fetchBody(record, address)));
       // A version without its body cannot be restored, so the history is complete only from its end on.
@@ -404,6 +407,18 @@ export class MissedVersions {
       const pauseMs = Math.min(pauseMsMax, performance.now() - began);
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }
+  }
+
+  /** The versions that are stored next, in one transaction. Most versions that a rename has left need no fetch. */
+  #batchOf(versions: readonly EndedVersion[]): readonly EndedVersion[] {
+    const batch = versions.slice(0, batchVersionsMax);
+    let fetches = 0;
+    for (const [index, { record }] of batch.entries()) {
+      if (this.#hasBody(record)) continue;
+      if (hasLargeBody(record)) return batch.slice(0, Math.max(1, index));
+      if (++fetches === fetchesMax) return batch.slice(0, index + 1);
+    }
+    return batch;
   }
 
   /** Fetches the body of a version, unless it is here. A large one is in the store afterwards. */
@@ -431,13 +446,6 @@ export class MissedVersions {
     if (this.#isClosed) throw new Error("This server is stopping");
     return this.#options.driver.read(use);
   }
-}
-
-/** The versions whose bodies are fetched next. */
-function batchOf(versions: readonly EndedVersion[]): readonly EndedVersion[] {
-  const large = versions.findIndex(({ record }) => hasLargeBody(record));
-  const count = large === -1 ? fetchesMax : Math.min(Math.max(1, large), fetchesMax);
-  return versions.slice(0, count);
 }
 
 function listEnded(store: Store, after: string): EndedAnswer {
