@@ -86,8 +86,8 @@ export class Room {
   #disk = { at: -Infinity, usedBytes: 0, free: 0, inAll: 0 };
   /** How often versions were dropped. */
   #drops = 0;
-  /** The bytes of the rows of unfinished uploads, as a cache; `undefined` if they may have changed. */
-  #unfinished: { readonly staged: number; readonly parts: number } | undefined;
+  /** The bytes of the rows of unfinished uploads, as a cache; absent if they may have changed. */
+  #unfinished: { staged?: number; parts?: number } = {};
 
   constructor(options: RoomOptions) {
     this.#options = options;
@@ -160,30 +160,39 @@ export class Room {
     return { bytes: bytes + writeBytesMin, besides: rest };
   }
 
-  /**
-   * Measures the room for files and versions together. Uploads that may never be finished, and small pictures, take none
-   * of it. To count all of those takes longer, so that is only done `exactly`, before versions are dropped.
-   */
-  measure({ exactly = false } = {}): StoreRoom {
-    const { space, bodies, cleaner, pictures, records, versions, quotaBytes, now } = this.#options;
+  /** Measures the room for files and versions together. This is quick, and may find less room than there is. */
+  measure(): StoreRoom {
+    const { space, quotaBytes, now } = this.#options;
     const { bytes, versionBytes } = this.#options.totals();
     const usedBytes = bytes + versionBytes;
     const isKnown = now() - this.#disk.at < measuredMs && Math.abs(usedBytes - this.#disk.usedBytes) < measuredBytes;
-    if (exactly || !isKnown) {
+    if (!isKnown) {
       this.#disk = { at: now(), usedBytes, free: space.bytesLeft ?? Infinity, inAll: space.bytesInAll ?? Infinity };
     }
-    const room = { quota: quotaBytes, diskBytes: this.#disk.inAll, freeBytes: this.#disk.free, fileBytes: bytes };
-    if (!exactly) return room;
-    this.#unfinished ??= { staged: versions.countStaged(), parts: records.count(ownNames.parts).bytes };
-    const { staged, parts } = this.#unfinished;
+    return { quota: quotaBytes, diskBytes: this.#disk.inAll, freeBytes: this.#disk.free, fileBytes: bytes };
+  }
+
+  /**
+   * Measures the room before versions are dropped. Uploads that may never be finished, and small pictures, take none of it.
+   * Yields between its steps; the store may change meanwhile.
+   */
+  *measureExactly(): Generator<void, StoreRoom> {
+    const { space, bodies, cleaner, pictures, records, versions } = this.#options;
+    // If `noteUnfinished` is called between two steps, the next measure counts again.
+    const unfinished = this.#unfinished;
+    const staged = unfinished.staged ??= yield* versions.countStaged();
+    const parts = this.#unfinished.parts ??= records.count(ownNames.parts).bytes;
+    this.#disk.at = -Infinity;
+    const room = this.measure();
     const arriving = sumOf([...bodies.writers].map(({ writtenBytes }) => writtenBytes));
     const leftovers = pictures.bytes + this.#bytesOf(cleaner.awaitedFor(0)) + space.unusedBytes;
-    return { ...room, freeBytes: room.freeBytes + staged + parts + arriving + leftovers, fileBytes: bytes - parts };
+    const freeBytes = room.freeBytes + staged + parts + arriving + leftovers;
+    return { ...room, freeBytes, fileBytes: room.fileBytes - parts };
   }
 
   /** Notes that staged files or parts of uploads may have been added, used or removed. */
   noteUnfinished(): void {
-    this.#unfinished = undefined;
+    this.#unfinished = {};
   }
 
   get #leftoverBytes(): number {

@@ -20,8 +20,10 @@ const dropsAtOnce = 256;
 /** The store of a {@linkcode VersionTrimmer}. */
 export interface VersionTrimmerOptions {
   readonly kept: KeptVersions;
-  /** Measures the room. Without `exactly` this is quick, and may find less room than there is. */
-  readonly measure: (how: { readonly exactly: boolean }) => StoreRoom;
+  /** Measures the room quickly. */
+  readonly measure: () => StoreRoom;
+  /** Measures it in steps, if `measure` may find less room than there is. */
+  readonly measureExactly?: () => Generator<void, StoreRoom>;
   /** The bytes of all versions, with a shared body once for each. */
   readonly versionBytes: () => number;
   readonly drop: (chosen: readonly Droppable[]) => void;
@@ -72,20 +74,21 @@ export class VersionTrimmer {
   mayBeOver(moreBytes = 0): boolean {
     const bytes = this.#options.versionBytes() + moreBytes;
     if (bytes === 0) return false;
-    const now = this.#options.measure({ exactly: false });
+    const now = this.#options.measure();
     const room = { ...now, freeBytes: now.freeBytes - moreBytes };
     const { quota, disk } = excessOf(room, { olderBytes: 0, deletedBytes: bytes });
     return Math.max(quota, disk, excessOf(room, { olderBytes: bytes, deletedBytes: 0 }).older) > 0;
   }
 
   *#trim(): Generator<void> {
-    const { kept, measure, drop, shrink, unsized } = this.#options;
+    const { kept, measure, measureExactly, drop, shrink, unsized } = this.#options;
     const owed = this.#owedBytes;
     this.#isDue = false;
     const census = yield* takeCensus(kept, { wantedBytes: owed, unsized });
     const { older, deleted, rows } = census;
     this.#dueBytes = Math.min(waitBytes * (older.count + deleted.count + rows.count), waitShare * bytesIn(census));
-    const excess = excessOf(measure({ exactly: true }), { olderBytes: older.bytes, deletedBytes: deleted.bytes });
+    const room = measureExactly === undefined ? measure() : yield* measureExactly();
+    const excess = excessOf(room, { olderBytes: older.bytes, deletedBytes: deleted.bytes });
     const first = chooseVersions(Math.min(owed, excess.older), { candidates: older.first, kept });
     const lacking = Math.max(excess.quota, excess.disk - bytesOf(first));
     const second = chooseVersions(Math.min(owed - bytesOf(first), lacking), { candidates: deleted.first, kept });

@@ -1,11 +1,14 @@
 /** Versions in the database: after restarts, damage and purges. */
 import { assert, assertEquals } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
-import { inlineBytesMax, purgedFolder } from "../../lib/ring/file_record.ts";
+import { besideFolder, inlineBytesMax, purgedFolder } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
+import { RecordTable } from "../../lib/storage/record_table.ts";
+import { openDatabase } from "../../lib/storage/schema.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { versionsMax } from "../../lib/storage/version_rules.ts";
+import { VersionTable } from "../../lib/storage/version_table.ts";
 import { needs } from "../permission.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
 import { openDiskStoreToHarm } from "./open_disk_store.ts";
@@ -65,6 +68,21 @@ testInDirectory("DiskStore has all versions after a restart", async (directory) 
     assertEquals(await scrub(store), { damaged: [], totalsRepaired: false });
     assertEquals(await historyOf(store), expected);
   });
+});
+
+testInDirectory("the staged files that no file has are counted in steps", (directory) => {
+  using database = openDatabase(`${directory}/ring.db`);
+  const records = new RecordTable(database);
+  const versions = new VersionTable(database, { records });
+  const changes = { totals: records.totals(), add: () => {}, released: new Set<string>(), removals: [] };
+  for (let n = 0; n < 2500; n++) {
+    const { record, body } = inline(`${n}`, { body: new TextEncoder().encode(`${10_000 + n}`) });
+    versions.add({ record: { ...record, name: besideFolder + record.sha256 }, ended: 0, body }, changes);
+    if (n % 5 === 0) records.put(record, { found: undefined });
+  }
+  const steps = versions.countStaged();
+  assertEquals([steps.next().done, steps.next().done, steps.next().value], [false, false, 2000 * 5]);
+  return Promise.resolve();
 });
 
 testInDirectory("DiskStore recovers the versions in a damaged database", async (directory) => {
