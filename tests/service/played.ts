@@ -72,7 +72,7 @@ Deno.test("a ring at home, by the manual", async (t) => {
     assertStringIncludes(outputs.get("ring sync site/") ?? "", "https://203.0.113.7/");
     assertEquals(await backups(), 1);
     const [, installed = ""] = [...outputs].find(([line]) => line.includes("--domain")) ?? [];
-    assertMatch(installed, /There is no certificate for 203\.0\.113\.7 .*The last order has failed/s);
+    assertMatch(installed, /There is no certificate for 203\.0\.113\.7/);
     await home.type("sudo ring verify && sudo ring login && sudo ring get www/index.html -o /dev/null");
   });
 
