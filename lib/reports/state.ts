@@ -234,11 +234,11 @@ function describeCalm(
   }
   const size = bytes === undefined ? "" : `, ${formatSize(bytes)}`;
   const stored = files === 0 ? "No files" : files !== undefined && `${formatCount(files, "file")}${size}`;
-  // The events of the servers may be newer than the health.
+  const dismissed = !!health?.dismissed && `You have dismissed ${formatCount(health.dismissed, "problem")}`;
+  // The events of the servers may be newer than the health, and a dismissed problem may be a lack of files.
   if (health === undefined || members.some(({ state, equality }) => state !== "alive" || equality === "differs")) {
-    return calm(`${count} of ${count} servers answer`, stored);
+    return calm(`${count} of ${count} servers answer`, stored, dismissed);
   }
-  const dismissed = health.dismissed > 0 && `You have dismissed ${formatCount(health.dismissed, "problem")}`;
   if (files === 0) return calm(`${everyServer(count)} ready`, stored, dismissed);
   return calm(`${everyServer(count)} up to date`, stored && `${stored}, the same on each`, dismissed);
 }

@@ -83,6 +83,7 @@ function serversOf(ring: Ring, silentSince: number | undefined): ListedFacts[] {
     const state = isSilent ? "dead" : shownState(stateOf(member), isSlow);
     // The page cannot ask the others if it was opened at another address. They may answer there.
     const hasPage = !isGone || (isSilent && ring.properHref !== "");
+    const holding = ring.health?.servers.find((server) => server.id === id);
     const isCounted = state === "joining" && numbers !== undefined && most > 0;
     return {
       ...shownNumbers(numbers),
@@ -91,8 +92,9 @@ function serversOf(ring: Ring, silentSince: number | undefined): ListedFacts[] {
       name: names.get(id) ?? address,
       isOwn,
       state,
-      equality: ring.equality(id),
-      holding: ring.health?.servers.find((server) => server.id === id)?.text,
+      // A server that has lost the content of a file still has its record, and so an equal digest.
+      equality: holding?.has === "part" ? "differs" : ring.equality(id),
+      holding: holding?.text,
       ...(way && { way }),
       ...(since === undefined ? {} : { since }),
       ...(web === undefined || !hasPage ? {} : { href: ringUrl(web) }),
@@ -137,6 +139,6 @@ export function describeServer(server: ServerFacts, format: (time: number) => st
       return share === undefined ? "catching up" : `catching up, ${Math.floor(share * 100)} %`;
     case "alive":
       if (isOwn) return "shows this page";
-      return { equal: "equal", differs: "not equal yet", changing: "storing", unknown: "answers" }[equality];
+      return { equal: "equal", differs: "not equal", changing: "storing", unknown: "answers" }[equality];
   }
 }

@@ -114,7 +114,7 @@ Deno.test({
     await watched.waitForText("#history-list", "added 2 photos to trip/");
     watched.assertNoComplaint();
     attic.kill("SIGKILL");
-    await watched.waitForText("#state h1", "attic does not answer");
+    await watched.waitForText("#state h1", `attic (${attic.address}) does not answer`);
   },
 });
 

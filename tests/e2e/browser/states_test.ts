@@ -274,7 +274,7 @@ Deno.test({
       ring.servers[2]!.digest = "e".repeat(64);
       for (let told = 0; told < 5; told++) ring.tick();
       await watched.waitForText("#state h1", "The servers do not have the same files yet");
-      await watched.waitForText("#picture", "not equal yet");
+      await watched.waitForText("#picture", "not equal");
       ring.servers[2]!.digest = ring.servers[0]!.digest;
       ring.tick();
       await watched.waitForText("#state h1", "All 3 servers are up to date");
