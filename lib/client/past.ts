@@ -27,6 +27,14 @@ export interface Plan {
   readonly undone?: LoggedCommand;
 }
 
+/** The options of {@linkcode readPlan}. */
+export interface PlanOptions {
+  /** The purpose of the plan, for error messages: for example `get "a.css"`. */
+  readonly purpose?: string | undefined;
+  /** Gets each page, before the next one is requested. */
+  readonly onPage?: ((page: PlanAnswer) => Promise<void>) | undefined;
+}
+
 /** See `RingClient.log`. */
 export async function* readLog(
   pipeline: Pipeline,
@@ -76,11 +84,12 @@ export async function readNewestVersion(pipeline: Pipeline, name: string): Promi
 /** See `RingClient.plan`. */
 export async function readPlan(
   pipeline: Pipeline,
-  { what, purpose }: { what: Planned; purpose: string | undefined },
+  { what, purpose, onPage }: PlanOptions & { what: Planned },
 ): Promise<Plan> {
   let count = 0;
-  const pages = await Array.fromAsync(pagesOfPlan(pipeline, { what, purpose }), (page) => {
+  const pages = await Array.fromAsync(pagesOfPlan(pipeline, { what, purpose }), async (page) => {
     assertFewEnough(count += page.steps.length);
+    await onPage?.(page);
     return page;
   });
   const command = pages.at(-1)?.command;

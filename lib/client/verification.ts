@@ -34,8 +34,14 @@ export type Standing = { readonly member: Member; readonly status: StatusAnswer 
   readonly reason: string;
 };
 
+/** The options of {@linkcode verifyMember}. */
+export interface VerifyOptions extends ConnectOptions {
+  /** Gets the status of the member at each heartbeat. */
+  readonly onStatus?: (status: StatusAnswer) => void;
+}
+
 /** Asks a member to verify all its files. */
-export async function verifyMember(member: Member, options: ConnectOptions): Promise<Verdict> {
+export async function verifyMember(member: Member, options: VerifyOptions): Promise<Verdict> {
   if (!isLive(member)) return { outcome: "gone", member };
   try {
     return { outcome: "verified", member, found: await askToVerify(member, options) };
@@ -67,7 +73,7 @@ export function areEqual(standings: readonly Standing[]): boolean {
   return new Set(digests).size <= 1;
 }
 
-async function askToVerify(member: Member, options: ConnectOptions): Promise<Verified> {
+async function askToVerify(member: Member, { onStatus, ...options }: VerifyOptions): Promise<Verified> {
   const { client } = await open(member, options);
   const unreachable = Promise.withResolvers<never>();
   let heartbeat: RingClient | undefined;
@@ -75,7 +81,7 @@ async function askToVerify(member: Member, options: ConnectOptions): Promise<Ver
   try {
     const { client: other } = await open(member, options);
     heartbeat = other;
-    timer = setInterval(() => other.status().catch(unreachable.reject), heartbeatMs);
+    timer = setInterval(() => other.status().then(onStatus).catch(unreachable.reject), heartbeatMs);
     return await Promise.race([client.verify(), unreachable.promise]);
   } finally {
     clearInterval(timer);

@@ -52,8 +52,8 @@ export type Listener = (event: RingEvent) => void;
 export class Activity {
   /** How often the ring's secret was changed since the start. */
   secretChanges = 0;
-  /** Called for each record that this server stores. Unlike a listener, it causes no events about messages. */
-  onStored: (record: Stored) => void = () => {};
+  /** Called for each record that this server stores. Unlike other listeners, they cause no events about messages. */
+  readonly storeListeners = new Set<(record: Stored) => void>();
   readonly #listeners = new Set<Listener>();
   readonly #checks = new BoundedMap<string, number>(checksMax);
   /** How many messages were sent, and received, by type. */
@@ -101,7 +101,7 @@ export class Activity {
   }
 
   noteStored(record: Stored, previous: Pick<Stored, "deleted"> | undefined): void {
-    this.onStored(record);
+    for (const listener of this.storeListeners) listener(record);
     const isNew = previous === undefined || previous.deleted === true;
     if (this.#listeners.size > 0) this.#emit({ type: "file", record, isNew });
   }

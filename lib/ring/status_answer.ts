@@ -98,6 +98,12 @@ export interface StatusAnswer extends Privacy {
   readonly packs?: true;
   /** Present, and true, if this server knows a {@linkcode PieceRequest}, and a PUT with `transfer`. */
   readonly pieces?: true;
+  /** Present, and true, if this server knows a BODIES. Absent for a key. */
+  readonly bodies?: true;
+  /** Present, and true, if this server knows a LIST with `marked` or `contents`. Absent for a key. */
+  readonly listsMarked?: true;
+  /** Present during a VERIFY: how many of its `files` and `bytes` this server has checked. */
+  readonly verified?: { readonly files: number; readonly bytes: number };
   /** Present, and true, if this server can be in a ring with hidden servers (`lib/protocol/wire/line_messages.ts`). */
   readonly lines?: true;
   /** If this server is hidden: the URL of the page at a server that is not, for links. */

@@ -27,7 +27,7 @@ export class NewPhotos implements Job {
   constructor(backend: Backend, findPictures: () => Pictures | undefined) {
     this.#backend = backend;
     this.#findPictures = findPictures;
-    backend.activity.onStored = (file) => this.#note(file);
+    backend.activity.storeListeners.add((file) => this.#note(file));
   }
 
   #note({ name, size, contentType }: { name: string; size: number; contentType: string }): void {

@@ -162,6 +162,11 @@ export class MemoryStore implements Store {
     return undefined;
   }
 
+  filesWith(sha256: string): FileRecord[] {
+    const files = this.scan({ limit: this.#records.totals.files + 1, tombstones: false });
+    return files.filter((file) => file.sha256 === sha256);
+  }
+
   digests(): string {
     return this.#records.totals.bucketDigests;
   }
@@ -269,8 +274,7 @@ export class MemoryStore implements Store {
 
   checkBody(sha256: string): Promise<readonly LostBody[]> {
     if (this.#checkBody(sha256)) return Promise.resolve([]);
-    const files = this.scan({ limit: this.#records.totals.files + 1, tombstones: false });
-    const names = files.filter((file) => file.sha256 === sha256).map(({ name }) => name);
+    const names = this.filesWith(sha256).map(({ name }) => name);
     const versions = this.#versions.withBody(sha256);
     return Promise.resolve(names.length + versions.length === 0 ? [] : [{ sha256, names, versions }]);
   }

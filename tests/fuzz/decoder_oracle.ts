@@ -168,6 +168,7 @@ function encode(message: Message): Uint8Array {
     case "OFFER":
     case "PIECES":
     case "READ":
+    case "BODIES":
     case "PACK":
     case "CHANGE":
     case "PUBLISH":

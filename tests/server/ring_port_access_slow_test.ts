@@ -84,6 +84,7 @@ function rowsFor(
       ["- A--- r", { type: "LIST" }, undefined, "hello"],
       ["- AWR- r", { type: "LIST", prefix: "team/" }, undefined, "budget"],
       ["- AWRD r", { type: "LIST", prefix: "team/" }, undefined, "draft"],
+      ["- AWR- r", { type: "LIST", contents: [contentOf("team/budget").sha256] }, undefined, "budget"],
       ["- ---- r", { type: "LIST", prefix: keyFileOf("") }, undefined, keyFileOf("W")],
     ],
     WATCH: [["- AWRD r", { type: "WATCH", prefix: "", after: "" }]],
@@ -160,6 +161,7 @@ function rowsFor(
     RESTORE: [["- ---- r", { type: "RESTORE", item: "team/budget", stamp, replaces: "" }]],
     PURGE: [["- ---- r", { type: "PURGE", item: "team/none" }]],
     FORGET: [["- ---- r", { type: "FORGET", member: "10.0.0.9:4043" }]],
+    BODIES: [["- ---- r", { type: "BODIES", hashes: [contentOf("team/budget").sha256] }]],
     GC: [["- ---- r", { type: "GC" }]],
     VERIFY: [["- ---- r", { type: "VERIFY" }]],
     // Messages of other servers.

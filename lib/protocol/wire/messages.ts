@@ -286,6 +286,8 @@ const readListOptions = objectOf(
     withHabits: readTrue,
     withReaders: readTrue,
     withExposed: readTrue,
+    marked: readTrue,
+    contents: listOf(readDigest, pageRecordsMax),
   },
 );
 
@@ -330,6 +332,8 @@ const readPack: Reader<ClientRequest> = (value, at) => {
 
 /** Reads the hash of a list, or the beginning of the hash. */
 const readListStart = textThat((text) => /^[0-9a-f]{8,64}$/.test(text), "8 to 64 lower-case hexadecimal digits");
+
+const readHashes = listOf(readDigest, packedFilesMax);
 
 const readList: Reader<ClientRequest> = (value, at) => {
   const { prefix = "", after = "", ...rest } = readListOptions(value, at);
@@ -377,6 +381,7 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
   ["PUBLISH", objectOf({ type: oneOf(["PUBLISH"]), list: readListStart }, inCommand)],
   ["DELETE", objectOf({ type: oneOf(["DELETE"]), item: readName }, { replaces: emptyOr(readStamp), ...inCommand })],
   ["LIST", readList],
+  ["BODIES", objectOf({ type: oneOf(["BODIES"]), hashes: readHashes })],
   [
     "WATCH",
     objectOf(
@@ -560,6 +565,9 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         mirrors: readTrue,
         packs: readTrue,
         pieces: readTrue,
+        bodies: readTrue,
+        listsMarked: readTrue,
+        verified: objectOf({ files: readCount, bytes: readCount }),
         lines: readTrue,
         outerPage: readUrl,
         outerSites: readSites,
@@ -570,6 +578,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
       },
     ),
   ],
+  ["BODIES", objectOf({ type: oneOf(["BODIES"]), status: oneOf([200]), size: readBodySize, missing: readHashes })],
   ["LEAVE", objectOf({ type: oneOf(["LEAVE"]), status: readStatus }, memberOptions)],
   ["FORGET", objectOf({ type: oneOf(["FORGET"]), status: readStatus }, memberOptions)],
   ["ROTATE", objectOf({ type: oneOf(["ROTATE"]), status: oneOf([200, 409, 503]) }, { error: readError })],
@@ -690,6 +699,7 @@ function checkBody(message: Incoming | Reply | ClientAnswer, size: number): void
       return;
     case "GET":
     case "READ":
+    case "BODIES":
     case "FETCH":
       if ("status" in message && message.status === 200) return;
       break;
@@ -762,5 +772,5 @@ export function encodeAnswer(answer: ClientAnswer | FetchAnswer): Uint8Array {
 }
 
 function hasBody(answer: ClientAnswer | FetchAnswer): boolean {
-  return answer.status === 200 && ["GET", "READ", "FETCH"].includes(answer.type);
+  return answer.status === 200 && ["GET", "READ", "BODIES", "FETCH"].includes(answer.type);
 }

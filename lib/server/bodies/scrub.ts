@@ -10,10 +10,10 @@
  */
 import { logger } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
-import { nameError } from "../../protocol/records/name.ts";
+import { isOwnFile, nameError } from "../../protocol/records/name.ts";
 import { verifyNamesMax } from "../../protocol/wire/messages.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { VerifyAnswer } from "../../ring/request.ts";
+import type { StatusAnswer, VerifyAnswer } from "../../ring/request.ts";
 import { every } from "../../shared_timer.ts";
 import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
 import { type Store, StoreFullError } from "../../storage/store.ts";
@@ -70,6 +70,8 @@ export interface ScrubOptions {
 /** The result of one step. */
 interface Step {
   readonly checked: number;
+  /** The checked files, without tombstones and the ring's own. */
+  readonly files: readonly FileRecord[];
   /** How many bytes the step counts as having read. */
   readonly bytes: number;
   readonly damaged: readonly string[];
@@ -83,6 +85,8 @@ interface Step {
 /** Checks the files of one server. */
 export class Scrub {
   readonly lost: LostBodies;
+  /** The files that the VERIFY under way has checked. */
+  verified: StatusAnswer["verified"];
   readonly #options: ScrubOptions;
   readonly #intervalMs: number;
   /** Ends the wait for the search after the start. */
@@ -210,12 +214,19 @@ export class Scrub {
       for (let after: string | undefined = ""; after !== undefined && !this.#closed;) {
         const step = await this.#step(after);
         steps.add(step);
+        const { files = 0, bytes = 0 } = this.verified ?? {};
+        this.verified = {
+          files: files + step.files.length,
+          bytes: step.files.reduce((sum, { size }) => sum + size, bytes),
+        };
         after = step.next;
         await nextTurn();
       }
     } catch (error) {
       const reason = this.#obstacle(error);
       if (reason !== undefined) return refusal(`Cannot check everything now: ${reason}`);
+    } finally {
+      this.verified = undefined;
     }
     if (this.#closed) return refusal("This server is stopping");
     return { ...steps.answer(), ...optional("versions", this.lost.damage.takeVersions()) };
@@ -248,6 +259,7 @@ export class Scrub {
     for (const sha256 of damagedBodies) repaired.push(...await this.lost.repairBody(sha256));
     return {
       checked: new Set([...checked.map(({ name }) => name), ...damaged]).size,
+      files: checked.filter(({ name, deleted }) => !deleted && !isOwnFile(name)),
       bytes: bytesOf([...upTo(lastVersion, versions), ...checked]),
       damaged: [...new Set([...damaged, ...repaired])],
       lost,

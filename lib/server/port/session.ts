@@ -16,6 +16,7 @@ import type { Bound, Refusals } from "../../load/activity.ts";
 import { handleFor } from "../../load/client_changes.ts";
 import { logger } from "../../log.ts";
 import { listBytesMax } from "../../protocol/change_list.ts";
+import { optional } from "../../protocol/field.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import {
@@ -65,6 +66,7 @@ import { AnswerQueue, type QueuedAnswer } from "./answer_queue.ts";
 import { accessWith, answerFor, type ClientAccess } from "./client_access.ts";
 import { PieceRequests } from "./piece_requests.ts";
 import type { RefusedHostLog } from "./ring_port.ts";
+import { readSmallBodies } from "./small_bodies.ts";
 import { stoppingAnswer } from "./stopping_answer.ts";
 import type { TlsAcceptor } from "./tls_acceptor.ts";
 
@@ -294,6 +296,9 @@ export class Session {
         return await this.#answers.add({ answer: await this.#pieces.pieces(message) });
       case "READ":
         return await this.#answers.add(this.#afterRepair(() => this.#pieces.read(message)));
+      case "BODIES":
+        // Waits for the answer, so that one connection reads for one request at a time.
+        return await this.#answers.add(await readSmallBodies(driver, message.hashes));
       case "PACK": {
         const bytes = await this.#receiving(() => connection.readBody(message.size));
         const keep = () => backend.siteChanges.keepPack(message, { bytes, refusalToWrite });
@@ -320,7 +325,10 @@ export class Session {
         }
         return await this.#answers.add(this.#shown(backend.feed.watch(message, files)));
       case "STATUS":
-        if (message.with === undefined || key !== undefined) return await this.#answers.add({ answer: files.status() });
+        if (key !== undefined) return await this.#answers.add({ answer: files.status() });
+        if (message.with === undefined) {
+          return await this.#answers.add({ answer: { ...files.status(), ...optional("verified", scrub.verified) } });
+        }
         return await this.#answers.add(answerOf(this.#options.health.answer(message.with)));
       case "FORGET":
         return await this.#answers.add({ answer: backend.forget(message.member) });

@@ -13,6 +13,7 @@ export function stoppingAnswer(message: Incoming): ClientAnswer | undefined {
     case "DELETE":
       return { type: message.type, item: message.item, ...stoppingRefusal };
     case "LIST":
+    case "BODIES":
     case "WATCH":
     case "FORGET":
     case "ROTATE":

@@ -1,0 +1,94 @@
+/**
+ * Marked files: those with a permission of their own, and those of a deploy of the whole ring. In a private folder, a deploy
+ * and `ring private` need only these few.
+ *
+ * Their names are in memory, as older releases cannot open a database with another index. The first request after a start
+ * reads all records once.
+ */
+import type { Activity } from "../../load/activity.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { isOwnFile } from "../../protocol/records/name.ts";
+import { deployDepthOf } from "../../protocol/records/origin.ts";
+import { type FileRecord, pageRecordsMax } from "../../ring/file_record.ts";
+import { SortedNames } from "../../storage/sorted_list.ts";
+import { compareName } from "../../storage/store_rules.ts";
+import { forEachInTurns, Turns } from "../../turn.ts";
+import type { Driver } from "../driver.ts";
+
+/** How many names are remembered. With more, a LIST has all files again. */
+const markedNamesMax = 100_000;
+
+/** How long one request waits for the first reading of all records, in milliseconds: less than the timeout of a client. */
+const waitMsMax = 4000;
+
+/** A page of a LIST. */
+interface PageQuery {
+  readonly prefix: string;
+  readonly after: string;
+  readonly limit: number;
+}
+
+/** Finds some of the files of one server, without reading the others. */
+export class MarkedFiles {
+  readonly #driver: Driver;
+  readonly #activity: Activity;
+  #names: SortedNames | undefined = new SortedNames();
+  #count = 0;
+  /** The name up to which the records have been read; `undefined` when all have. */
+  #readUpTo: string | undefined = "";
+  readonly #note = (record: Omit<FileRecord, "sha256">) => this.#noteRecord(record);
+
+  constructor(driver: Driver, activity: Activity) {
+    this.#driver = driver;
+    this.#activity = activity;
+  }
+
+  /** A page of the marked files; `undefined` if they are not known. */
+  async list({ prefix, after, limit }: PageQuery): Promise<readonly FileRecord[] | undefined> {
+    await this.#readAll();
+    if (this.#readUpTo !== undefined || this.#names === undefined) return undefined;
+    const files: FileRecord[] = [];
+    for (const name of this.#names.from(compareName(after, prefix) > 0 ? after : prefix)) {
+      if (!name.startsWith(prefix) || files.length === limit) break;
+      const record = this.#driver.read((store) => store.look(name));
+      if (record !== undefined && !record.deleted && name !== after) files.push(record);
+    }
+    return files;
+  }
+
+  /** A page of the files that have one of these contents. Of very many files with one content, it has only some. */
+  async listWith(contents: readonly string[], { prefix, after, limit }: PageQuery): Promise<readonly FileRecord[]> {
+    await this.#driver.writes.whenChangeApplied();
+    const files: FileRecord[] = [];
+    await forEachInTurns(
+      new Set(contents),
+      (sha256) => files.push(...this.#driver.read((store) => store.filesWith(sha256))),
+    );
+    return files.filter(({ name }) => name.startsWith(prefix) && compareName(name, after) > 0 && !isOwnFile(name))
+      .sort((a, b) => compareName(a.name, b.name)).slice(0, limit);
+  }
+
+  /** Goes on with the first reading of all records. Writes are noted from its beginning. */
+  async #readAll(): Promise<void> {
+    this.#activity.storeListeners.add(this.#note);
+    const [end, turns] = [performance.now() + waitMsMax, new Turns()];
+    while (this.#readUpTo !== undefined && this.#names !== undefined && performance.now() < end) {
+      const query = { after: this.#readUpTo, limit: pageRecordsMax, tombstones: true };
+      const page = this.#driver.read((store) => store.scan(query));
+      page.forEach(this.#note);
+      this.#readUpTo = page.at(-1)?.name;
+      await turns.share();
+    }
+  }
+
+  #noteRecord(record: Omit<FileRecord, "sha256">): void {
+    const [{ name }, names] = [record, this.#names];
+    if (names === undefined || isOwnFile(name) || factOf(record, "mounted")) return;
+    const isMarked = !record.deleted && (factOf(record, "acl") !== undefined || deployDepthOf(record) === 0);
+    if (isMarked === (names.from(name).next().value === name)) return;
+    if (isMarked) names.add(name);
+    else names.remove(name);
+    this.#count += isMarked ? 1 : -1;
+    if (this.#count > markedNamesMax) this.#names = undefined;
+  }
+}
