@@ -18,10 +18,15 @@ const commandPauseMs = 600_000;
 /** Writes without a command ID count as one command if the pauses between them are not longer, in milliseconds. */
 const unnamedPauseMs = 10_000;
 
+/** After so many writes of other commands in a row, no command is searched for before the time in its ID. */
+const unlistedMax = 256;
+
 /** Groups writes by their commands, for one page of the log. */
 export class CommandList {
   readonly list: LoggedCommand[] = [];
   readonly #max: number;
+  /** How many writes in a row were those of other commands. */
+  #unlisted = 0;
 
   constructor(max: number) {
     this.#max = max;
@@ -36,7 +41,9 @@ export class CommandList {
     const time = stampMillis(record.stamp);
     const index = this.list.findIndex((command) => command.id === id && (id !== "" || mayHaveWritten(command, time)));
     const known = this.list[index];
-    if (known === undefined && this.list.length >= this.#max) return false;
+    const isListed = known !== undefined || this.list.length < this.#max;
+    this.#unlisted = isListed ? 0 : this.#unlisted + 1;
+    if (!isListed) return false;
     const folder = folderWith(record.name, known === undefined ? record.name : known.folder ?? "");
     const isPicture = !record.deleted && record.contentType.startsWith("image/");
     const pictures = (known?.pictures ?? 0) + (isPicture ? 1 : 0);
@@ -57,7 +64,10 @@ export class CommandList {
 
   /** Whether one of the listed commands may have more writes at this time or earlier. */
   mayGoOn(time: number): boolean {
-    return this.list.some((command) => mayHaveWritten(command, time));
+    const trustsClocks = this.#unlisted > unlistedMax;
+    return this.list.some((command) =>
+      mayHaveWritten(command, time) && !(trustsClocks && command.id !== "" && time < commandTime(command.id))
+    );
   }
 }
 

@@ -184,8 +184,9 @@ export class Owner {
 export function testAsOwner(
   name: string,
   body: (owner: Owner) => Promise<void>,
-  { hasSecret = true, web = {}, server = {} }: {
+  { hasSecret = true, onDisk = false, web = {}, server = {} }: {
     readonly hasSecret?: boolean;
+    readonly onDisk?: boolean;
     readonly web?: Partial<ServerOptions["web"]>;
     readonly server?: Partial<ServerOptions>;
   } = {},
@@ -195,6 +196,7 @@ export function testAsOwner(
     const home = stack.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path, { recursive: true }));
     const secret = hasSecret ? new Secret(Secret.generate()) : undefined;
     await using ring = await Ring.start({
+      onDisk,
       server: { ...server, ...(secret && { secret }), web: { ip, port: 0, ...web } },
     });
     await body(new Owner(ring, home, secret));

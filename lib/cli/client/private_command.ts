@@ -79,7 +79,8 @@ export function runPublic(args: readonly string[]): Promise<ExitCode> {
   });
 }
 
-async function listPrivate(client: RingClient, context: ClientContext): Promise<RingResult> {
+/** Prints what is private. */
+export async function listPrivate(client: RingClient, context: ClientContext): Promise<RingResult> {
   const status = await client.status();
   if (status.site !== undefined) return listPublished(status, context);
   const folders = await listPrivateFolders(client);
@@ -88,7 +89,7 @@ async function listPrivate(client: RingClient, context: ClientContext): Promise<
   for (const place of status.published ?? []) {
     if (isFolderName(place) && !isInPrivate(place)) places.set(place, "public ");
   }
-  for await (const file of client.list()) {
+  for await (const file of client.list("", { marked: true })) {
     const acl = factOf(file, "acl");
     const isException = acl === "public-read" &&
       (isPublished(status, file.name) ? isInPrivate(file.name) : isPublishedAlone(status, file.name));

@@ -2,6 +2,7 @@
  * Says who can read what after a command. The command asks the server at its end, and prints the answer: it works out no
  * readers itself. To tell what has changed, it compares that with the server's answer from before.
  */
+import type { RingClient } from "../../client/client.ts";
 import { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -18,8 +19,11 @@ import { commonName } from "../places.ts";
 import { type Report, reportPrivate } from "../report.ts";
 import { countText, namesText, numberText } from "../words.ts";
 
-/** How many places are listed one by one. For more, the folder that contains them is listed. */
+/** How many places are listed one by one at a time. */
 const placesMax = 64;
+
+/** A request for one place takes about as long as so many files in a list. */
+const othersPerPlace = 8;
 
 /** How many opened files are printed. */
 const printedMax = 50;
@@ -75,16 +79,45 @@ interface Asking {
 }
 
 async function addListed(remote: Remote, { readers, places }: Asking): Promise<void> {
-  if (places.length === 0) return;
-  await remote.ask((client) =>
-    Promise.all(
-      fewPlaces(places).map(async (place) => {
-        for await (const { name } of client.list(place, { readers })) {
-          if (!readers.isKnown || !isWithin(name.normalize(), place)) break;
-        }
-      }),
-    )
+  if (places.length > 0) await remote.ask((client) => listPlaces(client, { readers, places: outermostOf(places) }));
+}
+
+/** Lists a few places one by one. For many, it lists the folder that contains them, unless that has mostly other files. */
+async function listPlaces(client: RingClient, { readers, places }: Asking): Promise<void> {
+  if (places.length <= placesMax) {
+    await Promise.all(places.map(async (place) => {
+      for await (const { name } of client.list(place, { readers })) {
+        if (!readers.isKnown || !isWithin(name.normalize(), place)) break;
+      }
+    }));
+    return;
+  }
+  const common = commonName(places);
+  const entries = Map.groupBy(places, (place) => place.slice(0, place.indexOf("/", common.length) + 1 || undefined));
+  // The list of the whole ring lacks the files of mounted folders.
+  if ((common !== "" || entries.size > placesMax) && await listUnlessOthers(client, common, { readers, places })) {
+    return;
+  }
+  const { few = [], many = [] } = Object.groupBy(
+    entries.values(),
+    (group) => group.length > placesMax ? "many" : "few",
   );
+  for (const places of many) await listPlaces(client, { readers, places });
+  const rest = few.flat();
+  for (let at = 0; at < rest.length && readers.isKnown; at += placesMax) {
+    await listPlaces(client, { readers, places: rest.slice(at, at + placesMax) });
+  }
+}
+
+/** Lists a folder. Gives up, and returns `false`, if it has too many files that are at none of the places. */
+async function listUnlessOthers(client: RingClient, folder: string, { readers, places }: Asking): Promise<boolean> {
+  const isWanted = testOf(places);
+  let others = 0;
+  for await (const { name } of client.list(folder, { readers })) {
+    if (!readers.isKnown) break;
+    if (!isWanted(name.normalize()) && ++others > othersPerPlace * places.length) return false;
+  }
+  return true;
 }
 
 /**
@@ -223,17 +256,11 @@ export function reportKeys(
   return { ...(links.length > 0 && { links }), ...(others.length > 0 && { keys: others }) };
 }
 
-/** At most {@linkcode placesMax} places that contain all of these. None is in another. */
-function fewPlaces(given: readonly string[]): readonly string[] {
+/** The places among these that are in no other one. */
+function outermostOf(given: readonly string[]): readonly string[] {
   const all = new Set(given.map((place) => place.normalize()));
   if (all.has("")) return [""];
-  const outermost = [...all].filter((place) =>
-    !foldersAbove(place).some((folder) => folder !== place && all.has(folder))
-  );
-  if (outermost.length <= placesMax) return outermost;
-  const common = commonName(outermost);
-  const entries = new Set(outermost.map((place) => place.slice(0, place.indexOf("/", common.length) + 1 || undefined)));
-  return entries.size <= placesMax ? [...entries] : [common];
+  return [...all].filter((place) => !foldersAbove(place).some((folder) => folder !== place && all.has(folder)));
 }
 
 /** Returns a test for names: whether one is at any of these places. */

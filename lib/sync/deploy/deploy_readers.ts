@@ -17,8 +17,9 @@ import { findMissing, type SyncPlan } from "../plan.ts";
 import type { Report } from "../report.ts";
 import { factsChangeOf, isUpload, type Step } from "../send/step.ts";
 import { countText, namesText } from "../words.ts";
+import { listWithContents } from "./deploy_list.ts";
 import { findLosingPassword } from "./removed_passwords.ts";
-import { findRenamed } from "./renamed_files.ts";
+import { type AddedFile, findRenamed } from "./renamed_files.ts";
 
 /** A deploy that is planned. */
 interface PlannedDeploy {
@@ -26,8 +27,10 @@ interface PlannedDeploy {
   readonly found: Pick<LocalFiles, "files" | "places">;
   /** The files that it spares (`spared_files.ts`). */
   readonly spared: readonly FileRecord[];
-  /** All files of the ring in its folder, and their readers. */
+  /** The files of the ring in its folder, and their readers. */
   readonly listed: readonly FileRecord[];
+  /** Whether no private files were skipped (`deploy_list.ts`). */
+  readonly isWhole: boolean;
   readonly before: ReaderMap;
   readonly privacy: Privacy;
   /** Whether it can change the record of a file without an upload, at the same moment as its files. */
@@ -53,7 +56,7 @@ export interface DeployReaders {
  */
 export async function planReaders(
   remote: Remote,
-  { plan: { steps, deleted }, found, spared, listed, before, privacy, canRewrite }: PlannedDeploy,
+  { plan: { steps, deleted }, found, spared, listed, isWhole, before, privacy, canRewrite }: PlannedDeploy,
 ): Promise<DeployReaders> {
   const opened = new Set(await findLosingPassword(remote, steps));
   // In a ring with a site folder, a password protects an address, and no file is private by itself.
@@ -73,7 +76,8 @@ export async function planReaders(
     size: file.size,
     hash: () => hashOf(file),
   }));
-  const formerNames = await findRenamed({ added, deleted, spared, before });
+  const skipped = isWhole ? [] : await findSkipped(remote, { added, listed, before });
+  const formerNames = await findRenamed({ added, deleted, spared: [...spared, ...skipped], before });
   const renamed = await findPublishing(remote, { formerNames, found });
   const places = [...uploads, ...closed].map(({ name }) => name);
   const ruled = ruledFolders(steps);
@@ -85,6 +89,19 @@ export async function planReaders(
     renamed,
     question: { before, places, formerNames, ruled },
   };
+}
+
+/** The files that the list has skipped, and that have the content of an added file. */
+async function findSkipped(
+  remote: Remote,
+  { added, listed, before }: Pick<PlannedDeploy, "listed" | "before"> & { readonly added: readonly AddedFile[] },
+): Promise<readonly FileRecord[]> {
+  const hashes: string[] = [];
+  for (const { size, hash } of added) if (size > 0) hashes.push(...[await hash() ?? []].flat());
+  if (hashes.length === 0) return [];
+  const names = new Set(listed.map(({ name }) => name));
+  const found = await remote.ask((client) => listWithContents(client, { hashes, readers: before }));
+  return found.filter(({ name }) => !names.has(name));
 }
 
 /** The renamed files that nothing closes at their new place: no rule of the ring, and none that is uploaded with them. */

@@ -31,7 +31,7 @@ export interface DeployedFolder {
   /** Empty for all files, or with a slash at its end. */
   readonly prefix: string;
   readonly privacy: Privacy;
-  /** All its files. */
+  /** Its files (`deploy_list.ts`). */
   readonly listed: readonly FileRecord[];
   /** The result of {@linkcode listMarkers}. */
   readonly markers: readonly FileRecord[];
@@ -108,7 +108,7 @@ function madePlaces({ listed, markers }: DeployedFolder): readonly string[] {
 }
 
 /** The places that a file claims: itself, or folders above it. */
-function placesClaimedBy(record: FileRecord): readonly string[] {
+export function placesClaimedBy(record: FileRecord): readonly string[] {
   const { name } = record;
   const repository = repositoryOf(name);
   if (repository !== undefined) return repository === "" ? repositoryParts : [repository];
@@ -138,10 +138,12 @@ export function planRemembering(
 /** Says how many files were spared, and names the public ones; with `isVerbose` all. Returns their names for `--json`. */
 export function reportSpared(
   report: Report,
-  { spared, readers, isVerbose }: {
+  { spared, readers, isVerbose, isWhole }: {
     readonly spared: readonly FileRecord[];
     readonly readers: ReaderMap;
     readonly isVerbose: boolean;
+    /** Whether `spared` has all of them. */
+    readonly isWhole: boolean;
   },
 ): { readonly kept?: readonly string[] } {
   if (spared.length === 0) return {};
@@ -155,7 +157,9 @@ export function reportSpared(
   const open = [...others, ...deployed].map(({ name }) => name);
   const verb = open.length === 1 ? "is" : "are";
   report.remarkOnce(
-    `Kept ${countText(kept.length, ["file that is", "files that are"])} no part of this deploy` +
+    `Kept ${isWhole ? "" : "at least "}${
+      countText(kept.length, ["file that is", "files that are"])
+    } no part of this deploy` +
       (isVerbose ? "" : "; --verbose lists them") +
       (open.length > 0 && readers.isKnown ? `. ${numberText(open.length)} ${verb} public${namesText(open)}` : ""),
   );

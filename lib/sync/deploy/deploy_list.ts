@@ -1,0 +1,104 @@
+/**
+ * Lists the ring for a deploy. In a ring without a site folder, a small site may lie beside very many private files. If the
+ * local folder lacks their folder, the deploy spares all of them but its own (`spared_files.ts`). So of such a folder it
+ * lists only:
+ *
+ * - the first files;
+ * - its own files, and those that are public by their own permission;
+ * - the files whose content it is about to add under another name (`renamed_files.ts`).
+ */
+import type { RingClient } from "../../client/client.ts";
+import { collectFiles } from "../../client/files_limit.ts";
+import type { ReaderMap } from "../../client/reader_map.ts";
+import { endOf } from "../../files/folder.ts";
+import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { foldersAbove } from "../../protocol/records/name.ts";
+import { type FileRecord, pageRecordsMax } from "../../ring/file_record.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
+import { listPrivateFolders } from "../public_places.ts";
+import { placesClaimedBy } from "./spared_files.ts";
+
+/** How many files of a private folder are listed before the rest is skipped. */
+const listedFilesMin = 100;
+
+/** The options of {@linkcode listForDeploy}. */
+interface DeployListing {
+  readonly status: StatusAnswer;
+  /** The local files. */
+  readonly files: readonly { readonly name: string }[];
+  /** Whether the deploy needs all files of the ring. */
+  readonly needsAll: boolean;
+  /** As for {@linkcode RingClient.list}. */
+  readonly lost: Set<string>;
+  readonly readers: ReaderMap;
+}
+
+/** Lists the files of a deploy's folder. `isWhole` is false if it has skipped some. */
+export async function listForDeploy(
+  client: RingClient,
+  prefix: string,
+  { status, files, needsAll, lost, readers }: DeployListing,
+): Promise<{ readonly listed: readonly FileRecord[]; readonly isWhole: boolean }> {
+  const maySkip = prefix === "" && !needsAll && status.listsMarked === true;
+  const findSkipped = maySkip ? skipRule(await listPrivateFolders(client), { status, files }) : undefined;
+  let isWhole = true;
+  async function* list(): AsyncGenerator<FileRecord, void, void> {
+    for (let next: string | undefined = ""; next !== undefined;) {
+      const records: AsyncIterable<FileRecord> = client.list(prefix, { after: next, lost, readers });
+      next = undefined;
+      for await (const record of records) {
+        yield record;
+        const folder = findSkipped?.(record);
+        if (folder === undefined) continue;
+        isWhole = false;
+        next = endOf(folder);
+        for await (const marked of client.list(folder, { after: record.name, marked: true, readers })) {
+          if (!marked.name.startsWith(next)) yield marked;
+        }
+        break;
+      }
+    }
+  }
+  const listed = await collectFiles(list());
+  return { listed, isWhole };
+}
+
+/** Returns a function that gets each listed record. It returns a folder if the rest of that can be skipped. */
+function skipRule(
+  privateFolders: ReadonlySet<string>,
+  { status, files }: Pick<DeployListing, "status" | "files">,
+): (record: FileRecord) => string | undefined {
+  // Ignores capitals, as the search for renamed files does.
+  const local = new Set(files.values().flatMap(({ name }) => foldersAbove(name.normalize().toLowerCase())));
+  const isSkipped = (folder: string) => {
+    const isClosed = [...foldersAbove(folder), folder].some((place) => privateFolders.has(place)) ||
+      (!isPublished(status, folder) && !status.published?.some((place) => place.startsWith(folder)));
+    return isClosed && !local.has(folder.toLowerCase());
+  };
+  let [current, count] = ["", 0];
+  return (record) => {
+    const folders = foldersAbove(record.name);
+    const [top = ""] = folders;
+    // A skipped file must not be the only one that claims the folders above it.
+    const isClaimed = status.isPrivate || privateFolders.has(top.normalize()) || placesClaimedBy(record).includes(top);
+    const folder = isClaimed ? folders.find((folder) => isSkipped(folder.normalize())) : undefined;
+    if (folder === undefined) return undefined;
+    [current, count] = [folder, folder === current ? count + 1 : 1];
+    return count === listedFilesMin ? folder : undefined;
+  };
+}
+
+/** Lists the files of the ring that have one of these contents, and adds their readers. */
+export async function listWithContents(
+  client: RingClient,
+  { hashes, readers }: { readonly hashes: readonly string[]; readonly readers: ReaderMap },
+): Promise<readonly FileRecord[]> {
+  const found: FileRecord[] = [];
+  for (let at = 0; at < hashes.length; at += pageRecordsMax) {
+    const contents = hashes.slice(at, at + pageRecordsMax);
+    for await (const record of client.list("", { contents, readers })) {
+      if (contents.includes(record.sha256)) found.push(record);
+    }
+  }
+  return found;
+}

@@ -1,0 +1,89 @@
+/** A deploy that skips most files of a large private folder does the same as one that lists them all. */
+import { assertEquals, assertMatch } from "@std/assert";
+import { withFacts } from "../../../lib/protocol/records/facts.ts";
+import { ServerBackend } from "../../../lib/server/backend.ts";
+import { fillFolder } from "../../cli/many_files.ts";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { replaceMethod } from "../../server/double.ts";
+
+/** Makes a private folder, in which all names that begin with a letter are after the first page. */
+async function fillPrivate(owner: Owner, folder = "box/"): Promise<void> {
+  await owner.mark(folder);
+  await fillFolder(owner, folder, { count: 300 });
+  owner.save({ "site/index.html": "1" });
+}
+
+async function namesWithLetters(owner: Owner): Promise<readonly string[]> {
+  return (await owner.names()).filter((name) => !/\d\.txt$/.test(name));
+}
+
+for (const isOlder of [false, true]) {
+  testAsOwner(
+    `a deploy deletes its files in a large private folder${isOlder ? " of an older server" : ""}`,
+    async (owner) => {
+      using _ = replaceMethod(ServerBackend.prototype, "status", (status) =>
+        function (this: ServerBackend) {
+          const { listsMarked, ...older } = status.call(this);
+          return isOlder || !listsMarked ? older : { ...older, listsMarked };
+        });
+      await fillPrivate(owner);
+      // The server finds the first file among its records, and notes the second one when it is written.
+      for (const name of ["first.html", "second.html"]) {
+        owner.save({ [`site/box/${name}`]: name, "site/later.html": "1" });
+        await owner.run("sync ~/site/");
+        owner.save({ "site/box": undefined, "site/later.html": undefined });
+        const { json, output } = await owner.run("sync ~/site/ --yes");
+        assertEquals((json.deleted as string[]).toSorted(), [`box/${name}`, "later.html"]);
+        assertMatch(output, isOlder ? /^Kept 300 files/m : /^Kept at least 100 files/m);
+      }
+      assertEquals((await owner.names()).length, 301);
+    },
+  );
+}
+
+testAsOwner(
+  "a deploy names the public files of a large private folder, and all with --verbose or --json",
+  async (owner) => {
+    await fillPrivate(owner);
+    await owner.send({ method: "PUT", target: "/box/open.txt", body: "open" });
+    await owner.set("public box/open.txt");
+    assertMatch((await owner.run("sync ~/site/")).output, /1 is public: "box\/open.txt"/);
+    for (const flag of ["--verbose", "--json"]) {
+      assertEquals(((await owner.run(`sync ~/site/ ${flag}`)).json.kept as string[]).length, 301);
+    }
+    await owner.run("sync ~/site/ --delete-private --yes");
+    assertEquals(await owner.names(), ["index.html"]);
+  },
+);
+
+testAsOwner("a deploy warns before it publishes the content of a skipped private file", async (owner) => {
+  await fillPrivate(owner);
+  await owner.send({ method: "PUT", target: "/box/tax.txt", body: "taxes" });
+  owner.save({ "site/copy.txt": "taxes" });
+  const { output } = await owner.run("sync ~/site/ --dry-run");
+  assertMatch(output, /This would publish 1 file .*box\/tax.txt → copy.txt/);
+});
+
+testAsOwner("a deploy says which files of a large private folder a new password opens", async (owner) => {
+  await fillPrivate(owner);
+  owner.save({ "site/_headers": "/box/*\n  Basic-Auth: ada:wonder\n" });
+  assertMatch((await owner.run("sync ~/site/")).output, /A password in _headers opens 300 files/);
+});
+
+testAsOwner("a file of a mirror deep in a large private folder still claims the folder above", async (owner) => {
+  await fillPrivate(owner, "home/box/");
+  await fillFolder(owner, "home/box/mirrored/", { count: 1, more: withFacts(undefined, { putBy: "mirror" }) });
+  await owner.send({ method: "PUT", target: "/home/plain.html", body: "plain" });
+  await owner.run("sync ~/site/");
+  assertEquals(await namesWithLetters(owner), ["home/plain.html", "index.html"]);
+});
+
+testAsOwner("in a private ring, a deploy skips a large folder, and deletes its own file there", async (owner) => {
+  await owner.set("private /");
+  await fillFolder(owner, "box/", { count: 300 });
+  owner.save({ "site/index.html": "1", "site/box/own.html": "2" });
+  await owner.run("sync ~/site/");
+  owner.save({ "site/box": undefined });
+  assertMatch((await owner.run("sync ~/site/")).output, /^Kept at least 100 files/m);
+  assertEquals(await namesWithLetters(owner), ["index.html"]);
+});
