@@ -19,16 +19,18 @@ export interface Report {
   progress(label: string, totals: ProgressTotals): Progress;
 }
 
-/** The size of a transfer; by default, it has one file. */
+/** The size of a transfer; by default, it has one file. Work on files that transfers nothing has 0 bytes. */
 export interface ProgressTotals {
   readonly totalBytes: number;
   readonly totalFiles?: number;
+  /** For work that cannot be counted: how long it is expected to take, in milliseconds. `add(0)` updates the bar. */
+  readonly expectedMs?: number;
 }
 
 /** The progress of a transfer. */
 export interface Progress {
-  /** Counts transferred bytes. */
-  add(bytes: number): void;
+  /** Counts transferred bytes, and finished files. */
+  add(bytes: number, files?: number): void;
   /** Counts a finished file. */
   addFile(): void;
   /** Removes it from the screen. */

@@ -172,14 +172,17 @@ export class ClientContext extends Remote implements Report {
     return describeFailure(error).message;
   }
 
+  /** Whether the user sees progress bars. */
+  get showsProgress(): boolean {
+    return !this.#options.verbose && !this.#options.quiet && Deno.stderr.isTerminal();
+  }
+
   /** Starts a progress bar; `hidden` if the terminal already shows something else. */
   progress(
     label: string,
-    { totalBytes, totalFiles = 1, hidden = false }: ProgressTotals & { readonly hidden?: boolean },
+    { hidden = false, ...totals }: ProgressTotals & { readonly hidden?: boolean },
   ): Progress {
-    const { verbose, quiet } = this.#options;
-    const enabled = !verbose && !quiet && !hidden;
-    this.#progress = new ProgressBar({ label, totalBytes, totalFiles }, { enabled });
+    this.#progress = new ProgressBar({ label, ...totals }, { enabled: this.showsProgress && !hidden });
     return this.#progress;
   }
 }

@@ -1,5 +1,5 @@
 /** The progress bar for transfers that take more than a second. It is shown on stderr, if that is a terminal. */
-import type { Progress } from "../../sync/report.ts";
+import type { Progress, ProgressTotals } from "../../sync/report.ts";
 import { numberText, sizeText } from "../../sync/words.ts";
 
 /** How long a transfer runs before the bar appears, in milliseconds. */
@@ -7,6 +7,9 @@ const showAfterMs = 1000;
 
 /** The shortest time between two updates, in milliseconds. */
 const redrawMs = 100;
+
+/** For the share that is done, and the time left, each file counts as so many more bytes: small files take time, too. */
+const fileBytes = 16 * 1024;
 
 /** The width of the bar, and of a terminal that does not report its width. */
 const barColumns = { min: 8, max: 30 };
@@ -30,22 +33,43 @@ export interface ProgressState {
  */
 export function renderProgress(state: ProgressState, columns: number): string {
   const { label, doneBytes, totalBytes, elapsedMs, files } = state;
-  const share = totalBytes === 0 ? 1 : Math.min(1, doneBytes / totalBytes);
+  const [done, total] = [doneBytes + fileBytes * (files?.done ?? 0), totalBytes + fileBytes * (files?.total ?? 0)];
+  const share = total === 0 ? 1 : Math.min(1, done / total);
   const bytesPerMs = elapsedMs > 0 ? doneBytes / elapsedMs : 0;
   const percent = `${Math.floor(share * 100)}%`.padStart(4);
   const facts = [
     percent,
     ...files === undefined ? [] : [`${numberText(files.done)} of ${numberText(files.total)} files`],
-    `${sizeText(doneBytes)} of ${sizeText(totalBytes)}`,
+    ...totalBytes === 0 && files !== undefined ? [] : [`${sizeText(doneBytes)} of ${sizeText(totalBytes)}`],
+    ...bytesPerMs > 0 ? [`${sizeText(Math.round(bytesPerMs * 1000))}/s`] : [],
   ];
-  if (bytesPerMs > 0) {
-    facts.push(`${sizeText(Math.round(bytesPerMs * 1000))}/s`);
-    facts.push(`${clockText((totalBytes - doneBytes) / bytesPerMs)} left`);
-  }
-  const text = facts.join("  ");
+  const left = done > 0 && elapsedMs > 0 ? [`${clockText(elapsedMs * (total - done) / done)} left`] : [];
+  const join = () => [...facts, ...left].join("  ");
+  // The time left matters more than the rate and the bytes.
+  while (facts.length > 1 && label.length + 1 + join().length > columns) facts.pop();
+  const text = join();
   const room = columns - label.length - text.length - 4;
   if (room < barColumns.min) return `${label} ${text}`.slice(0, columns);
   return `${label} ${bar(share, Math.min(room, barColumns.max))} ${text}`;
+}
+
+/**
+ * Formats the progress of work that reports none, from the time that it is expected to take.
+ *
+ * @example `undo [=============>              ]  about 0:12 left`
+ */
+export function renderEstimate(
+  { label, expectedMs, elapsedMs }: Pick<ProgressState, "label" | "elapsedMs"> & { readonly expectedMs: number },
+  columns: number,
+): string {
+  const isLate = elapsedMs >= expectedMs;
+  const text = isLate
+    ? `${clockText(elapsedMs)} so far, longer than expected`
+    : `about ${clockText(expectedMs - elapsedMs)} left`;
+  return (isLate ? `${label} ${text}` : `${label} ${bar(elapsedMs / expectedMs, barColumns.max)}  ${text}`).slice(
+    0,
+    columns,
+  );
 }
 
 /** Formats milliseconds as `m:ss`, or as `h:mm:ss` from an hour on. */
@@ -58,7 +82,7 @@ export function clockText(milliseconds: number): string {
 
 /** The progress bar of one transfer, or of several files together. */
 export class ProgressBar implements Progress {
-  readonly #state: { label: string; totalBytes: number };
+  readonly #state: { label: string; totalBytes: number; expectedMs?: number };
   readonly #files: { done: number; total: number };
   readonly #enabled: boolean;
   readonly #begun = performance.now();
@@ -66,14 +90,14 @@ export class ProgressBar implements Progress {
   #drawnAt = 0;
   #drawn = false;
 
-  /** @param enabled Whether the user wants a progress bar. */
+  /** @param enabled Whether the user wants a progress bar, and stderr is a terminal. */
   constructor(
-    { totalFiles = 1, ...state }: { label: string; totalBytes: number; totalFiles?: number },
+    { totalFiles = 1, ...state }: ProgressTotals & { label: string },
     { enabled }: { enabled: boolean },
   ) {
     this.#state = state;
     this.#files = { done: 0, total: totalFiles };
-    this.#enabled = enabled && Deno.stderr.isTerminal();
+    this.#enabled = enabled;
   }
 
   /** Whether the bar is shown instead of a line for each of several files. */
@@ -81,24 +105,24 @@ export class ProgressBar implements Progress {
     return this.#enabled && this.#files.total > 1;
   }
 
-  /** Counts a finished file. */
+  /** Counts a finished file, and updates the bar. */
   addFile(): void {
-    this.#files.done++;
+    this.add(0, 1);
   }
 
-  /** Counts transferred bytes, and updates the bar. */
-  add(bytes: number): void {
+  /** Counts transferred bytes and finished files, and updates the bar. */
+  add(bytes: number, files = 0): void {
+    this.#files.done += files;
     this.#doneBytes += bytes;
     const now = performance.now();
     if (!this.#enabled || now - this.#begun < showAfterMs || now - this.#drawnAt < redrawMs) return;
     this.#drawnAt = now;
     const elapsedMs = now - this.#begun;
-    const line = renderProgress({
-      ...this.#state,
-      doneBytes: this.#doneBytes,
-      elapsedMs,
-      ...(this.#files.total > 1 && { files: this.#files }),
-    }, terminalColumns() - 1);
+    const { expectedMs, ...state } = { ...this.#state, doneBytes: this.#doneBytes, elapsedMs };
+    const columns = terminalColumns() - 1;
+    const line = expectedMs === undefined
+      ? renderProgress({ ...state, ...(this.#files.total > 1 && { files: this.#files }) }, columns)
+      : renderEstimate({ ...state, expectedMs }, columns);
     this.#write(`\r${line}\x1b[K`);
     this.#drawn = true;
   }

@@ -7,7 +7,8 @@ import { emptyMirrorList, type ListedMirror } from "../../protocol/own_files/mir
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
 import { nameMirror } from "../../reports/mirrors.ts";
-import type { PlannedStep } from "../../ring/request.ts";
+import { pageRecordsMax } from "../../ring/file_record.ts";
+import type { PlanAnswer, PlannedStep } from "../../ring/request.ts";
 import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
@@ -24,14 +25,18 @@ import { confirmDeletion, lacksRoom } from "./delete.ts";
 import { describeCommand, findCommand, resolveTime } from "./history.ts";
 import { showPlace } from "./place.ts";
 import { Tally } from "./tally.ts";
+import { PlanProgress, showUndoEstimate } from "./undo_progress.ts";
 
 /** Takes back a command. */
 export async function undoCommand(
   context: ClientContext,
   { id, dryRun, yes }: ClientAction & { type: "undo" },
 ): Promise<Outcome> {
+  const began = performance.now();
   const { steps, command = id, undone } = await context.askPast(async (client) => {
-    const plan = await readPlan(client, { undo: id });
+    using progress = new PlanProgress(context, client);
+    const onPage = context.showsProgress ? (page: PlanAnswer) => progress.handlePage(page) : undefined;
+    const plan = await readPlan(client, { undo: id, onPage });
     return { ...plan, undone: plan.undone ?? await findCommand(client, plan.command ?? id) };
   });
   if (undone !== undefined) {
@@ -43,11 +48,14 @@ export async function undoCommand(
     context.print(`takes back ${command}, ${when}: ${describeCommand(undone)}`);
   }
   const json = { command: "undo", id: command };
+  const planMs = performance.now() - began;
   if (dryRun) return printSteps(context, { steps, json });
   // If the user repeats `ring undo` too often, it would take back the first upload, and so delete the whole site.
   if (id === "" && !yes) await assertSiteStays(context, steps);
   // The server parses this text to find out which command was undone.
   context.beginCommand(`undo ${command}`);
+  // A smaller plan is quick, even if the connection was slow.
+  using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs) : undefined;
   return await carryOut(context, { steps, json });
 }
 

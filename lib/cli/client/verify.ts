@@ -10,7 +10,8 @@ import {
 } from "../../client/verification.ts";
 import { reachableAddresses } from "../../protocol/wire/entrances.ts";
 import type { Member } from "../../ring/membership/member.ts";
-import type { DamagedVersions } from "../../ring/request.ts";
+import type { DamagedVersions, StatusAnswer } from "../../ring/request.ts";
+import type { Progress, Report } from "../../sync/report.ts";
 import { countText, namesText, numberText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import { failureJson } from "../failure.ts";
@@ -48,7 +49,11 @@ async function verifyAll(
   context: ClientContext,
   { members, options }: { members: readonly Member[]; options: ConnectOptions },
 ): Promise<Verdict[]> {
-  const pending = members.map((member) => verifyMember(member, options));
+  using progress = new VerifyProgress(context);
+  const onStatus = (status: StatusAnswer) => progress.handleStatus(status);
+  const pending = members.map((member) =>
+    verifyMember(member, { ...options, onStatus }).finally(() => progress.handleEnd(member))
+  );
   // Avoids an unhandled rejection of a promise that is awaited later.
   for (const verdict of pending) verdict.catch(() => {});
   const width = widthOf(members.map(({ address }) => address));
@@ -59,6 +64,36 @@ async function verifyAll(
     context.print(`${verdict.member.address.padEnd(width)}   ${verdictText(verdict)}`);
   }
   return verdicts;
+}
+
+/** Shows the progress of the slowest server. Servers of older releases do not report theirs. */
+export class VerifyProgress implements Disposable {
+  readonly #report: Pick<Report, "progress">;
+  /** The progress of each server that is still checking. */
+  readonly #verified = new Map<string, NonNullable<StatusAnswer["verified"]>>();
+  #shown = { files: 0, bytes: 0 };
+  #bar: Progress | undefined;
+
+  constructor(report: Pick<Report, "progress">) {
+    this.#report = report;
+  }
+
+  handleStatus({ id, verified, files: totalFiles, bytes: totalBytes }: StatusAnswer): void {
+    if (verified === undefined) return;
+    this.#verified.set(id, verified);
+    const slowest = this.#verified.values().reduce((one, other) => other.files < one.files ? other : one);
+    this.#bar ??= this.#report.progress("verify", { totalFiles, totalBytes });
+    this.#bar.add(slowest.bytes - this.#shown.bytes, slowest.files - this.#shown.files);
+    this.#shown = slowest;
+  }
+
+  handleEnd({ id }: Pick<Member, "id">): void {
+    this.#verified.delete(id);
+  }
+
+  [Symbol.dispose](): void {
+    this.#bar?.clear();
+  }
 }
 
 /** The result for one server, as it is printed after its address. */

@@ -1,6 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
-import { clockText, renderProgress } from "../../../lib/cli/client/progress.ts";
+import { clockText, ProgressBar, renderEstimate, renderProgress } from "../../../lib/cli/client/progress.ts";
 import fc from "../../property.ts";
+import { replaceMethod } from "../../server/double.ts";
 
 const half = { label: "get", doneBytes: 50_000_000, totalBytes: 100_000_000, elapsedMs: 5000 };
 
@@ -28,7 +29,19 @@ for (
       "how many files, if there are several",
       { ...half, files: { done: 12, total: 3000 } },
       100,
-      "get [==============>             ]  50%  12 of 3,000 files  50 MB of 100 MB  10 MB/s  0:05 left",
+      "get [=========>                  ]  33%  12 of 3,000 files  50 MB of 100 MB  10 MB/s  0:10 left",
+    ],
+    [
+      "only files, if no bytes move",
+      { label: "plan", doneBytes: 0, totalBytes: 0, elapsedMs: 5000, files: { done: 1000, total: 4000 } },
+      80,
+      "plan [=======>                    ]  25%  1,000 of 4,000 files  0:15 left",
+    ],
+    [
+      "the time left rather than the rate",
+      { ...half, files: { done: 100_000, total: 200_000 } },
+      65,
+      "get  50%  100,000 of 200,000 files  50 MB of 100 MB  0:05 left",
     ],
     ["no bar where there is no room", half, 50, "get  50%  50 MB of 100 MB  10 MB/s  0:05 left"],
     ["as much as fits", half, 10, "get  50%  "],
@@ -36,6 +49,34 @@ for (
 ) {
   Deno.test(`renderProgress() shows ${name}`, () => {
     assertEquals(renderProgress(state, columns), line);
+  });
+}
+
+Deno.test("renderEstimate() counts down, and says when the estimate was too short", () => {
+  const lines = [5000, 25_000].map((elapsedMs) => renderEstimate({ label: "undo", expectedMs: 20_000, elapsedMs }, 80));
+  assertEquals(lines, [
+    "undo [=======>                    ]  about 0:15 left",
+    "undo 0:25 so far, longer than expected",
+  ]);
+});
+
+for (const enabled of [true, false]) {
+  Deno.test(`a bar that is ${enabled ? "enabled appears after a second" : "not enabled writes nothing"}`, () => {
+    let now = 0;
+    const written: string[] = [];
+    using _now = replaceMethod(performance, "now", () => () => now);
+    using _write = replaceMethod(
+      Deno.stderr,
+      "writeSync",
+      () => (bytes) => written.push(new TextDecoder().decode(bytes)),
+    );
+    const bar = new ProgressBar({ label: "save", totalBytes: 0, totalFiles: 4 }, { enabled });
+    bar.addFile();
+    now = 2000;
+    bar.addFile();
+    bar.clear();
+    const texts = written.map((text) => /\d of .* left/.exec(text)?.[0] ?? text);
+    assertEquals(texts, enabled ? ["2 of 4 files  0:02 left", "\r\x1b[K"] : []);
   });
 }
 
