@@ -6,6 +6,7 @@
  * 3. If the connection ends, it connects again, perhaps to another server, and goes on with the same file.
  * 4. Of a large file, it gets only the pieces that this machine lacks (`receive_pieces.ts`).
  */
+import { existsSync } from "node:fs";
 import type { Download, GetOptions, RingClient } from "../client/client.ts";
 import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
@@ -17,8 +18,12 @@ import { type Bases, contentOf, prepareBases } from "./receive_pieces.ts";
 import { counted, noProgress, type Progress } from "./report.ts";
 import { bytesOf } from "./ring_files.ts";
 
-/** How many files are requested before the first of them has been received. */
-const pipelinedMax = 16;
+/**
+ * How many files are requested before the first of them has been received, and how few before the next ones are. Requests
+ * that are sent together wake up the server only once.
+ */
+const pipelinedMax = 96;
+const pipelinedMin = 16;
 
 /**
  * How many connections in a row may end without delivering a file. After the second, the current file fails, as it may be
@@ -125,7 +130,8 @@ export async function* receive<File>(
           yield { type: "failed", file, error };
           if (client.closed) break;
         } finally {
-          if (path !== undefined) removeIfExists(path);
+          // Most files are gone by now, and an exception for each would take longer.
+          if (path !== undefined && existsSync(path)) removeIfExists(path);
         }
       }
     } finally {
@@ -155,7 +161,7 @@ export function* pipelined<File>(
     // Avoids an unhandled rejection before the caller awaits it.
     download.catch(() => {});
     requested.push({ file, download });
-    if (requested.length === pipelinedMax) yield* requested.splice(0, 1);
+    if (requested.length === pipelinedMax) yield* requested.splice(0, pipelinedMax - pipelinedMin);
   }
   yield* requested;
 }

@@ -22,10 +22,15 @@ export function assertSyncUnsupported(error: unknown): void {
   if (!isSystemError(error, "noSync")) throw error;
 }
 
-/** Makes a file, or the entries of a folder, durable, if the disk can do that. */
-export async function syncPath(path: string): Promise<void> {
+/** Makes a file, or the entries of a folder, durable, if the disk can do that. With `mayBlock`, opens it at once. */
+export async function syncPath(
+  path: string,
+  { mayBlock = false }: { readonly mayBlock?: boolean } = {},
+): Promise<void> {
   try {
-    using file = await Deno.open(path, { read: true, write: system.syncNeedsWrite });
+    const options = { read: true, write: system.syncNeedsWrite };
+    // For thousands of files, opening them in another thread doubles the CPU time.
+    using file = mayBlock ? Deno.openSync(path, options) : await Deno.open(path, options);
     await file.sync();
   } catch (error) {
     assertSyncUnsupported(error);

@@ -12,6 +12,7 @@
  * Not in a backup: files in buckets, keys, mounts, locks, previews, and older versions.
  */
 import { hash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -34,6 +35,7 @@ import { exists, removeIfExists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { isDrasticDeletion } from "../plan.ts";
 import { currentVersion, receive } from "../receive.ts";
+import { receiveSmall } from "../receive_small.ts";
 import type { Progress, Report } from "../report.ts";
 import { findRecord } from "../ring_files.ts";
 import { countText, numberText, shellWord, sizeText } from "../words.ts";
@@ -375,10 +377,17 @@ class Backup {
   async #compare(files: readonly BackedFile[], before: readonly BackedFile[]): Promise<readonly BackedFile[]> {
     const known = new Map(before.map((file) => [file.path, file]));
     const wanted: BackedFile[] = [];
-    for (const file of files) {
-      const found = await this.#find(file, known.get(file.path));
-      this.#files.set(file.name, found ?? { ...file, isPending: true });
-      if (found === undefined) wanted.push(file);
+    // After an interrupted backup, this reads all files.
+    const progress = this.#context.progress("compare", { totalBytes: 0, totalFiles: files.length });
+    try {
+      for (const file of files) {
+        const found = await this.#find(file, known.get(file.path));
+        this.#files.set(file.name, found ?? { ...file, isPending: true });
+        if (found === undefined) wanted.push(file);
+        progress.addFile();
+      }
+    } finally {
+      progress.clear();
     }
     return wanted;
   }
@@ -391,7 +400,8 @@ class Backup {
       return isSame ? { ...file, ...optional("text", known.text) } : undefined;
     }
     const path = join(this.#folder, file.path);
-    const info = statOf(path);
+    // Most new files are missing, and an exception for each would take longer.
+    const info = known !== undefined || existsSync(path) ? statOf(path) : undefined;
     if (info?.isFile !== true || info.size !== file.size) return undefined;
     const isKnown = known !== undefined && !known.isPending && hasDate(info, known.modified);
     const sha256 = isKnown ? known.sha256 : await hashFile(path, info.size);
@@ -411,7 +421,7 @@ class Backup {
   #place(part: string, { path, modified }: BackedFile): void {
     const place = join(this.#folder, path);
     Deno.utimeSync(part, new Date(), new Date(modified));
-    Deno.mkdirSync(dirname(place), { recursive: true });
+    if (!existsSync(dirname(place))) Deno.mkdirSync(dirname(place), { recursive: true });
     Deno.renameSync(part, place);
     this.#unsynced.add(path);
   }
@@ -421,7 +431,9 @@ class Backup {
     const totalBytes = wanted.reduce((sum, { size }) => sum + size, 0);
     const progress = this.#context.progress("get", { totalBytes, totalFiles: wanted.length });
     try {
-      for (let [files, rounds] = [wanted, 1]; files.length > 0; rounds++) {
+      await this.#receiveSmall(wanted.filter(({ text }) => text === undefined), progress);
+      const rest: readonly BackedFile[] = wanted.filter(({ name }) => this.#files.get(name)?.isPending);
+      for (let [files, rounds] = [rest, 1]; files.length > 0; rounds++) {
         const changed = await this.#receive(files, progress);
         if (rounds === roundsMax) {
           for (const { name } of changed) {
@@ -433,6 +445,25 @@ class Backup {
       }
     } finally {
       progress.clear();
+    }
+  }
+
+  /** Gets small files, as they were listed. A file that cannot be saved stays pending, and is tried again by itself. */
+  async #receiveSmall(files: readonly BackedFile[], progress: Progress): Promise<void> {
+    const part = join(this.#folder, partName);
+    using _ = removeAtInterrupt(() => part);
+    for await (const { file, bytes } of receiveSmall(this.#context, files)) {
+      try {
+        Deno.writeFileSync(part, bytes, { createNew: true });
+        this.#place(part, file);
+      } catch (error) {
+        removeIfExists(part);
+        // The second try reports the error.
+        if (diskError("write", error) instanceof StoreFullError) return;
+        continue;
+      }
+      this.#note(file);
+      progress.add(bytes.length, 1);
     }
   }
 
@@ -564,7 +595,8 @@ class Backup {
 
   /** Syncs the files, and then writes the list. One sync of each file when it arrives would take several times as long. */
   async #writeList(): Promise<void> {
-    await syncPaths(this.#folder, this.#unsynced);
+    const progress = this.#context.progress("save", { totalBytes: 0, totalFiles: this.#unsynced.size });
+    await syncPaths(this.#folder, { paths: this.#unsynced, progress }).finally(() => progress.clear());
     this.#unsynced.clear();
     await writeBackupList(this.#folder, this.#files.values(), { order: this.#series?.order, servers: this.#servers });
   }

@@ -4,6 +4,7 @@ import { forEachAtOnce } from "../../pool.ts";
 import { foldersOf, quoteText } from "../../protocol/records/name.ts";
 import { syncPath } from "../../system/files.ts";
 import { isMissing, localFailure } from "../local_error.ts";
+import { noProgress, type Progress } from "../report.ts";
 
 /** How many files are synced at a time. A disk flushes its cache once for all that wait. */
 const syncsAtOnce = 32;
@@ -13,15 +14,19 @@ const syncsAtOnce = 32;
  *
  * @throws {LocalError} If the disk reports an error, as a full network drive may do only now.
  */
-export async function syncPaths(folder: string, paths: Iterable<string> = []): Promise<void> {
+export async function syncPaths(
+  folder: string,
+  { paths = [], progress = noProgress }: { readonly paths?: Iterable<string>; readonly progress?: Progress } = {},
+): Promise<void> {
   const own = new Set(paths);
   const folders = new Set(own.values().flatMap(foldersOf)).difference(own);
   const act = async (path: string) => {
     try {
-      await syncPath(join(folder, path));
+      await syncPath(join(folder, path), { mayBlock: true });
     } catch (error) {
       if (!isMissing(error)) throw localFailure(error, `write ${quoteText(join(folder, path))}`);
     }
+    if (own.has(path)) progress.addFile();
   };
   await forEachAtOnce([...own, ...folders, "."], { atOnce: syncsAtOnce, act });
 }

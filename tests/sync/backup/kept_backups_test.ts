@@ -105,8 +105,8 @@ testAsOwner("no older backup goes if the disk fails to sync the new one", async 
   await owner.send({ method: "PUT", target: "/a", body: "1" });
   const { json } = await owner.run("backup ~/b --keep 1");
   await owner.send({ method: "PUT", target: "/a", body: "2" });
-  using _ = replaceMethod(Deno, "open", (open) => async (path, how) => {
-    const file = await open(path, how);
+  using _ = replaceMethod(Deno, "openSync", (open) => (path, how) => {
+    const file = open(path, how);
     if (String(path).endsWith("/a")) file.sync = () => Promise.reject(new Error("Input/output error (os error 5)"));
     return file;
   });
