@@ -13,7 +13,7 @@ export function assertComplete({ script }: Played, { steps }: Script): void {
   assertEquals(steps.filter(({ id }) => script.steps.every((step) => step.id !== id)), []);
 }
 
-/** Plays a seed without mirrors and with them, as two steps of a test. */
+/** Plays the three histories of a seed, as steps of a test: the plain one, with mirrors, and with troubles. */
 export async function assertSeedHolds(
   seed: number,
   { player, test }: { player: Player; test: Deno.TestContext },
@@ -23,5 +23,8 @@ export async function assertSeedHolds(
   });
   await test.step(`seed ${seed} with mirrors`, async () => {
     assertHolds((await player.run({ type: "seed", seed, steps: 30, hasMirrors: true })).played);
+  });
+  await test.step(`seed ${seed} with troubles`, async () => {
+    assertHolds((await player.run({ type: "seed", seed, steps: 30, hasTroubles: true })).played);
   });
 }

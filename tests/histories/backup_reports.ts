@@ -10,21 +10,29 @@ const ageMs = { late: 2.5 * dayMs, forgotten: 100 * dayMs };
 
 const path = "_ring/mirrors.json";
 
+/** Whether the newest backup is late. `undefined` if one has failed, which is a warning of its own, or may be forgotten. */
+export function isBackupLate(model: Model): boolean | undefined {
+  const tries = triesIn(model);
+  const [, { time = Date.now() } = {}] = tries.at(-1) ?? [];
+  const hasFailed = tries.some(([id, step]) => step.do === "backup" && !model.backups.has(id));
+  const age = Date.now() - time;
+  return hasFailed || age > ageMs.forgotten - dayMs ? undefined : age > ageMs.late;
+}
+
+function triesIn({ steps }: Model) {
+  return [...steps].filter(([, step]) => ["backup", "rebuild", "lackingBackup"].includes(step.do));
+}
+
 /** Returns what a server says wrongly about the backups, and who else than the owner learns their folders. */
 export async function findWrongReports(server: Server, model: Model): Promise<string[]> {
-  const tries = [...model.steps].filter(([, step]) => ["backup", "rebuild", "lackingBackup"].includes(step.do));
-  const [id, { time = 0 } = {}] = tries.at(-1) ?? [];
-  // A backup that has failed is a warning of its own.
-  const hasFailed = tries.some(([id, step]) => step.do === "backup" && !model.backups.has(id));
-  if (id === undefined || hasFailed) return [];
-  const age = Date.now() - time;
-  if (age > ageMs.forgotten - dayMs) return [];
+  const [[id, { time = 0 } = {}] = [], isLate] = [triesIn(model).at(-1), isBackupLate(model)];
+  if (id === undefined || isLate === undefined) return [];
   const folder = `/backup${id}"`;
   const { text } = await server.get(server.owner, path);
   const { alerts = [] }: { alerts?: readonly unknown[] } = JSON.parse(text);
   const wrong = text.includes(folder) ? [] : [`the page does not list backup${id}/`];
-  if ((alerts.length > 0) !== (age > ageMs.late)) {
-    const days = Math.floor(age / dayMs);
+  if ((alerts.length > 0) !== isLate) {
+    const days = Math.floor((Date.now() - time) / dayMs);
     wrong.push(`the page has ${alerts.length} warnings, and the last backup is ${days} days old`);
   }
   for (const person of [visitors.stranger, ...[...model.guests.values()].slice(-1)]) {

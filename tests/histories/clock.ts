@@ -23,6 +23,12 @@ const lookMs = { busy: 5, idleMin: 20, idleMax: 250 };
 /** How long {@linkcode waitUntil} waits, in milliseconds without the skipped ones. */
 const patienceMs = 15_000;
 
+/** How long servers run in {@linkcode passLongTime}, in milliseconds: they notice a trouble, and send a message. */
+const awakeMs = { before: 6000, after: 40_000 };
+
+/** How late a timer may be in {@linkcode passTime}, in milliseconds. So several fire together, and no server feels slow. */
+const lateMs = 80;
+
 const real = { now: Date.now, setTimeout: globalThis.setTimeout, clearTimeout: globalThis.clearTimeout };
 
 const origin = real.now();
@@ -132,6 +138,40 @@ export async function waitUntil(what: string, condition: () => boolean | Promise
     if (await isIdle()) skip(Math.min(Math.max(lookMs.idleMin, nextDueMs()), lookMs.idleMax));
     else skip(lookMs.busy);
   }
+}
+
+/** Lets time pass second by second: each timer of a server fires. */
+export async function passTime(ms: number): Promise<void> {
+  for (const end = now() + ms; now() < end;) {
+    if (await isSilent()) skip(Math.max(1, Math.min(nextDueMs() + lateMs, end - now())));
+  }
+}
+
+/** Lets any time pass quickly. Servers run at its start and end, and are suspended in between. */
+export async function passLongTime(ms: number): Promise<void> {
+  await passTime(awakeMs.before);
+  skip(Math.max(0, ms - awakeMs.before - awakeMs.after));
+  await passTime(awakeMs.after);
+}
+
+/** Both ends of a connection on loopback. */
+let echo: Promise<[Deno.Conn, Deno.Conn]> | undefined;
+
+async function openEcho(): Promise<[Deno.Conn, Deno.Conn]> {
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  return await Promise.all([Deno.connect({ ...listener.addr, transport: "tcp" }), listener.accept()]);
+}
+
+/**
+ * Whether no message is under way. A busy process seldom looks at its sockets, and a real timer takes a millisecond. So
+ * this sends a byte: it arrives after all messages that were sent before.
+ */
+async function isSilent(): Promise<boolean> {
+  const [sender, receiver] = await (echo ??= openEcho());
+  const before = readings;
+  await Promise.all([receiver.read(new Uint8Array(2)), nextTurn().then(() => sender.write(Uint8Array.of(0)))]);
+  await nextTurn();
+  return readings === before;
 }
 
 /** Whether nothing happens for a moment. Servers and clients read the clock for each message. */

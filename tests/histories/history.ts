@@ -48,10 +48,12 @@ import {
   type Step,
 } from "./script.ts";
 import { Ring, type Server } from "./servers.ts";
+import { StatusModel } from "./status_model.ts";
 import { kinds } from "./steps/kinds.ts";
 import { mount } from "./steps/servers.ts";
 import { type ByGuest, Dice, NoChoice, type Plan, type Scene } from "./steps/step.ts";
 import { Transfers } from "./transfers.ts";
+import { truthAfter } from "./usual_troubles.ts";
 import { changedNames, look, storeBucket, type View } from "./view.ts";
 
 /** The names for which all doors are tried after a step. */
@@ -73,6 +75,7 @@ export async function playSeed({ seed, steps, isQuick, hasMirrors, isLarge }: Se
   const setup: Setup = {
     ...ring,
     ...(ring.servers > 1 && random.fork("hidden").chance(0.5) && { hasHidden: true }),
+    ...(!hasMirrors && random.fork("webhook").chance(0.25) && { hasWebhook: true }),
     ...chooseLargeFiles(random.fork("large files"), isLarge ? 1 : 0.25),
   };
   await using history = await History.start(setup);
@@ -129,7 +132,7 @@ function chooseLargeFiles(random: Random, share: number): Pick<Setup, "hasLargeF
 function chooseStep(dice: Dice): Step | undefined {
   const name = dueKind(dice) ??
     dice.weighted(
-      [...kinds].filter(([name]) => !isOptional(name) || !dice.lacks(name)).map(([name, { weight }]) => ({
+      [...kinds].filter(([name]) => isPossible(name, dice)).map(([name, { weight }]) => ({
         name,
         weight,
       })),
@@ -141,6 +144,12 @@ function chooseStep(dice: Dice): Step | undefined {
     if (!(error instanceof NoChoice)) throw error;
     return undefined;
   }
+}
+
+/** Whether a history has a kind of step. Some kinds only test the messages. */
+function isPossible(kind: string, dice: Dice): boolean {
+  if (["reboot", "idle"].includes(kind)) return dice.setup.hasWebhook === true;
+  return !isOptional(kind) || !dice.lacks(kind);
 }
 
 /** Whether a history may lack a kind of step. The others begin a history, or complete another step. */
@@ -186,6 +195,7 @@ class History implements AsyncDisposable {
   readonly #setup: Setup;
   readonly #ring: Ring;
   readonly #kept: KeptContents;
+  readonly #status: StatusModel;
   readonly #store: Server | undefined;
   readonly #resources: AsyncDisposableStack;
   readonly #steps: Step[] = [];
@@ -208,6 +218,7 @@ class History implements AsyncDisposable {
     this.#setup = setup;
     this.#kept = new KeptContents(setup);
     [this.#ring, this.#store, this.#resources] = [parts.ring, parts.store, parts.resources];
+    this.#status = new StatusModel(parts.ring, this.#transcript);
     this.machines = setup.mirrors &&
       this.#resources.use(new Machines(setup.mirrors, { ...parts, transcript: this.#transcript }));
   }
@@ -215,12 +226,7 @@ class History implements AsyncDisposable {
   /** Starts the servers in a new folder, which also becomes the current folder and the home of the commands. */
   static async start(setup: Setup): Promise<History> {
     await using resources = new AsyncDisposableStack();
-    const memory = existsSync("/dev/shm") && { dir: "/dev/shm" };
-    const folder = Deno.makeTempDirSync({ prefix: "ring-history-", ...memory });
-    resources.defer(() => Deno.removeSync(folder, { recursive: true }));
-    resources.adopt(Deno.cwd(), Deno.chdir);
-    Deno.chdir(folder);
-    Deno.env.set("HOME", folder);
+    const folder = enterNewFolder(resources);
     resetClock();
     const store = setup.hasMount && resources.use(await Ring.start({ servers: 1 })).at(0);
     const ring = resources.use(await Ring.start(setup, folder));
@@ -430,6 +436,11 @@ class History implements AsyncDisposable {
       }),
       // A full ring cannot store a report.
       wrongReports: this.#setup.hasLittleRoom ? [] : await findWrongReports(this.#ring.at(step.id), model),
+      // The steps of machines have many parts, and seldom concern a server.
+      wrongStatus: machineKinds.has(step.do) && this.#ring.webhook === undefined ? [] : await this.#status.follow(
+        () => truthAfter({ setup: this.#setup, ring: this.#ring, model, views }),
+        { asked: [this.#ring.at(step.id)], lastedMs: plan.lastsMs ?? 0 },
+      ),
       mirrors: this.machines?.follow({ before, after, views: views.values(), isByMirror }),
       visits: await tryBrowsers(this.#ring.live, model),
       crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),
@@ -473,14 +484,27 @@ class History implements AsyncDisposable {
   }
 }
 
+/** Makes a folder that is the current one and the home of commands, until `resources` are disposed of. */
+export function enterNewFolder(resources: AsyncDisposableStack): string {
+  const memory = existsSync("/dev/shm") && { dir: "/dev/shm" };
+  const folder = Deno.makeTempDirSync({ prefix: "ring-history-", ...memory });
+  resources.defer(() => Deno.removeSync(folder, { recursive: true }));
+  resources.adopt(Deno.cwd(), Deno.chdir);
+  Deno.chdir(folder);
+  Deno.env.set("HOME", folder);
+  return folder;
+}
+
 /** The first line of a transcript. */
-function describe(setup: Setup): string {
+export function describe(setup: Setup): string {
   const { servers, isPrivate, hasDomain, hasLittleRoom, hasSeparatePage } = setup;
   const flags = [
     isPrivate && " --private",
     setup.site && ` --site ${setup.site}`,
     hasDomain && " --domain site.test=aaa/",
+    setup.lacksCertificate && " --acme REFUSING",
     hasLittleRoom && ` --max-bytes ${littleRoomBytes}`,
+    setup.hasWebhook && " --notify URL",
     setup.hasHidden && ", all but the first with --hidden",
     !hasSeparatePage && !setup.site && "; ring login shared",
     setup.hasBreaks && "; large transfers break again and again",

@@ -8,6 +8,7 @@ import { type PlantedBug, plantedBugs } from "./planted_bugs.ts";
 import { formatPlayed, type Job, Player } from "./players.ts";
 import type { Played } from "./script.ts";
 import { readShortest } from "./shortest.ts";
+import { statusBugs } from "./troubles/planted_bugs.ts";
 
 const usage = `\
 deno task histories [FLAGS]
@@ -16,6 +17,7 @@ deno task histories [FLAGS]
   --seed FIRST     the seed of the first one (1)
   --steps N        the steps of each (30)
   --mirrors        let three machines run mirrors; with --planted, plant only their bugs
+  --troubles       let servers die, lack files and lose them, and check only the status; with --planted, only its bugs
   --large          give every history large files, not only a quarter
   --jobs N         how many are played at a time (one more than there are cores)
   --quick          try the doors only after the last step; until then, only a GET of each file
@@ -35,6 +37,7 @@ interface Options {
   readonly isQuick: boolean;
   readonly isVerbose: boolean;
   readonly hasMirrors: boolean;
+  readonly hasTroubles: boolean;
   readonly isLarge: boolean;
 }
 
@@ -46,7 +49,7 @@ if (import.meta.main) Deno.exit(await main(Deno.args));
 async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
     string: ["seeds", "seed", "steps", "jobs", "shrink", "replay", "planted"],
-    boolean: ["quick", "mirrors", "large", "verbose", "help"],
+    boolean: ["quick", "mirrors", "troubles", "large", "verbose", "help"],
   });
   const seedsDefault = flags.planted !== undefined ? 500 : flags.seed === undefined ? 100 : 1;
   const numbers = {
@@ -66,6 +69,7 @@ async function main(args: readonly string[]): Promise<number> {
     isQuick: !!flags.quick,
     isVerbose: !!flags.verbose,
     hasMirrors: !!flags.mirrors,
+    hasTroubles: !!flags.troubles,
     isLarge: !!flags.large,
   };
   const holds = flags.replay !== undefined
@@ -86,7 +90,9 @@ async function replayFile(path: string): Promise<boolean> {
 
 /** Plays histories with each planted bug whose name has this text, until its rule fails. Returns whether all are found. */
 async function huntBugs(text: string, options: Options): Promise<boolean> {
-  const chosen = (options.hasMirrors ? mirrorBugs : plantedBugs).filter(({ name }) => name.includes(text));
+  const chosen = (options.hasMirrors ? mirrorBugs : options.hasTroubles ? statusBugs : plantedBugs).filter(({ name }) =>
+    name.includes(text)
+  );
   const waiting = chosen.values();
   let found = 0;
   await Promise.all(Array.from({ length: options.jobs }, async () => {
@@ -107,12 +113,15 @@ async function hunt(
 ): Promise<string | undefined> {
   const { name, rule } = bug;
   const hasMirrors = mirrorBugs.includes(bug);
+  const hasTroubles = rule === "status";
   await using player = new Player({ bug: name });
-  // The histories that once failed find most bugs of the mirror sooner than random ones.
-  const known = hasMirrors ? readShortest().filter(({ script }) => script.setup.mirrors).reverse() : [];
+  // The histories that once failed find most bugs of the mirror and of the status sooner than random ones.
+  const known = readShortest().filter(({ script: { setup } }) =>
+    hasMirrors ? setup.mirrors : hasTroubles && setup.hasTroubles
+  ).reverse();
   const jobs: Job[] = known.map(({ script }) => ({ type: "replay", script }));
   for (let seed = first; seed < first + seeds; seed++) {
-    jobs.push({ type: "seed", seed, steps, isQuick, hasMirrors, isLarge });
+    jobs.push({ type: "seed", seed, steps, isQuick, hasMirrors, hasTroubles, isLarge });
   }
   for (const job of jobs) {
     let { played } = await player.run(job);
@@ -133,7 +142,7 @@ async function hunt(
 
 /** Plays random histories, and shrinks some that fail. Returns whether all hold. */
 async function playSeeds(
-  { seeds, first, steps, jobs, shrinks, isQuick, isVerbose, hasMirrors, isLarge }: Options,
+  { seeds, first, steps, jobs, shrinks, isQuick, isVerbose, hasMirrors, hasTroubles, isLarge }: Options,
 ): Promise<boolean> {
   const began = performance.now();
   const waiting = Array.from({ length: seeds }, (_, index) => first + index).values();
@@ -145,7 +154,15 @@ async function playSeeds(
     await using player = new Player();
     let spentMs = 0;
     for (const seed of waiting) {
-      const { played, cpuMs } = await player.run({ type: "seed", seed, steps, isQuick, hasMirrors, isLarge });
+      const { played, cpuMs } = await player.run({
+        type: "seed",
+        seed,
+        steps,
+        isQuick,
+        hasMirrors,
+        hasTroubles,
+        isLarge,
+      });
       spentMs = cpuMs;
       all.push(played);
       if (performance.now() > progressAt) {

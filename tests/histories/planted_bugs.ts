@@ -9,6 +9,7 @@ import { photoBugs } from "./photo_bugs.ts";
 import type { RuleName } from "./rules.ts";
 import { siteBugs } from "./site_bugs.ts";
 import { storageBugs } from "./storage_bugs.ts";
+import { statusBugs } from "./troubles/planted_bugs.ts";
 
 /** A patch, and the rule that has to find it. */
 export interface PlantedBug extends Mutant {
@@ -374,5 +375,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...photoBugs,
   ...storageBugs,
   ...siteBugs,
+  ...statusBugs,
   ...mirrorBugs,
 ];

@@ -12,9 +12,10 @@ import process from "node:process";
 import { used } from "./coverage.ts";
 import { playSeed, replay } from "./history.ts";
 import { type Job, linesOf, type Report } from "./players.ts";
-import type { Played } from "./script.ts";
+import type { Played, Script } from "./script.ts";
 import { shrink } from "./shrink.ts";
 import { printForParent } from "./terminal.ts";
+import { playTroubles, replayTroubles } from "./troubles/history.ts";
 
 /** The errors that nothing has caught. They would have ended a server. */
 const uncaught: string[] = [];
@@ -33,14 +34,18 @@ function withUncaught(played: Played): Played {
   return { ...played, findings: [...played.findings, ...crashes] };
 }
 
+async function playAgain(script: Script, options: { isQuick?: boolean } = {}): Promise<Played> {
+  return withUncaught(await (script.setup.hasTroubles ? replayTroubles(script) : replay(script, options)));
+}
+
 async function work(job: Job): Promise<Played> {
   switch (job.type) {
     case "seed":
-      return withUncaught(await playSeed(job));
+      return withUncaught(await (job.hasTroubles ? playTroubles(job) : playSeed(job)));
     case "replay":
-      return withUncaught(await replay(job.script, job));
+      return await playAgain(job.script, job);
     case "shrink":
-      return await shrink(job.played, (script) => replay(script).then(withUncaught)) ?? job.played;
+      return await shrink(job.played, playAgain) ?? job.played;
   }
 }
 

@@ -40,6 +40,8 @@ export interface Evidence extends Sightings {
   readonly wrongLinks: readonly string[];
   /** The findings about the reports of backups. */
   readonly wrongReports: readonly string[];
+  /** The findings about the status and the messages. */
+  readonly wrongStatus: readonly string[];
   /** The findings of the model of mirrors, if the history has machines. */
   readonly mirrors: MirrorFindings | undefined;
   readonly visits: readonly BrowserVisit[];
@@ -201,6 +203,9 @@ export const rules = {
 
   /** The page warns exactly when the last backup is days old, and only the owner sees its folder. */
   reports: ({ wrongReports }: Evidence) => wrongReports,
+
+  /** "All is well" only if it is; every lasting trouble is in the status, and was sent once (`status_model.ts`). */
+  status: ({ wrongStatus }: Evidence) => wrongStatus,
 
   /** A purged file is nowhere. */
   *purge(evidence: Evidence) {

@@ -24,6 +24,12 @@ export interface Setup {
   readonly hasLargeFiles?: true;
   /** The connection of each large transfer breaks again and again (`transfers.ts`). */
   readonly hasBreaks?: true;
+  /** `--notify`, at every server */
+  readonly hasWebhook?: true;
+  /** The authority refuses the certificate for `--domain`. */
+  readonly lacksCertificate?: true;
+  /** The steps are troubles that last, and the only rule is that on the status (`troubles/`). */
+  readonly hasTroubles?: true;
   /** Three machines mirror a private folder, a public one, or the whole ring (`mirrors/`). */
   readonly mirrors?: "private" | "public" | "whole";
 }
@@ -55,6 +61,8 @@ export interface Seeded {
   readonly isQuick?: boolean;
   /** Whether machines run mirrors. Then the seed has another history. */
   readonly hasMirrors?: boolean;
+  /** Whether its steps are troubles that last. Then the seed has another history. */
+  readonly hasTroubles?: boolean;
   /** Whether it has large files in any case. Otherwise a quarter of the seeds have them. */
   readonly isLarge?: boolean;
 }

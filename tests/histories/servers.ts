@@ -17,8 +17,10 @@ import { DiskStore } from "../../lib/storage/disk_store.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { hurry, skip, waitUntil } from "./clock.ts";
 import { noteRequest } from "./coverage.ts";
+import { Faults, KilledError, type Stall } from "./faults.ts";
 import { type Fields, type HttpAnswer, HttpConnection, type HttpRequest } from "./http_connection.ts";
 import { encodePath, site } from "./names.ts";
+import { refusingAuthority, Webhook } from "./outside.ts";
 import { type Person, personWithKey, visitors } from "./people.ts";
 import { littleRoomBytes, type Setup } from "./script.ts";
 import { WebService } from "./web_service.ts";
@@ -53,6 +55,11 @@ function ownerWith(secret: Secret): Person {
 export class Server {
   /** The answers with status 500, and the reasons why the server has stopped by itself. */
   readonly crashes: string[] = [];
+  readonly faults = new Faults();
+  /** Its ID in the list of members, since its first start. */
+  id = "";
+  /** When it was last started, in milliseconds since 1970. */
+  startedAt = 0;
   owner: Person;
   /** Whether it was started with `--private` since this was last reset. */
   hasFlaggedStart = false;
@@ -125,7 +132,12 @@ export class Server {
   ): Promise<void> {
     this.#options = { ...this.#options, web: { ...this.#options.web, isPrivate: hasFlag } };
     this.hasFlaggedStart ||= hasFlag;
-    const { promise: store, resolve: onStore } = Promise.withResolvers<Store>();
+    const { promise: store, resolve } = Promise.withResolvers<Store>();
+    const onStore = (opened: Store) => {
+      [this.id, this.startedAt] = [opened.id, Date.now()];
+      this.faults.applyToNextStart();
+      resolve(opened);
+    };
     if (this.#options.port !== 0) skip(restartMs);
     this.#page = undefined;
     const onPage = (url: string) => {
@@ -140,7 +152,9 @@ export class Server {
       onStore,
       onPage,
     });
-    server.finished.catch((error) => this.crashes.push(`${this.name} has ended: ${error}`));
+    server.finished.catch((error) => {
+      if (!(error instanceof KilledError)) this.crashes.push(`${this.name} has ended: ${error}`);
+    });
     this.#options = { ...this.#options, port: Number(server.address.split(":")[1]) };
     const url = new URL(server.web ?? "");
     this.#running = { server, store: await store, url, web: new WebService(url) };
@@ -160,8 +174,9 @@ export class Server {
     if (store instanceof DiskStore) await hurry("the compaction ends", store.compaction.finish());
   }
 
-  /** Stops the server as Ctrl-C does, unless it has stopped. */
-  async stop(): Promise<void> {
+  /** Stops the server as Ctrl-C does, unless it has stopped. With `isKilled`, it sends nothing more to the others. */
+  async stop({ isKilled = false } = {}): Promise<void> {
+    if (isKilled) this.faults.kill();
     await this.disconnect();
     const { server } = this.#running ?? {};
     this.#running = undefined;
@@ -289,6 +304,7 @@ export class Server {
 /** The servers of one ring. */
 export class Ring implements AsyncDisposable {
   readonly servers: Server[] = [];
+  readonly webhook: Webhook | undefined;
   #secret = new Secret(Secret.generate());
   readonly #setup: Setup;
   readonly #folder: string | undefined;
@@ -297,6 +313,7 @@ export class Ring implements AsyncDisposable {
   private constructor(setup: Setup, folder: string | undefined) {
     this.#setup = setup;
     this.#folder = folder;
+    this.webhook = setup.hasWebhook && Webhook.open();
   }
 
   /** Starts a ring whose servers have their data below `folder`; without it, in memory. */
@@ -354,8 +371,10 @@ export class Ring implements AsyncDisposable {
   }
 
   /** Starts a new, empty server, and does not wait for it. With `isAlone`, it starts a ring of its own. */
-  async startNewcomer({ isAlone = false, ...room }: { isAlone?: boolean; bytesMax?: number } = {}): Promise<Server> {
-    const server = await this.#startServer(room, { isAlone });
+  async startNewcomer(
+    { isAlone = false, stall, ...room }: { isAlone?: boolean; bytesMax?: number; stall?: Stall | undefined } = {},
+  ): Promise<Server> {
+    const server = await this.#startServer(room, { isAlone, stall });
     this.servers.push(server);
     return server;
   }
@@ -380,7 +399,8 @@ export class Ring implements AsyncDisposable {
 
   async #startServer(
     options: Partial<Pick<ServerOptions, "bytesMax">> = {},
-    { hasFlag = false, isAlone = false } = {},
+    { hasFlag = false, isAlone = false, stall }: { hasFlag?: boolean; isAlone?: boolean; stall?: Stall | undefined } =
+      {},
   ): Promise<Server> {
     const { hasDomain, hasLittleRoom, hasHidden } = this.#setup;
     const members = isAlone ? [] : this.live;
@@ -403,8 +423,11 @@ export class Ring implements AsyncDisposable {
       ...(hasLittleRoom && { bytesMax: littleRoomBytes }),
       ...(previous !== undefined && { previous: previous.address }),
       ...(hasHidden && reachable !== undefined && { isHidden: true }),
+      ...(this.webhook && { notify: { url: this.webhook.urlFor(`server ${number}`) } }),
+      ...(this.#setup.lacksCertificate && { authority: { directory: refusingAuthority } }),
       ...options,
     });
+    server.faults.stall = stall;
     await server.start({ hasFlag });
     return server;
   }

@@ -77,7 +77,9 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "remount" },
   { do: "changeSecret", breaksAt: 2 },
   { do: "restart" },
+  { do: "reboot", seconds: 5 },
   { do: "leave", via: "cli" },
+  { do: "idle", minutes: 15 },
   { do: "comeBack", isSlow: true },
   { do: "newServer", isFirst: true },
   { do: "leave", via: "page" },
@@ -102,6 +104,6 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
 
 /** The script of the tour. */
 export const tour: Script = {
-  setup: { servers: 2, hasMount: true, hasSeparatePage: true },
+  setup: { servers: 2, hasMount: true, hasSeparatePage: true, hasWebhook: true },
   steps: steps.map((step, index) => ({ id: 100 + index, ...step })),
 };

@@ -16,7 +16,7 @@ import { getLarge, guess, putLarge } from "./pieces.ts";
 import { program } from "./programs.ts";
 import { race } from "./race.ts";
 import { listen, read } from "./reads.ts";
-import { comeBack, leave, newServer, remount, replace, restart, wait } from "./servers.ts";
+import { comeBack, idle, leave, newServer, reboot, remount, replace, restart, wait } from "./servers.ts";
 import { endSite, setSite } from "./site_setting.ts";
 import type { StepKind } from "./step.ts";
 import { startWith, wholeRing } from "./whole_ring.ts";
@@ -76,6 +76,8 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     endSite,
     startWith,
     restart,
+    reboot,
+    idle,
     leave,
     comeBack,
     newServer,

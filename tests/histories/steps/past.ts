@@ -298,7 +298,7 @@ export const rebuild: StepKind = {
     const run = async () => {
       const saved = await actor.ring("backup", `backup${id}/`);
       if (!saved.isOk) return saved;
-      const { isPrivate: _, site: __, ...flags } = setup;
+      const { isPrivate: _, site: __, hasWebhook: ___, ...flags } = setup;
       await using ring = await Ring.start({ ...flags, servers: 1 }, `${Deno.cwd()}/ring${id}`);
       const server = ring.at(0);
       actor.say("# in a new ring:");

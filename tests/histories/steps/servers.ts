@@ -1,6 +1,6 @@
 /** Steps that happen to servers: restarts, absence, new members, mounts, and the passing of time. */
 import type { Result } from "../actor.ts";
-import { hurry, skip, waitUntil } from "../clock.ts";
+import { hurry, passLongTime, passTime, skip, waitUntil } from "../clock.ts";
 import { withHeldPages } from "../../server/held_pages.ts";
 import { mountedFolder } from "../names.ts";
 import type { Server } from "../servers.ts";
@@ -28,10 +28,48 @@ export const restart: StepKind = {
   }),
 };
 
-/** Lets a server leave the ring for some steps, if another one stays. */
-export const leave: StepKind<{ readonly via: "cli" | "page" | "signal" }> = {
+/** Stops a server in order, or all of them, and starts them again after at most three minutes. That is no news. */
+export const reboot: StepKind<{ readonly seconds: number; readonly isAll?: true }> = {
+  weight: 1,
+  choose: (dice) => ({ seconds: dice.pick([5, 45]), ...(dice.chance(0.3) && { isAll: true }) }),
+  plan: ({ seconds, isAll }, { actor, ring, setup }) =>
+    setup.hasWebhook && {
+      async run() {
+        const servers = isAll ? ring.live : [actor.server];
+        actor.say(`# reboot ${servers.map(({ name }) => name).join(", ")}, in ${seconds} s`);
+        for (const server of servers) await server.stop();
+        await passTime(seconds * 1000);
+        for (const server of servers) await server.start();
+        await ring.settle();
+        return done;
+      },
+    },
+};
+
+/** Lets so much time pass that each trouble has to be sent to the webhook. */
+export const idle: StepKind<{ readonly minutes: number }> = {
   weight: 6,
-  choose: (dice) => ({ via: dice.pick(["cli", "page", "signal"] as const) }),
+  choose: (dice) => ({ minutes: dice.pick([15, 90]) }),
+  plan: ({ minutes }, { actor, ring, model, setup, store }) =>
+    setup.hasWebhook && {
+      lastsMs: minutes * 60_000,
+      async run() {
+        actor.say(`# ${minutes} minutes pass`);
+        for (const server of [...ring.live, ...store ? [store] : []]) await server.disconnect();
+        await passLongTime(minutes * 60_000);
+        await ring.settle();
+        await endGrants({ actor, model });
+        return done;
+      },
+    },
+};
+
+/** Lets a server leave the ring for some steps, if another one stays. */
+export const leave: StepKind<{ readonly via: "cli" | "page" | "signal" | "kill" }> = {
+  weight: 6,
+  choose: (dice) => ({
+    via: dice.pick(["cli", "page", "signal", ...dice.setup.hasWebhook ? ["kill" as const] : []] as const),
+  }),
   plan({ via }, { actor, ring }) {
     const { server } = actor;
     if (ring.live.length < 2) return undefined;
@@ -39,12 +77,12 @@ export const leave: StepKind<{ readonly via: "cli" | "page" | "signal" }> = {
       if (via === "cli") return actor.ring("leave");
       const path = `_ring/leave?member=${server.address}`;
       if (via === "page") return actor.http({ method: "POST", path });
-      actor.say(`# stop ${server.name}`);
+      actor.say(`# ${via === "kill" ? "kill" : "stop"} ${server.name}`);
       return Promise.resolve(done);
     };
     const run = async () => {
       const result = await hurry("the server leaves", ask());
-      if (result.isOk) await server.stop();
+      if (result.isOk) await server.stop({ isKilled: via === "kill" });
       await ring.settle();
       return result;
     };
@@ -146,6 +184,7 @@ export const wait: StepKind<{ readonly days: number }> = {
   choose: (dice) => ({ days: dice.pick([31, 31, 31, 8]) }),
   plan: ({ days }, { actor, ring, model, store }) => ({
     affectsAll: true,
+    lastsMs: days * dayMs,
     async run() {
       actor.say(`# ${days} days pass`);
       for (const server of [...ring.live, ...store ? [store] : []]) await server.disconnect();
@@ -157,14 +196,19 @@ export const wait: StepKind<{ readonly days: number }> = {
           const [oldest] = store.endedAfter({ after: "0", limit: 1 }).versions;
           return oldest === undefined || oldest.ended > store.versionsExpired;
         }));
-      for (const guest of model.guests.values()) {
-        if ((guest.until ?? Infinity) < Date.now()) guest.grant = guest.shared = undefined;
-        await followLink(actor.server, guest);
-      }
+      await endGrants({ actor, model });
       return done;
     },
   }),
 };
+
+/** Takes the rights of the guests whose time is over. */
+async function endGrants({ actor, model }: Pick<Scene, "actor" | "model">): Promise<void> {
+  for (const guest of model.guests.values()) {
+    if ((guest.until ?? Infinity) < Date.now()) guest.grant = guest.shared = undefined;
+    await followLink(actor.server, guest);
+  }
+}
 
 /** Removes the mounted folder from the ring, and mounts it again. */
 export const remount: StepKind = {

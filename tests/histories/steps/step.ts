@@ -37,6 +37,8 @@ export interface Plan extends Intent {
   readonly isByMirror?: true;
   /** Whether one of its commands takes another back, so that the files show only one. */
   readonly hasSeveralCommands?: true;
+  /** How much time it lets pass while nothing else happens, in milliseconds. */
+  readonly lastsMs?: number;
   run(): Promise<Result>;
   /** Whether it has only done a part. Then the model follows, the rules are checked, and it is run again. */
   continues?(): boolean;

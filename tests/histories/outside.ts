@@ -1,0 +1,56 @@
+/**
+ * The world outside a ring: a webhook, and a certificate authority that refuses everything. Both answer in this process,
+ * as a request in another thread could time out while the clock skips.
+ *
+ * Importing this file replaces `fetch` for good.
+ */
+
+/** A message that the webhook has accepted. */
+export interface Message {
+  /** The name of the server that has sent it. */
+  readonly sender: string;
+  readonly text: string;
+  readonly events: readonly { readonly title: string; kind?: string; key?: string }[];
+}
+
+/** The directory of the authority. */
+export const refusingAuthority = "https://authority.invalid/directory";
+
+/** The webhook of the history that is being played. */
+let current: Webhook | undefined;
+
+/** Collects the messages of one ring, except for the tests of a new URL. */
+export class Webhook {
+  onMessage: (message: Message) => void = () => {};
+  /** Whether it answers with 503. */
+  isDown = false;
+
+  /** Takes the place of the last history's webhook. */
+  static open(): Webhook {
+    return current = new Webhook();
+  }
+
+  /** The value of `--notify` for the server with this name. */
+  urlFor(sender: string): string {
+    return `https://webhook.invalid/?${new URLSearchParams({ sender })}`;
+  }
+
+  answer(url: URL, body: string): Response {
+    if (this.isDown) return new Response(null, { status: 503 });
+    const { text, events }: Message = JSON.parse(body);
+    if (!text.startsWith("This is a test")) {
+      this.onMessage({ sender: url.searchParams.get("sender") ?? "", text, events });
+    }
+    return new Response();
+  }
+}
+
+const { fetch: realFetch } = globalThis;
+
+globalThis.fetch = (input, init) => {
+  const url = new URL(input instanceof Request ? input.url : input);
+  if (!url.hostname.endsWith(".invalid")) return realFetch(input, init);
+  const isWebhook = url.hostname === "webhook.invalid";
+  const answer = isWebhook ? current?.answer(url, String(init?.body)) : undefined;
+  return Promise.resolve(answer ?? Response.json({ detail: "The name leads elsewhere" }, { status: 403 }));
+};

@@ -1,0 +1,146 @@
+/** A ring in trouble: what has happened to it, and the truth that follows from that and from its stores. */
+import { hash } from "node:crypto";
+import { ifFound } from "../../../lib/storage/data_directory.ts";
+import { type Content, hashOf, isLarge } from "../names.ts";
+import type { Setup } from "../script.ts";
+import type { Ring, Server } from "../servers.ts";
+import { findAway, type Trouble, type Truth } from "../status_model.ts";
+
+/** A backup is late after so many milliseconds, or after one and a half of its intervals (docs/backups.md). */
+const lateMsMin = 2.5 * 86_400_000;
+
+/** The texts of the troubles that a step can make worse. */
+export const texts = {
+  lost: "files are lost",
+  missing: "files were only on a forgotten server",
+  backup: "the backup is late, or has failed",
+  rebuilt: ({ name }: Server) => `the database of ${name} was rebuilt`,
+};
+
+/** The state of one history. Steps change its fields. */
+export class Household implements Disposable {
+  /** The files that the ring has confirmed. Each name has one content for ever. */
+  readonly files = new Map<string, Content>();
+  /** The files that were damaged on each server, and found to be so. */
+  readonly damaged = new Map<Server, Set<string>>();
+  readonly rebuilt = new Set<Server>();
+  /** The servers that are off, and have lost their disk. */
+  readonly diskless = new Set<Server>();
+  /** The servers that know the list of members: it has not changed since they last ran. */
+  readonly knowList = new Set<Server>();
+  /** The texts of the troubles that the owner has dismissed. */
+  readonly dismissed = new Set<string>();
+  /** The server whose disk is full. */
+  full: { readonly server: Server; readonly disk: Disposable } | undefined;
+  /** Present if a forgotten server had files that no other has; `isSure` if another server has seen their records. */
+  missing: { readonly isSure: boolean } | undefined;
+  /** The backups. `doneAt` is the time of the last complete one, or of the last try if there was none. */
+  backup: { doneAt: number; intervalMs: number; hasFailed: boolean; hasSucceeded: boolean } | undefined;
+  /** Whether servers have taken turns, and may know different things. */
+  isSplit = false;
+
+  /** The files whose records a server has seen without getting their bodies. */
+  readonly listed = new Set<string>();
+
+  constructor(readonly ring: Ring, readonly setup: Setup) {}
+
+  /** Whether every running server can store a file, and has got all that the ring has noted. */
+  get isCalm(): boolean {
+    const hasFault = this.ring.live.some(({ faults }) => faults.stall !== undefined || faults.clockMs !== 0);
+    return !hasFault && this.full === undefined && !this.isSplit;
+  }
+
+  /** Notes what the running servers have learned from each other, at the end of a step. */
+  noteRest(): void {
+    const { servers, live } = this.ring;
+    for (const server of live) this.knowList.add(server);
+    if (live.length === servers.length && live.every(({ faults }) => faults.stall === undefined)) this.isSplit = false;
+    const lacks = live.map((server) => ({ server, names: this.lackedBy(server) }));
+    for (const { server, names } of lacks) {
+      for (const name of this.damaged.get(server) ?? []) {
+        if (!names.includes(name)) this.damaged.get(server)?.delete(name);
+      }
+      const isListed = (name: string) => lacks.some((other) => !other.names.includes(name));
+      if (server.faults.stall !== "records") names.filter(isListed).forEach((name) => this.listed.add(name));
+    }
+    const { troubles } = this.truth;
+    for (const text of this.dismissed) if (troubles.every((one) => one.text !== text)) this.dismissed.delete(text);
+  }
+
+  /** The confirmed files that a running server does not have whole. */
+  lackedBy(server: Server): string[] {
+    return [...this.files].filter(([name, content]) => !isWhole(server, { name, content })).map(([name]) => name);
+  }
+
+  get truth(): Truth {
+    const { ring, ring: { live }, isCalm } = this;
+    const lacks = new Map(live.map((server) => [server, this.lackedBy(server)]));
+    const nowhere = [...this.files.keys()].filter((name) => lacks.values().every((names) => names.includes(name)));
+    const troubles = [
+      ...findAway(ring),
+      ...this.#lasting(lacks, nowhere).map((trouble) =>
+        this.dismissed.has(trouble.text) ? { ...trouble, isDismissed: true, isSure: trouble.isSure && isCalm } : trouble
+      ),
+    ];
+    const givenUp = this.dismissed.has(texts.lost) ? [...this.damaged.values()].flatMap((names) => [...names]) : [];
+    const lacking = new Map(
+      lacks.entries().map(([server, names]) => [server, names.filter((name) => !givenUp.includes(name))]),
+    );
+    return { troubles, lacking, mayForget: !isCalm };
+  }
+
+  /** All troubles but the absence of servers. `nowhere` has the files that no running server has. */
+  #lasting(lacks: ReadonlyMap<Server, readonly string[]>, nowhere: readonly string[]): Trouble[] {
+    const { ring: { live }, full, missing, backup, isCalm } = this;
+    const troubles: Trouble[] = [];
+    const damaged = live.flatMap((server) =>
+      lacks.get(server)?.filter((name) => this.damaged.get(server)?.has(name)) ?? []
+    );
+    const lost = damaged.filter((name) => nowhere.includes(name));
+    if (damaged.length > 0) troubles.push({ text: texts.lost, kinds: ["lost"], isSure: lost.length > 0, names: lost });
+    for (const [server, names] of lacks) {
+      const { name, faults: { stall, clockMs } } = server;
+      const isFull = full?.server === server;
+      if (isFull) troubles.push({ text: `the disk of ${name} is full`, kinds: ["full"], server, isSure: true });
+      // Of two clocks that differ, either may seem wrong.
+      const clock = { text: `the clock of ${name} is wrong`, kinds: ["clock"], isSure: live.length > 1 } as const;
+      if (clockMs !== 0) troubles.push(clock);
+      // A server cannot know of files that only an absent one has.
+      const isSure = names.some((name) => !nowhere.includes(name)) && !isFull && clockMs === 0;
+      if (names.length > 0 || stall !== undefined || isFull || clockMs !== 0) {
+        troubles.push({ text: `${name} lacks files`, kinds: ["behind"], server, isSure });
+      }
+    }
+    for (const server of this.rebuilt) {
+      troubles.push({ text: texts.rebuilt(server), kinds: ["rebuilt"], server, isSure: server.isRunning });
+    }
+    if (missing) troubles.push({ text: texts.missing, kinds: ["missing"], isSure: missing.isSure });
+    if (this.setup.lacksCertificate) {
+      troubles.push({ text: "the certificate is missing", kinds: ["certificate"], isSure: true });
+    }
+    if (backup !== undefined) {
+      const isLate = Date.now() - backup.doneAt > Math.max(lateMsMin, 1.5 * backup.intervalMs);
+      if (isLate || backup.hasFailed || !isCalm) {
+        troubles.push({ text: texts.backup, kinds: ["backup"], isSure: isCalm });
+      }
+    }
+    return troubles;
+  }
+
+  [Symbol.dispose](): void {
+    this.full?.disk[Symbol.dispose]();
+  }
+}
+
+/** The path of a large body. */
+export function pathOf({ directory }: Server, content: Content): string {
+  const sha256 = hashOf(content);
+  return `${directory}/bodies/${sha256.slice(0, 2)}/${sha256}`;
+}
+
+/** Reads a large body from the disk: the store would notice its damage. */
+function isWhole(server: Server, { name, content }: { name: string; content: Content }): boolean {
+  const sha256 = hashOf(content);
+  if (server.store.look(name)?.sha256 !== sha256 || !server.store.hasBody(sha256)) return false;
+  return !isLarge(content) || ifFound(() => hash("sha256", Deno.readFileSync(pathOf(server, content)))) === sha256;
+}

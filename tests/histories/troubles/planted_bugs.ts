@@ -1,0 +1,56 @@
+/** Planted bugs with which the status or a message is wrong. The first ones bring back faults that a release had. */
+import type { PlantedBug } from "../planted_bugs.ts";
+
+const health = { rule: "status", file: "lib/reports/health.ts" } as const;
+
+/** The bugs about the status. Histories with troubles find them. */
+export const statusBugs: readonly PlantedBug[] = [
+  {
+    name: "a server that was catching up has every file when the other one dies",
+    ...health,
+    find: 'if (completeness.lacking > 0) return "lacking";',
+    replace: "",
+    also: [{ find: 'return completeness.isComplete ? "whole" : "unsure";', replace: 'return "whole";' }],
+  },
+  {
+    name: "a server keeps its lost files to itself",
+    rule: "status",
+    file: "lib/server/health/own_condition.ts",
+    find: "...(lost && { lost }),",
+    replace: "",
+  },
+  {
+    name: "no message is sent about a server that has left",
+    rule: "status",
+    file: "lib/reports/news.ts",
+    find: "left: 10,",
+    replace: "left: Infinity,",
+  },
+  {
+    name: "a certificate that was never issued is no problem",
+    rule: "status",
+    file: "lib/server/health/own_condition.ts",
+    find: 'return order && { hosts: order.names.join(", "), ...failure };',
+    replace: "return undefined;",
+  },
+  {
+    name: "a message says that the other server has every file, whatever its state",
+    ...health,
+    find: "const others = servers.filter(hasAnswered).map((other) => holdingOf(other, servers));",
+    replace: `const others = servers.filter(hasAnswered)
+      .map((other) => ({ ...holdingOf(other, servers), has: "everything" }));`,
+  },
+  {
+    name: "a problem is sent again and again",
+    rule: "status",
+    file: "lib/reports/news.ts",
+    find: "(sent.id !== id && date - sent.at >= repeatMs)",
+    replace: "date - sent.at >= 600_000",
+  },
+  {
+    name: "a dismissed problem stays in the status",
+    ...health,
+    find: "id === undefined || !isDismissed?.(id)",
+    replace: "true",
+  },
+];

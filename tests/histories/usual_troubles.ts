@@ -1,0 +1,32 @@
+/** The truth for the model of the status (`status_model.ts`) in a history without `troubles/`: it ends each step at rest. */
+import type { ProblemKind } from "../../lib/ring/health_answer.ts";
+import { isBackupLate } from "./backup_reports.ts";
+import type { Model } from "./model.ts";
+import { mountedFolder } from "./names.ts";
+import type { Setup } from "./script.ts";
+import type { Ring } from "./servers.ts";
+import { findAway, type Trouble, type Truth } from "./status_model.ts";
+import type { View } from "./view.ts";
+
+/** The state after a step. `views` has the view of each running server, by its name. */
+export function truthAfter(
+  { setup, ring, model, views }: { setup: Setup; ring: Ring; model: Model; views: ReadonlyMap<string, View> },
+): Truth {
+  const files = [...model.files.values()].filter(({ name }) => !name.startsWith(mountedFolder));
+  const lacking = new Map(ring.live.map((server) => {
+    const { stored } = views.get(server.name) ?? {};
+    const lacked = files.filter(({ name, stamp }) =>
+      stored?.every((one) => one.name !== name || one.stamp !== stamp || !one.hasBody)
+    );
+    return [server, lacked.map(({ name }) => name)];
+  }));
+  const troubles: Trouble[] = findAway(ring);
+  const mayHave = (text: string, ...kinds: ProblemKind[]) => troubles.push({ text, kinds, isSure: false });
+  if (setup.hasLittleRoom) mayHave("the ring has little room", "full", "dropped");
+  if (setup.mirrors) mayHave("a mirror is stuck", "mirror");
+  const isLate = isBackupLate(model);
+  // A full ring cannot store a report.
+  if (isLate === undefined || (setup.hasLittleRoom && isLate)) mayHave("a backup is late, or has failed", "backup");
+  else if (isLate) troubles.push({ text: "the backup is late", kinds: ["backup"], isSure: true });
+  return { troubles, lacking, mayForget: setup.hasLittleRoom === true };
+}
