@@ -72,6 +72,7 @@ async function takePicture(): Promise<void> {
     await first.runClient(["--put", `${exampleFiles.pathname}/`]);
     for (const name of names) await put(`${origins[1]}/${name}`);
     await first.runClient(["--delete", "photos/"]);
+    await watched.waitForText("#files-summary", "9 files");
     await third.stop("SIGKILL");
     await watched.waitForText("#state h1", "does not answer");
     await watched.waitForText("#lately", "stopped answering");
