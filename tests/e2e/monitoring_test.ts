@@ -5,7 +5,7 @@ import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
 import { Machine } from "./ring_process.ts";
 import { testOnMachine } from "./test_on_machine.ts";
-import { needsProgram, pageOrigin } from "./web_front.ts";
+import { needsProgram, pageOrigin, webOrigin, webUrl } from "./web_front.ts";
 
 function readManual(): string {
   return Deno.readTextFileSync(new URL("../../docs/monitoring.md", import.meta.url));
@@ -53,7 +53,7 @@ testOnMachine("the manual's outside check sends a message only when no server is
   });
   await Deno.writeTextFile(machine.path("ring.secret"), Secret.generate(), { mode: 0o600 });
   const servers = await machine.startRing(2, ["--secret-file", "ring.secret"]);
-  const origins = [...servers.map(({ address }) => `http://${address}`), `http://127.0.0.1:${webhook.addr.port}`];
+  const origins = [...servers.map(webOrigin), `http://127.0.0.1:${webhook.addr.port}`];
   const [lines = ""] = blocksOf("sh");
   assertEquals(lines.match(/https?:/g)?.length, origins.length);
   const script = lines.replace(/https?:\/\/[^/]+/g, () => origins.shift() ?? "");
@@ -61,6 +61,10 @@ testOnMachine("the manual's outside check sends a message only when no server is
     const { code, stdout, stderr } = await machine.run(["-c", script], { program: ["sh"], env: { no_proxy: "*" } });
     assertEquals([code, stdout + stderr], [0, ""]);
   };
+  for (const server of servers) {
+    const isReady = async () => (await fetch(webUrl(server, "_ring/ready"), { method: "HEAD" })).ok;
+    await eventually(isReady, { what: "a server that has caught up" });
+  }
   for (const server of servers) {
     await check();
     assertEquals(messages, []);
