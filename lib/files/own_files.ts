@@ -61,7 +61,7 @@ export class OwnFiles {
 }
 
 /** Reads a small body as text, and closes it. */
-export async function textOf(body: BodyReader): Promise<string> {
+async function textOf(body: BodyReader): Promise<string> {
   try {
     if (body.bytes !== undefined) return new TextDecoder().decode(body.bytes);
     return await new Response(ReadableStream.from(body.chunks())).text();

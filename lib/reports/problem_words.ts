@@ -59,7 +59,7 @@ export function lost({ name, count, isAnyGone }: { name: string; count: number; 
     steps: [
       ...(isAnyGone ? ["Start the servers that are off: they may have a copy"] : []),
       `Bring ${them} back from a backup: \`ring restore / --lost --from BACKUP\`. Or upload ${them} again`,
-      "For all names: `ring verify`",
+      "For all names: `ring verify`. To give one up, so that new servers do not wait for it: `ring delete NAME`",
     ],
   };
 }

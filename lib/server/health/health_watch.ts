@@ -4,8 +4,9 @@
  * It asks only when somebody wants to know: a client, the page, the metrics, or `--notify`. So a ring at rest pays nothing.
  */
 import { ResourceError } from "../../files/backend.ts";
+import { OwnFiles } from "../../files/own_files.ts";
 import { logger } from "../../log.ts";
-import { currentList, type MirrorList } from "../../protocol/own_files/mirror_list.ts";
+import { currentList, decodeMirrorList, type MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { healthOf, newcomerOf, type SeenServer } from "../../reports/health.ts";
 import type { Address } from "../../ring/address.ts";
@@ -120,7 +121,7 @@ export class HealthWatch {
       areDifferent = digestsOf(servers).join() === digests.join();
     }
     const now = Date.now();
-    const { mirrors, backups } = currentList(await this.#readList(), {
+    const { mirrors, backups } = currentList(await this.#readList(servers), {
       members: servers.map((one) => one.member),
       now,
     });
@@ -158,10 +159,12 @@ export class HealthWatch {
     }
   }
 
-  /** The mirrors and the backups. A server that lacks files would have to wait for them, and is a problem anyway. */
-  async #readList(): Promise<MirrorList> {
+  /** The mirrors and the backups. A server that lacks files gets them from another one, but does not wait for one. */
+  async #readList(servers: readonly SeenServer[]): Promise<MirrorList> {
     try {
-      return this.#backend.isCurrent ? await this.#mirrors.read() : this.#mirrors.last;
+      if (this.#backend.isCurrent) return await this.#mirrors.read();
+      if (!servers.some(({ status }) => status?.completeness?.isComplete)) return this.#mirrors.last;
+      return decodeMirrorList(await new OwnFiles(this.#backend).text(ownNames.mirrors));
     } catch (error) {
       if (!(error instanceof ResourceError)) throw error;
       log.debug(() => `Cannot read the list of mirrors: ${error.message}`);

@@ -82,6 +82,8 @@ export class Notifier implements Job {
   readonly #news: ProblemNews;
   /** Aborts when the server stops. */
   #signal = new AbortController().signal;
+  /** When this server was started, or last had every file. */
+  #currentAt: number;
   /** Whether the files say rightly whether this server has the flag. */
   #isListed = false;
   /** The `ownVersion` of the health that the sender knows. */
@@ -102,6 +104,7 @@ export class Notifier implements Job {
   constructor(options: NotifierOptions) {
     const { backend, notify } = this.#options = options;
     const now = () => this.#now();
+    this.#currentAt = now();
     this.#settleMs = notify?.settleMs ?? settleMsDefault;
     this.#webhooks = new SharedNotes(backend, { name: ownNames.sentNews, now });
     this.#problems = new SharedNotes(backend, { name: ownNames.sentProblems, now });
@@ -115,7 +118,9 @@ export class Notifier implements Job {
 
   isDue(): boolean {
     const { backend, notify, health } = this.#options;
-    if (backend.isStopping) return false;
+    // A server that stays behind, as with a full disk, has to send messages, too.
+    if (backend.isCurrent) this.#currentAt = this.#now();
+    if (backend.isStopping || (!backend.isCurrent && this.#now() - this.#currentAt < this.#settleMs)) return false;
     return notify !== undefined || !this.#isListed || health.ownVersion !== this.#alertedAt;
   }
 
@@ -124,16 +129,15 @@ export class Notifier implements Job {
     const { self, notify, health, backend } = this.#options;
     const webhooks = await this.#register(this.#webhooks);
     const problems = await this.#register(this.#problems);
-    this.#isListed = backend.isCurrent && this.#webhooks.isSaved && this.#problems.isSaved;
+    this.#isListed = this.#webhooks.isSaved && this.#problems.isSaved;
     const [sender] = this.#inTurn(problems);
-    // A server that catches up may not know the sender yet.
-    if (health.ownVersion !== this.#alertedAt && (sender !== undefined || backend.isCurrent)) {
+    if (health.ownVersion !== this.#alertedAt) {
       this.#alertedAt = health.ownVersion;
       if (sender !== undefined && sender.id !== self) await health.alert(sender);
     }
     if (notify === undefined) return;
     this.#isTested ||= objectIn(webhooks.tested)[self] === markOf(notify);
-    if (!this.#isTested && backend.isCurrent) return await this.#test(notify);
+    if (!this.#isTested) return await this.#test(notify);
     if (sender?.id === self) await this.#sendProblems(notify, decodeTold(problems.told));
     else this.#news.reset();
     if (backend.isCurrent) await this.#sendEvents(notify, this.#inTurn(webhooks).findIndex(({ id }) => id === self));
@@ -155,7 +159,7 @@ export class Notifier implements Job {
     return this.#options.members().some((member) => member.id === id);
   }
 
-  /** The live senders in a file, in the order of the circle. Those that catch up come last: they may lack the file. */
+  /** The live senders in a file, in the order of the circle. Those that catch up come last. */
   #inTurn({ senders }: Fields): readonly Member[] {
     const ids = textsIn(senders);
     const isJoining = ({ status }: Member) => Number(status === "joining");

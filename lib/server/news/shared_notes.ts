@@ -1,13 +1,15 @@
 /** A small JSON file that all servers share, and that one server can change even while the ring accepts no writes. */
 import { ResourceError } from "../../files/backend.ts";
-import { OwnFiles, textOf } from "../../files/own_files.ts";
+import { OwnFiles } from "../../files/own_files.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
-import type { Stamp } from "../../ring/stamp.ts";
 
-/** How long to wait before the file is written again if the ring could not store it, in milliseconds. */
-const saveAgainMs = 60_000;
+/**
+ * How long to wait before the file is written again if the ring could not store it, and before a server that lacks files
+ * reads it again from the others, in milliseconds.
+ */
+const againMs = 60_000;
 
 const log = logger("server");
 
@@ -22,7 +24,8 @@ export class SharedNotes {
   readonly #backend: Backend;
   readonly #name: string;
   readonly #now: () => number;
-  #read: { readonly stamp: Stamp | undefined; readonly fields: Fields } = { stamp: undefined, fields: {} };
+  /** `version` is the stamp of the file, or the minute in which it came from another server. */
+  #read: { readonly version: string | number; readonly fields: Fields } | undefined;
   /** The last change of each field, until the ring has stored it. */
   readonly #unsaved = new Map<string, Change>();
   #saveAt = -Infinity;
@@ -38,15 +41,17 @@ export class SharedNotes {
     return this.#unsaved.size === 0;
   }
 
-  /** The fields, with the changes of this server. Tries again to store these, if it is time. */
+  /**
+   * The fields, with the changes of this server. Tries again to store these, if it is time.
+   * @throws {ResourceError} if the file cannot be read.
+   */
   async read(): Promise<Fields> {
     await this.#save();
-    const record = this.#backend.look(this.#name);
-    if (record?.stamp !== this.#read.stamp) {
-      // Reads its own disk, also while this server lacks files: a full server has to send messages, too.
-      const body = record === undefined || record.deleted ? undefined : this.#backend.openBody(record.sha256);
-      const text = body && await textOf(body);
-      this.#read = { stamp: record?.stamp, fields: decode(text) };
+    const backend = this.#backend;
+    const version = backend.isCurrent ? backend.look(this.#name)?.stamp ?? "" : Math.floor(this.#now() / againMs);
+    if (this.#read?.version !== version) {
+      const text = version === "" ? undefined : await new OwnFiles(backend).text(this.#name);
+      this.#read = { version, fields: decode(text) };
     }
     return this.#withChanges(this.#read.fields);
   }
@@ -58,14 +63,15 @@ export class SharedNotes {
   }
 
   async #save(): Promise<void> {
-    if (this.isSaved || this.#now() < this.#saveAt || !this.#backend.isCurrent) return;
+    if (this.isSaved || this.#now() < this.#saveAt) return;
     try {
       await new OwnFiles(this.#backend).change(this.#name, (text) => JSON.stringify(this.#withChanges(decode(text))));
       this.#unsaved.clear();
+      this.#read = undefined;
     } catch (error) {
       if (!(error instanceof ResourceError)) throw error;
       log.debug(() => `Cannot store ${this.#name}: ${error.message}`);
-      this.#saveAt = this.#now() + saveAgainMs;
+      this.#saveAt = this.#now() + againMs;
     }
   }
 

@@ -165,3 +165,19 @@ testAsOwner("a key gets no health, and no condition", async (owner) => {
   assert(!/All is well/.test((await owner.run("status")).output));
   await assertRejects(() => owner.run("status --check"), Error, "only with the ring's secret");
 });
+
+testWithServers(
+  "a full server that never catches up sends the messages if no other one does",
+  async (owner, servers) => {
+    const { address: previous } = await servers.start("a");
+    await owner.run("put ~/wedding.jpg");
+    const secret = owner.secret && { secret: owner.secret };
+    const full = await startServer({ ip, port: 0, previous, bytesMax: 500, notify: servers.notify, ...secret });
+    try {
+      await eventually(() => /is full/.test(servers.webhook.texts.join()), { what: "a message" });
+      assertMatch((await owner.run("status")).output, /^server .*: full, 0 of 1$/m);
+    } finally {
+      await full.stop();
+    }
+  },
+);
