@@ -372,9 +372,14 @@ export class Ring implements AsyncDisposable {
 
   /** Starts a new, empty server, and does not wait for it. With `isAlone`, it starts a ring of its own. */
   async startNewcomer(
-    { isAlone = false, stall, ...room }: { isAlone?: boolean; bytesMax?: number; stall?: Stall | undefined } = {},
+    { isAlone = false, stall, ...options }: {
+      isAlone?: boolean;
+      bytesMax?: number;
+      port?: number;
+      stall?: Stall | undefined;
+    } = {},
   ): Promise<Server> {
-    const server = await this.#startServer(room, { isAlone, stall });
+    const server = await this.#startServer(options, { isAlone, stall });
     this.servers.push(server);
     return server;
   }
@@ -398,7 +403,7 @@ export class Ring implements AsyncDisposable {
   }
 
   async #startServer(
-    options: Partial<Pick<ServerOptions, "bytesMax">> = {},
+    options: Partial<Pick<ServerOptions, "bytesMax" | "port">> = {},
     { hasFlag = false, isAlone = false, stall }: { hasFlag?: boolean; isAlone?: boolean; stall?: Stall | undefined } =
       {},
   ): Promise<Server> {

@@ -208,8 +208,9 @@ function* differencesOf({ problems, servers }: Health, { troubles }: Truth): Gen
   for (const trouble of troubles.filter(({ isSure, isDismissed }) => isSure && !isDismissed)) {
     const found = problems.filter((problem) => describes(problem, trouble));
     const named = found.flatMap(({ names = [] }) => names);
-    if (found.length === 0) yield `does not say that ${trouble.text}`;
-    else for (const name of trouble.names ?? []) if (!named.includes(name)) yield `does not name ${name}`;
+    if (found.length === 0) {
+      yield `does not say that ${trouble.text}, but: ${problems.map(({ title }) => title).join("; ") || "all is well"}`;
+    } else for (const name of trouble.names ?? []) if (!named.includes(name)) yield `does not name ${name}`;
   }
   const shown = troubles.filter(({ isSure, isDismissed }) => !(isSure && isDismissed));
   for (const problem of problems) {

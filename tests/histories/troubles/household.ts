@@ -11,7 +11,7 @@ const lateMsMin = 2.5 * 86_400_000;
 
 /** The texts of the troubles that a step can make worse. */
 export const texts = {
-  lost: "files are lost",
+  lost: ({ name }: Server) => `${name} has lost files`,
   missing: "files were only on a forgotten server",
   backup: "the backup is late, or has failed",
   rebuilt: ({ name }: Server) => `the database of ${name} was rebuilt`,
@@ -38,6 +38,8 @@ export class Household implements Disposable {
   backup: { doneAt: number; intervalMs: number; hasFailed: boolean; hasSucceeded: boolean } | undefined;
   /** Whether servers have taken turns, and may know different things. */
   isSplit = false;
+  /** Whether a forgotten server may have been the only one with the reports of backups, and with the dismissals. */
+  hasLostNotes = false;
 
   /** The files whose records a server has seen without getting their bodies. */
   readonly listed = new Set<string>();
@@ -50,11 +52,26 @@ export class Household implements Disposable {
     return !hasFault && this.full === undefined && !this.isSplit;
   }
 
+  get isBackupLate(): boolean {
+    const { doneAt = Infinity, intervalMs = 0 } = this.backup ?? {};
+    return Date.now() - doneAt > Math.max(lateMsMin, 1.5 * intervalMs);
+  }
+
+  /** Whether every running server has all reports of backups, and all dismissals. */
+  get #hasNotes(): boolean {
+    // A server that cannot get a lost file stays `joining`, and does not read these.
+    const hasRecords = this.ring.live.every(({ store }) => this.files.keys().every((name) => store.look(name)));
+    return this.isCalm && hasRecords && !this.hasLostNotes;
+  }
+
   /** Notes what the running servers have learned from each other, at the end of a step. */
   noteRest(): void {
     const { servers, live } = this.ring;
     for (const server of live) this.knowList.add(server);
     if (live.length === servers.length && live.every(({ faults }) => faults.stall === undefined)) this.isSplit = false;
+    const isBehind = ({ faults }: Server) => faults.stall !== undefined || faults.clockMs !== 0;
+    const hasLatest = live.some((server) => !isBehind(server) && server !== this.full?.server);
+    if (!hasLatest && live.length < servers.length) this.isSplit = true;
     const lacks = live.map((server) => ({ server, names: this.lackedBy(server) }));
     for (const { server, names } of lacks) {
       for (const name of this.damaged.get(server) ?? []) {
@@ -73,31 +90,36 @@ export class Household implements Disposable {
   }
 
   get truth(): Truth {
-    const { ring, ring: { live }, isCalm } = this;
+    const { ring, ring: { live } } = this;
     const lacks = new Map(live.map((server) => [server, this.lackedBy(server)]));
     const nowhere = [...this.files.keys()].filter((name) => lacks.values().every((names) => names.includes(name)));
     const troubles = [
       ...findAway(ring),
       ...this.#lasting(lacks, nowhere).map((trouble) =>
-        this.dismissed.has(trouble.text) ? { ...trouble, isDismissed: true, isSure: trouble.isSure && isCalm } : trouble
+        this.dismissed.has(trouble.text)
+          ? { ...trouble, isDismissed: true, isSure: trouble.isSure && this.#hasNotes }
+          : trouble
       ),
     ];
-    const givenUp = this.dismissed.has(texts.lost) ? [...this.damaged.values()].flatMap((names) => [...names]) : [];
+    const isGivenUp = (server: Server, name: string) =>
+      this.dismissed.has(texts.lost(server)) && this.damaged.get(server)?.has(name);
     const lacking = new Map(
-      lacks.entries().map(([server, names]) => [server, names.filter((name) => !givenUp.includes(name))]),
+      lacks.entries().map(([server, names]) => [server, names.filter((name) => !isGivenUp(server, name))]),
     );
-    return { troubles, lacking, mayForget: !isCalm };
+    return { troubles, lacking, mayForget: !this.isCalm };
   }
 
   /** All troubles but the absence of servers. `nowhere` has the files that no running server has. */
   #lasting(lacks: ReadonlyMap<Server, readonly string[]>, nowhere: readonly string[]): Trouble[] {
-    const { ring: { live }, full, missing, backup, isCalm } = this;
+    const { ring: { live }, full, missing, backup } = this;
     const troubles: Trouble[] = [];
-    const damaged = live.flatMap((server) =>
-      lacks.get(server)?.filter((name) => this.damaged.get(server)?.has(name)) ?? []
-    );
-    const lost = damaged.filter((name) => nowhere.includes(name));
-    if (damaged.length > 0) troubles.push({ text: texts.lost, kinds: ["lost"], isSure: lost.length > 0, names: lost });
+    for (const [server, found] of this.damaged) {
+      // Only a running server can be looked into. A file that another one has is being repaired.
+      const damaged = [...found].filter((name) => lacks.get(server)?.includes(name) ?? true);
+      const names = damaged.filter((name) => nowhere.includes(name));
+      const isSure = names.length > 0 && server.isRunning;
+      if (damaged.length > 0) troubles.push({ text: texts.lost(server), kinds: ["lost"], server, isSure, names });
+    }
     for (const [server, names] of lacks) {
       const { name, faults: { stall, clockMs } } = server;
       const isFull = full?.server === server;
@@ -119,9 +141,8 @@ export class Household implements Disposable {
       troubles.push({ text: "the certificate is missing", kinds: ["certificate"], isSure: true });
     }
     if (backup !== undefined) {
-      const isLate = Date.now() - backup.doneAt > Math.max(lateMsMin, 1.5 * backup.intervalMs);
-      if (isLate || backup.hasFailed || !isCalm) {
-        troubles.push({ text: texts.backup, kinds: ["backup"], isSure: isCalm });
+      if (this.isBackupLate || backup.hasFailed || !this.#hasNotes) {
+        troubles.push({ text: texts.backup, kinds: ["backup"], isSure: this.#hasNotes });
       }
     }
     return troubles;

@@ -37,6 +37,12 @@ export interface TroubleKind<Fields extends object = object> {
 
 const serversMax = 3;
 
+/** Notes that a trouble has changed: it is shown again if it was dismissed, and may be sent again. */
+function noteWorse(text: string, { home, status }: Pick<TroubleScene, "home" | "status">): void {
+  home.dismissed.delete(text);
+  status.noteWorse(text);
+}
+
 function chooseStall(random: Random): { stall?: Stall } {
   return random.chance(0.5) ? { stall: random.chance(0.5) ? "records" : "bodies" } : {};
 }
@@ -140,13 +146,18 @@ const restart: TroubleKind<{ readonly isKilled: boolean; readonly isAll: boolean
   },
 };
 
+/** Starts a new server. If a machine has lost its disk, the new server has its address. */
 const join: TroubleKind<{ readonly stall?: Stall }> = {
   weight: 5,
   choose: chooseStall,
   plan: ({ stall }, { home, home: { ring }, actor }) =>
     ring.servers.length >= serversMax || !hasRightClocks(home) || home.isSplit ? undefined : async () => {
-      actor.say(`# start a new server${stallText(stall)}`);
-      await startAndMeet(await ring.startNewcomer({ stall }), home);
+      const empty = [...home.diskless].find((one) =>
+        ring.servers.every((other) => other === one || other.address !== one.address)
+      );
+      actor.say(`# start a new server${empty ? ` at the address of ${empty.name}` : ""}${stallText(stall)}`);
+      const port = Number(empty?.address.split(":")[1] ?? 0);
+      await startAndMeet(await ring.startNewcomer({ stall, port }), home);
       home.knowList.clear();
     },
 };
@@ -169,18 +180,19 @@ const forget: TroubleKind = {
     const [server, second] = ring.servers.filter(({ isRunning }) => !isRunning);
     if (server === undefined || second !== undefined) return undefined;
     return async () => {
-      const { isOk, text } = await hurry("forget ends", actor.ring("forget", server.address));
+      const { isOk, text } = await hurry("forget ends", actor.ring("forget", server.id.slice(0, 8)));
       if (!isOk) return { wrong: `ring forget fails: ${text}` };
       ring.servers.splice(ring.servers.indexOf(server), 1);
       home.rebuilt.delete(server);
+      home.damaged.delete(server);
+      home.hasLostNotes ||= home.isSplit;
       home.knowList.clear();
       if (home.full?.server === server) makeRoom(home);
       const only = [...home.files.keys()].filter((name) => ring.live.every(({ store }) => !store.look(name)));
       for (const name of only) home.files.delete(name);
       if (only.length === 0) return {};
       home.missing = { isSure: only.some((name) => home.listed.has(name)) };
-      home.dismissed.delete(texts.missing);
-      status.noteWorse(texts.missing);
+      noteWorse(texts.missing, { home, status });
       return {};
     };
   },
@@ -210,8 +222,9 @@ const damage: TroubleKind<{ readonly isAll: boolean; readonly finder: "read" | "
         await server.disconnect();
       }
       if (!home.ring.live.every((server) => home.lackedBy(server).includes(name))) return;
-      home.dismissed.delete(texts.lost);
-      status.noteWorse(texts.lost);
+      for (const text of servers.map(texts.lost)) {
+        noteWorse(text, { home, status });
+      }
     };
   },
 };
@@ -244,8 +257,7 @@ const breakDatabase: TroubleKind = {
         Deno.readFileSync(`${server.directory}/ring.db`).fill(7, 0, 16),
       );
       home.rebuilt.add(server);
-      home.dismissed.delete(texts.rebuilt(server));
-      status.noteWorse(texts.rebuilt(server));
+      noteWorse(texts.rebuilt(server), { home, status });
       await startAndMeet(server, home);
     },
 };
@@ -304,24 +316,26 @@ const backup: TroubleKind = {
   weight: 4,
   plan: (_, { home, actor, status }) =>
     !home.isCalm || home.files.size === 0 ? undefined : async () => {
+      const wasLate = home.isBackupLate;
       const { isOk } = await hurry("the backup ends", actor.ring("backup", "nights/", "--yes"));
       const { doneAt, intervalMs = 0, hasSucceeded = false } = home.backup ?? {};
       const now = Date.now();
       home.backup = isOk
         ? { doneAt: now, intervalMs: hasSucceeded ? now - (doneAt ?? now) : 0, hasFailed: false, hasSucceeded: true }
         : { doneAt: hasSucceeded ? doneAt ?? now : now, intervalMs, hasFailed: true, hasSucceeded };
-      home.dismissed.delete(texts.backup);
-      if (isOk) status.noteWorse(texts.backup);
+      if (isOk || wasLate !== home.isBackupLate) noteWorse(texts.backup, { home, status });
     },
 };
 
 const idle: TroubleKind<{ readonly minutes: number }> = {
   weight: 12,
   choose: (random) => ({ minutes: random.pick([15, 15, 90, 90, 3 * 24 * 60]) ?? 15 }),
-  plan: ({ minutes }, { home, actor }) => async () => {
+  plan: ({ minutes }, { home, actor, status }) => async () => {
     actor.say(`# ${minutes} minutes pass`);
     for (const server of home.ring.live) await server.disconnect();
+    const wasLate = home.isBackupLate;
     await passLongTime(minutes * 60_000);
+    if (wasLate !== home.isBackupLate) noteWorse(texts.backup, { home, status });
     return { lastedMs: minutes * 60_000 };
   },
 };
