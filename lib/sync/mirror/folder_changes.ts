@@ -162,7 +162,7 @@ export class FolderChanges {
     const { writer, folder, state, notes } = this.#parts;
     const renamed = new Map<string, Placed>();
     try {
-      for (const { from, to } of findRenamedFolders(steps, { contents, parts: this.#parts })) {
+      for (const { from, to } of findRenamedFolders(steps, { contents, parts: this.#parts, books: this.#books })) {
         if (writer.makeFolders(to) !== undefined) continue;
         writer.rename(from, to);
         for (const name of state.names(from)) {

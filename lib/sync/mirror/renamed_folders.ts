@@ -11,7 +11,7 @@ import { depthOf } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { LocalError } from "../local_error.ts";
 import { shellWord } from "../words.ts";
-import type { Contents, MirrorParts } from "./bookkeeping.ts";
+import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ownFolder } from "./local_tree.ts";
 import { emptiedMin } from "./due_names.ts";
 import { undoText } from "./notes.ts";
@@ -29,7 +29,7 @@ export interface Renaming {
  */
 export function* findRenamedFolders(
   steps: readonly FolderStep[],
-  { contents, parts }: { contents: Contents; parts: MirrorParts },
+  { contents, parts, books }: { contents: Contents; parts: MirrorParts; books: Bookkeeping },
 ): Generator<Renaming, void, void> {
   const { tree, state, ring } = parts;
   const byName = new Map(steps.map((step) => [step.name, step]));
@@ -59,6 +59,8 @@ export function* findRenamedFolders(
         : removes > 0 && removes <= depthOf(ring.nameInRing(`${from}/`));
       const isRenamed = isGone && isFree(renaming, parts) &&
         state.names(from).every((name) => isMoved(name, renaming)) &&
+        // Under its new name, a purged file would be sent.
+        !books.namesIn("withheld").some((name) => name.startsWith(`${from}/`)) &&
         staysLeftOut(renaming, parts);
       if (isRenamed) yield renaming;
     }
