@@ -14,6 +14,7 @@
 import { createHash } from "node:crypto";
 import type { RingClient } from "../../client/client.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
@@ -24,7 +25,7 @@ import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.
 import { doubtFolders } from "./empty_folders.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import type { Doubt, Entry, FolderStep } from "./plan.ts";
-import { askEach, findNewest, findPurge, findVersion, hasDroppedRecords } from "./ring_versions.ts";
+import { askEach, findNewest, findPurge, hasDroppedRecords, listVersions } from "./ring_versions.ts";
 import { type FileFacts, isSameFile } from "./state.ts";
 
 /** The evidence of each doubt, as a sentence about the folder. */
@@ -146,7 +147,7 @@ export class DoubtedFiles {
     return marked.map((entry) => found.get(entry) ?? entry);
   }
 
-  /** Looks for the content of a file among its versions, and for a later purge of its name. */
+  /** Looks for the content of a file among its versions, and for a later purge or deletion of its name. */
   async #withPast(client: RingClient, entry: Entry): Promise<Entry> {
     const { sha256, modified = 0 } = entry.local ?? {};
     const { ring, state } = this.#parts;
@@ -155,11 +156,13 @@ export class DoubtedFiles {
     const remote = entry.remote ?? await findNewest(client, name);
     if (remote === undefined) return entry;
     const mayLose = remote.deleted ? state.fact("restored") !== "filling" : entry.remote !== undefined;
-    if (mayLose && await findVersion(client, name, (one) => one.sha256 === sha256)) {
-      return { ...entry, remote, past: "had" };
-    }
-    const purge = await findPurge(client, name);
-    return purge === undefined || stampMillis(purge.stamp) < modified ? entry : { ...entry, past: "purged" };
+    const contents = mayLose ? (await listVersions(client, name))?.filter(({ deleted }) => !deleted) : undefined;
+    if (contents?.some((version) => version.sha256 === sha256)) return { ...entry, remote, past: "had" };
+    const isOlderThan = (record: FileRecord | undefined) =>
+      record !== undefined && modified <= stampMillis(record.stamp);
+    if (isOlderThan(await findPurge(client, name))) return { ...entry, past: "purged" };
+    // The contents of a deleted file are dropped after 30 days, and most old copies are older.
+    return remote.deleted && contents?.length === 0 && isOlderThan(remote) ? { ...entry, remote, past: "had" } : entry;
   }
 
   async #findDoubt(entry: Entry, content: Content | undefined): Promise<Doubt | undefined> {

@@ -40,3 +40,24 @@ testAsOwner("a folder of the ring without files gets all of an old copy, except 
   assertMatch(await owner.mirrorOnce("~/old --to docs/"), /purged is not sent, as it was purged/);
   assertEquals(await owner.names(), ["docs/deleted"]);
 });
+
+testAsOwner("an old copy brings no deleted file back whose content the ring has dropped", async (owner) => {
+  const large = "x".repeat(30_000);
+  await mirrorAndCopy(owner, { deleted: large, later: `${large}.` });
+  for (const line of ["delete docs/deleted", "delete docs/later"]) await owner.run(line);
+  // This file needs the room of both.
+  await owner.send({ method: "PUT", target: "/docs/new", body: "y".repeat(90_000) });
+  owner.save({ "old/later": "saved after the deletion" });
+  await owner.mirrorOnce("~/old --to docs/");
+  assertEquals(await owner.names(), ["docs/later", "docs/new"]);
+  assertEquals(asideTexts(owner.path("old")), [`deleted: ${large}`]);
+}, { server: { bytesMax: 100_000 } });
+
+testAsOwner("a purged file of an old copy stays behind when its folder is renamed in the ring", async (owner) => {
+  await mirrorAndCopy(owner, { "sub/kept": "kept", "sub/purged": "password" });
+  await owner.run("purge docs/sub/purged");
+  await owner.send({ method: "MOVE", target: "/docs/sub/", headers: { Destination: "/docs/new/" } });
+  await owner.mirrorOnce("~/old --to docs/");
+  assertEquals(await owner.names(), ["docs/new/kept"]);
+  assertEquals(folderTexts(owner, "old"), { "new/kept": "kept", "sub/purged": "password" });
+});
