@@ -57,11 +57,20 @@ export class Household implements Disposable {
     return Date.now() - doneAt > Math.max(lateMsMin, 1.5 * intervalMs);
   }
 
-  /** Whether every running server has all reports of backups, and all dismissals. */
+  #hasCaughtUp({ store, faults }: Server): boolean {
+    return !faults.stall && this.files.keys().every((name) => store.look(name));
+  }
+
+  /** Whether all running servers can store notes, and one that has caught up has the latest. The others can ask it. */
+  get #canNote(): boolean {
+    const { live } = this.ring;
+    return live.some((server) => this.#hasCaughtUp(server)) && live.every(({ faults }) => faults.clockMs === 0) &&
+      !this.full && !this.isSplit;
+  }
+
+  /** Whether the running servers know all reports of backups, and all dismissals. */
   get #hasNotes(): boolean {
-    // A server that cannot get a lost file stays `joining`, and does not read these.
-    const hasRecords = this.ring.live.every(({ store }) => this.files.keys().every((name) => store.look(name)));
-    return this.isCalm && hasRecords && !this.hasLostNotes;
+    return this.#canNote && !this.hasLostNotes;
   }
 
   /** Notes what the running servers have learned from each other, at the end of a step. */
@@ -93,11 +102,13 @@ export class Household implements Disposable {
     const { ring, ring: { live } } = this;
     const lacks = new Map(live.map((server) => [server, this.lackedBy(server)]));
     const nowhere = [...this.files.keys()].filter((name) => lacks.values().every((names) => names.includes(name)));
+    // A server that catches up may still show a dismissed problem.
+    const knowDismissals = this.#hasNotes && live.every((server) => this.#hasCaughtUp(server));
     const troubles = [
       ...findAway(ring),
       ...this.#lasting(lacks, nowhere).map((trouble) =>
         this.dismissed.has(trouble.text)
-          ? { ...trouble, isDismissed: true, isSure: trouble.isSure && this.#hasNotes }
+          ? { ...trouble, isDismissed: true, isSure: trouble.isSure && knowDismissals }
           : trouble
       ),
     ];
@@ -106,7 +117,7 @@ export class Household implements Disposable {
     const lacking = new Map(
       lacks.entries().map(([server, names]) => [server, names.filter((name) => !isGivenUp(server, name))]),
     );
-    return { troubles, lacking, mayForget: !this.isCalm };
+    return { troubles, lacking, mayForget: !this.#canNote };
   }
 
   /** All troubles but the absence of servers. `nowhere` has the files that no running server has. */
