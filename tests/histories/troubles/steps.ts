@@ -334,6 +334,8 @@ const idle: TroubleKind<{ readonly minutes: number }> = {
     actor.say(`# ${minutes} minutes pass`);
     for (const server of home.ring.live) await server.disconnect();
     const wasLate = home.isBackupLate;
+    // A server that catches up looks for news only half a minute after its start.
+    if (!home.isCalm) await passTime(30_000);
     await passLongTime(minutes * 60_000);
     if (wasLate !== home.isBackupLate) noteWorse(texts.backup, { home, status });
     return { lastedMs: minutes * 60_000 };
