@@ -19,7 +19,7 @@ export interface Condition {
   readonly since: { readonly [State in LastingState]?: number };
   /** How many files it has fetched since it began to catch up, in how many milliseconds. */
   readonly progress?: { readonly files: number; readonly ms: number };
-  /** Present, and true, while it fetches a damaged file from another server. */
+  /** Present, and true, from the first damaged file that it finds until it has checked all. */
   readonly isRepairing?: true;
   /** The files whose content is damaged here, and that no other server has sent. `names` has the first few. */
   readonly lost?: {

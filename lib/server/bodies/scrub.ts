@@ -100,6 +100,8 @@ export class Scrub {
   #soundUntil = -Infinity;
   /** Whether the pass has found damage. */
   #hasDamage = false;
+  /** Whether it has repaired a file. */
+  #hasRepaired = false;
   /** The result of `countWork` after the last step. */
   #work = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -112,6 +114,11 @@ export class Scrub {
     this.lost = options.lost;
     this.#options = options;
     this.#intervalMs = options.intervalMs ?? scrubIntervalDefaultMs;
+  }
+
+  /** Whether a file is being fetched, or the pass has repaired one: further ones are probably damaged, too. */
+  get isRepairing(): boolean {
+    return this.#hasRepaired || this.lost.isFetchingFile;
   }
 
   /** Searches for missing bodies as soon as this server is in its ring, and begins the first pass after one interval. */
@@ -257,6 +264,8 @@ export class Scrub {
     // The base of a version may be the body of a file. If that is lost, a later step finds it again.
     const repaired: string[] = [];
     for (const sha256 of damagedBodies) repaired.push(...await this.lost.repairBody(sha256));
+    const hasRepaired = repaired.length > 0 || damaged.length > lost.length;
+    this.#hasRepaired = next !== undefined && (this.#hasRepaired || hasRepaired);
     return {
       checked: new Set([...checked.map(({ name }) => name), ...damaged]).size,
       files: checked.filter(({ name, deleted }) => !deleted && !isOwnFile(name)),

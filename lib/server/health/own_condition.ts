@@ -3,7 +3,7 @@ import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { type Condition, lastingStates, lostFilesMax, lostNamesMax } from "../../ring/health_answer.ts";
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
 import type { Store } from "../../storage/store.ts";
-import type { LostBodies } from "../bodies/lost_bodies.ts";
+import type { Scrub } from "../bodies/scrub.ts";
 import type { Driver } from "../driver.ts";
 import type { Job } from "../jobs.ts";
 import { droppedEarlyIn } from "../news/dropped_versions.ts";
@@ -28,7 +28,7 @@ export interface OwnConditionOptions {
   readonly notes: HealthNotes;
   readonly minCopies: number | undefined;
   readonly pauseMs?: number | undefined;
-  readonly lost: Pick<LostBodies, "isFetchingFile">;
+  readonly scrub: Pick<Scrub, "isRepairing">;
   /** The certificate of HTTPS, if an authority has issued it. */
   readonly credentials: () => Credentials | undefined;
   /** The part that orders certificates, if this server has one. */
@@ -105,7 +105,14 @@ export class OwnCondition implements Job {
     this.#keepDates([...states, ...dates.keys().filter((key) => !isOver(key))]);
     this.#noteBehind(!isCurrent);
     const behind = this.#behind;
-    const summary = [...states, lost?.count, lost?.lastAt, rebuiltAt, droppedEarlyIn(store)?.lastAt].join("");
+    const summary = [
+      ...states,
+      this.#options.scrub.isRepairing || "",
+      lost?.count,
+      lost?.lastAt,
+      rebuiltAt,
+      droppedEarlyIn(store)?.lastAt,
+    ].join("");
     if (summary !== this.#summary) this.version++;
     this.#summary = summary;
     return {
@@ -120,7 +127,7 @@ export class OwnCondition implements Job {
           ms: Math.round(performance.now() - behind.at),
         },
       }),
-      ...(this.#options.lost.isFetchingFile && { isRepairing: true }),
+      ...(this.#options.scrub.isRepairing && { isRepairing: true }),
       ...(lost && { lost }),
       ...(rebuiltAt !== undefined && { rebuiltAt }),
       ...(clock && { clock }),

@@ -1,6 +1,7 @@
 /** The health of real servers: in `ring status`, at a webhook, and after a restart. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { createHash } from "node:crypto";
+import { globSync } from "node:fs";
 import type { Problem } from "../../../lib/ring/health_answer.ts";
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
@@ -24,7 +25,10 @@ class Servers implements AsyncDisposable {
     const { secret } = this.owner;
     const previous = this.#running.get("a")?.address;
     const server = await startServer({
-      ...{ ip, port: 0, name, dataDirectory: () => this.owner.path(name) },
+      ip,
+      port: 0,
+      name,
+      dataDirectory: () => this.owner.path(name),
       ...(secret && { secret }),
       ...(previous !== undefined && { previous }),
       ...options,
@@ -179,5 +183,21 @@ testWithServers(
     } finally {
       await full.stop();
     }
+  },
+);
+
+testWithServers(
+  "a server that has found missing contents is not well until it has all of them",
+  async (owner, servers) => {
+    await servers.start("a", { scrubIntervalMs: 50 });
+    await servers.start("b");
+    const names = Array.from({ length: 60 }, (_, index) => `many/${index}`);
+    owner.save(Object.fromEntries(names.map((name) => [name, name + photo])));
+    await owner.run("put ~/many");
+    const bodies = () => globSync(owner.path("a/bodies/??/*"));
+    for (const path of bodies()) Deno.removeSync(path);
+    await eventually(() => bodies().length > 0, { what: "the first repair" });
+    await servers.until();
+    assertEquals(bodies().length, names.length);
   },
 );
