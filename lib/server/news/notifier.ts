@@ -76,7 +76,7 @@ export class Notifier implements Job {
   readonly #settleMs: number;
   /** The fields `senders` and `tested`. Older releases read them, too, and keep further ones. */
   readonly #webhooks: SharedNotes;
-  /** The fields `senders` and `told`. Older releases send no problems, so they are not among these senders. */
+  /** The fields `senders`, `failed` and `told`. Older releases send no problems, so they are not among these senders. */
   readonly #problems: SharedNotes;
   readonly #mirrors: MirrorFile;
   readonly #news: ProblemNews;
@@ -149,22 +149,31 @@ export class Notifier implements Job {
     const fields = await file.read();
     if (textsIn(fields.senders).includes(self) === (notify !== undefined)) return fields;
     await file.change("senders", (senders) => {
-      const others = textsIn(senders).filter((id) => id !== self && this.#isMember(id));
+      const others = this.#othersIn(senders);
       return notify === undefined ? others : [...others, self];
     });
     return await file.read();
+  }
+
+  /** The other members in a list of IDs. */
+  #othersIn(ids: unknown): readonly string[] {
+    return textsIn(ids).filter((id) => id !== this.#options.self && this.#isMember(id));
   }
 
   #isMember(id: string): boolean {
     return this.#options.members().some((member) => member.id === id);
   }
 
-  /** The live senders in a file, in the order of the circle. Those that catch up come last. */
-  #inTurn({ senders }: Fields): readonly Member[] {
-    const ids = textsIn(senders);
+  /**
+   * The live senders in a file, in the order of the circle. Those that catch up come later, and those whose webhook has
+   * failed come last, in the order of their failures.
+   */
+  #inTurn({ senders, failed }: Fields): readonly Member[] {
+    const [ids, failedIds] = [textsIn(senders), textsIn(failed)];
+    const failure = ({ id }: Member) => failedIds.indexOf(id);
     const isJoining = ({ status }: Member) => Number(status === "joining");
     return this.#options.members().filter((member) => isLive(member) && ids.includes(member.id))
-      .sort((a, b) => isJoining(a) - isJoining(b) || comparePlace(a, b));
+      .sort((a, b) => failure(a) - failure(b) || isJoining(a) - isJoining(b) || comparePlace(a, b));
   }
 
   /** Sends the problems that are due. If the webhook does not accept them, they stay due. */
@@ -182,7 +191,10 @@ export class Notifier implements Job {
     if (health === undefined || health === this.#handled || this.#signal.aborted) return;
     const { states, told } = this.#news.look(health, before, { now, date: Date.now() });
     const outcome = states.length === 0 ? "sent" : await this.#send(notify, states);
-    if (outcome === "failed") this.#sendAt = this.#now() + lookTimes.max * this.#settleMs;
+    if (outcome === "failed") {
+      this.#sendAt = this.#now() + lookTimes.max * this.#settleMs;
+      await this.#problems.change("failed", (ids) => [...this.#othersIn(ids), this.#options.self]);
+    }
     if (outcome !== "sent") return;
     this.#handled = health;
     if (told !== before) await this.#problems.change("told", () => told);

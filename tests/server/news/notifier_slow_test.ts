@@ -136,6 +136,17 @@ testWithNet("a problem is sent again until the webhook accepts it", async () => 
   assertEquals([servers.webhook.requests, servers.webhook.texts.length], [8, 1]);
 });
 
+testWithNet("the next server sends a problem if the webhook of the first one fails", async () => {
+  await using servers = new Servers();
+  await using broken = new FakeWebhook();
+  broken.answers.push(...Array(1000).fill(503));
+  servers.start("a", { url: broken.url });
+  await servers.untilStored('"a":"');
+  servers.start("b");
+  await servers.change("d", "dead");
+  assertEquals(await servers.next(1), ["d:4043 does not answer", "b"]);
+});
+
 testWithNet("the log says that a message was not sent, without the address, which may be secret", async () => {
   const lines: string[] = [];
   const original = console.error;
