@@ -183,6 +183,8 @@ function standingProblems(
   for (const other of standing.status.members) {
     if (!known.has(other.id)) {
       problems.push(`${other.address} has joined in the meantime, so run --verify again`);
+    } else if (other.status === "joining") {
+      if (other.id === standing.member.id) problems.push(`${address} is still catching up: see \`ring status\``);
     } else if (compared.has(other.id) && other.status !== "alive") {
       problems.push(
         `${address} cannot reach ${other.address}, which it lists as ${other.status}: check the ` +
