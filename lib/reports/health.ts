@@ -146,7 +146,7 @@ function describeFiles(server: SeenServer, servers: readonly SeenServer[]): Pick
     case "damaged":
       return { has: "part", text: words.lostText(status?.condition?.lost?.count ?? 0) };
     case "repairing":
-      return { has: "part", text: "repairing a file" };
+      return { has: "part", text: "repairing damaged files" };
     case "unsure":
       return { has: "unknown", text: "unknown: has not compared with a server that is gone" };
     case "older":
@@ -183,11 +183,15 @@ function findGone(server: SeenServer, servers: readonly SeenServer[]): Found {
   const { member, goneSince: since, distrust } = server;
   const others = servers.filter(hasAnswered).map((other) => holdingOf(other, servers));
   const hasLeft = member.status === "left";
+  const isNeeded = servers.some(({ status }) =>
+    status?.completeness?.uncompared.includes(member.id) && status.completeness.lacking > 0
+  );
+  const isReplaced = servers.some((other) => hasAnswered(other) && other.member.address === member.address);
   return {
-    kind: hasLeft || server.isUnmet ? "left" : "gone",
+    kind: hasLeft || (server.isUnmet && !isNeeded) ? "left" : "gone",
     about: server,
     since,
-    ...words.gone({ name: nameOf(member), id: member.id, hasLeft, distrust, others }),
+    ...words.gone({ name: nameOf(member), id: member.id, hasLeft, isReplaced, distrust, others }),
   };
 }
 

@@ -16,10 +16,12 @@ const namesMax = 3;
 
 /** A server that does not answer. `others` are those that do. */
 export function gone(
-  { name, id, hasLeft, distrust, others }: {
+  { name, id, hasLeft, isReplaced, distrust, others }: {
     name: string;
     id: string;
     hasLeft: boolean;
+    /** Whether another member has its address. */
+    isReplaced: boolean;
     distrust: string | undefined;
     others: readonly Holding[];
   },
@@ -32,17 +34,21 @@ export function gone(
     : whole.length === 1
     ? `${only.name} has every file, and is the only full copy.`
     : `${whole.length} other servers have every file.`;
+  const forget = `\`ring forget ${id.slice(0, 8)}\``;
   const first = distrust !== undefined
     ? `A server answers at its address, but is not admitted: ${distrust}`
     : "Switch the machine on, and start ring there: `sudo systemctl start ring`";
   return {
     title: `${name} ${hasLeft ? "was stopped" : "does not answer"}`,
     risk,
-    steps: [
-      first,
-      "If ring runs there, its log says why it does not get in: `journalctl -u ring`",
-      `If it is gone for good: \`ring forget ${id.slice(0, 8)}\``,
-    ],
+    steps: isReplaced
+      ? [`A new server has its address. If its disk is only not mounted, mount it, and restart. Otherwise: ${forget}`]
+      : [
+        first,
+        "If ring runs there, its log says why it does not get in: `journalctl -u ring`",
+        "If it has missed a new secret or a new address, start it once with `--join` and a new invitation",
+        `If it is gone for good: ${forget}`,
+      ],
   };
 }
 
@@ -77,7 +83,9 @@ export function behind(name: string, text: string): Words {
   return {
     title: `${name} is ${text}`,
     risk: "Until it has them, some files have one copy less.",
-    steps: ["Wait. If nothing changes, its log says why: `journalctl -u ring`"],
+    steps: [
+      "Wait. If nothing changes, it may wait for a lost file: `ring verify` names those, and `ring delete` gives one up",
+    ],
   };
 }
 

@@ -22,7 +22,7 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
     1,
   ],
   [{ completeness: lacks("a", 0) }, "behind", "b:4043 is catching up", 1],
-  [{ condition: { since, isRepairing: true } }, "behind", "b:4043 is repairing a file", 1],
+  [{ condition: { since, isRepairing: true } }, "behind", "b:4043 is repairing damaged files", 1],
   [{ completeness: lacks("z", 7) }, "missing", "About 7 files never came from a server that is forgotten now", 1],
   [{ condition: { since, lost } }, "lost", "b:4043 has lost 30 files", 1],
   [{ readOnly: true }, "full", "b:4043 is full, and takes no new files", 2],
@@ -133,4 +133,10 @@ Deno.test("the count of lost files, and the list of problems, are bounded", () =
   const a = { condition: { since, lost: { ...lost, count: lostFilesMax } } };
   const { problems } = healthWith({ a, ...Object.fromEntries(gone) });
   assertEquals([problems.length, problems[0]?.title], [problemsMax, "a:4043 has lost at least 1,024 files"]);
+});
+
+Deno.test("a server that went while this one was off may be rebooting, but is gone if it has the only copies", () => {
+  const kindWith = (lacking: number) =>
+    healthWith({ a: { completeness: lacks("b", lacking) }, b: { status: "dead", isUnmet: true } }).problems[0]?.kind;
+  assertEquals([kindWith(0), kindWith(207)], ["left", "gone"]);
 });

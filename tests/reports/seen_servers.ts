@@ -11,6 +11,7 @@ export interface Difference extends Partial<Pick<StatusAnswer, "files" | "readOn
   readonly status?: ListedMember["status"];
   readonly completeness?: Partial<CompletenessReport>;
   readonly isOlder?: true;
+  readonly isUnmet?: true;
   /** A member that it lists as dead. */
   readonly without?: string;
   readonly distrust?: string;
@@ -25,13 +26,20 @@ export function healthWith(ring: Readonly<Record<string, Difference>>, facts: Pa
   const members = Object.entries(ring).map(([id, { status }]) => memberOf(id, status));
   const servers = members.map((member): SeenServer => {
     const { id, address } = member;
-    const { status: _, completeness, isOlder, without, distrust, ...fields } = ring[id] ?? {};
-    if (!isLive(member)) return { member, distrust };
+    const { status: _, completeness, isOlder, without, distrust, isUnmet, ...fields } = ring[id] ?? {};
+    if (!isLive(member)) return { member, distrust, isUnmet: isUnmet === true };
     const whole = { isComplete: true, uncompared: [], lacking: 0, collectedUpTo: stampZero };
     return {
       member,
       status: {
-        ...{ type: "STATUS", status: 200, version: "1", id, address, files: 600, bytes: 0, digest: "" },
+        type: "STATUS",
+        status: 200,
+        version: "1",
+        id,
+        address,
+        files: 600,
+        bytes: 0,
+        digest: "",
         members: members.map((other) => other.id === without ? { ...other, status: "dead" } : other),
         ...(!isOlder && { condition: { since: {} }, completeness: { ...whole, ...completeness } }),
         ...fields,
