@@ -139,7 +139,7 @@ export function encodeMirrorList(list: MirrorList): string {
   return `${JSON.stringify({ version: 1, ...list, ...splitEvents(list.events) })}\n`;
 }
 
-/** The fields for events in a report or a list. Release 0.9.0 rejects unknown types in `events`, but skips unknown fields. */
+/** The fields for events in a report or a list. Older releases reject unknown types in `events`, but skip unknown fields. */
 export function splitEvents<Event extends MirrorEvent>(
   all: readonly Event[],
 ): { events: readonly Event[]; laterEvents?: readonly Event[] } {
