@@ -27,17 +27,20 @@ export function planBesideMirrors(
   const { command = "" } = ("step" in step && scene.model.steps.get(Number(step.step))) || {};
   const batchCount = scene.machines.stampsOfCommands.get(command)?.size ?? 0;
   if (step.do === "undo" && batchCount > 1) return undefined;
-  const plan = kinds.get(step.do)?.plan(step, scene);
+  // The model knows one spelling of each name, and a mirror sends the composed one.
+  const name = "name" in step ? String(step.name) : "";
+  const isRespelt = step.do === "purge" && name !== name.normalize() && !scene.files.has(name);
+  const plan = kinds.get(step.do)?.plan({ ...step, ...(isRespelt && { name: name.normalize() }) }, scene);
   if (plan?.purges !== undefined) return withPurge(plan, { place: plan.purges, machines: scene.machines });
   if (plan === undefined || !["undo", "restore"].includes(step.do)) return plan;
   return withLosers(withoutBlocked(plan, scene), scene);
 }
 
-/** Tells the machines of a purge that succeeds. */
+/** Tells the machines of a purge. One that finds no file leaves its mark, too, for servers that may have versions. */
 function withPurge(plan: Plan, { place, machines }: { place: string; machines: Machines }): Plan {
   const run = async () => {
     const result = await plan.run();
-    if (result.isOk) machines.notePurge(place);
+    if (result.isOk || result.text.includes("there is no such file")) machines.notePurge(place);
     return result;
   };
   return { ...plan, run };
