@@ -263,9 +263,12 @@ export class Scrub {
     const lost = damaged.length > 0 || totalsRepaired ? await this.lost.repairFiles(damaged) : [];
     // The base of a version may be the body of a file. If that is lost, a later step finds it again.
     const repaired: string[] = [];
-    for (const sha256 of damagedBodies) repaired.push(...await this.lost.repairBody(sha256));
-    const hasRepaired = repaired.length > 0 || damaged.length > lost.length;
-    this.#hasRepaired = next !== undefined && (this.#hasRepaired || hasRepaired);
+    this.#hasRepaired ||= damaged.length > lost.length;
+    for (const sha256 of damagedBodies) {
+      repaired.push(...await this.lost.repairBody(sha256));
+      this.#hasRepaired ||= repaired.length > 0;
+    }
+    if (next === undefined) this.#hasRepaired = false;
     return {
       checked: new Set([...checked.map(({ name }) => name), ...damaged]).size,
       files: checked.filter(({ name, deleted }) => !deleted && !isOwnFile(name)),

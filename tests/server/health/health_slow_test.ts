@@ -189,15 +189,17 @@ testWithServers(
 testWithServers(
   "a server that has found missing contents is not well until it has all of them",
   async (owner, servers) => {
-    await servers.start("a", { scrubIntervalMs: 50 });
+    await servers.start("a");
     await servers.start("b");
-    const names = Array.from({ length: 60 }, (_, index) => `many/${index}`);
+    const names = Array.from({ length: 30 }, (_, index) => `many/${index}`);
     owner.save(Object.fromEntries(names.map((name) => [name, name + photo])));
     await owner.run("put ~/many");
     const bodies = () => globSync(owner.path("a/bodies/??/*"));
     for (const path of bodies()) Deno.removeSync(path);
-    await eventually(() => bodies().length > 0, { what: "the first repair" });
+    const pass = owner.run("verify");
+    await eventually(() => bodies().length > 1, { what: "the first repair" });
     await servers.until();
     assertEquals(bodies().length, names.length);
+    await pass;
   },
 );
