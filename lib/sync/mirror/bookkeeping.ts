@@ -70,7 +70,7 @@ export type Progress =
   | { readonly type: "hashing" }
   /** A transfer has the name. The fields are its entries in the changes of both sides at its planning. */
   | { readonly type: "held"; readonly changedAt: number | undefined; readonly record: FileRecord | undefined }
-  /** The file waits for the user, as it may have been purged. */
+  /** The file waits for the user, as it may have been purged or deleted. */
   | { readonly type: "withheld" }
   /** The deletion could not be undone: see `lasting_deletions.ts`. */
   | { readonly type: "lasting"; readonly reason: string }
@@ -237,10 +237,10 @@ export class Bookkeeping {
     else this.#wait(name, this.#parts.notes.explain(name, error));
   }
 
-  /** Lets a file wait for the user, as it may have been purged. */
-  withhold(name: string): void {
+  /** Lets a file wait for the user, as it may have been purged or deleted. */
+  withhold(name: string, past: "purged" | "deleted"): void {
     this.note(name, { progress: { type: "withheld" } });
-    this.#wait(name, `${name} is not sent, as it was purged in the ring: delete it, or save it again to send it`);
+    this.#wait(name, `${name} is not sent, as it was ${past} in the ring: delete it, or save it again to send it`);
   }
 
   /** Lets a file wait that cannot be saved or deleted in the folder. */

@@ -161,8 +161,9 @@ export class DoubtedFiles {
     const isOlderThan = (record: FileRecord | undefined) =>
       record !== undefined && modified <= stampMillis(record.stamp);
     if (isOlderThan(await findPurge(client, name))) return { ...entry, past: "purged" };
-    // The contents of a deleted file are dropped after 30 days, and most old copies are older.
-    return remote.deleted && contents?.length === 0 && isOlderThan(remote) ? { ...entry, remote, past: "had" } : entry;
+    // The contents of a deleted file are dropped after 30 days. Without a state, nothing tells whether this was one of them.
+    const isUnknown = entry.doubt === "noState" && remote.deleted && contents?.length === 0;
+    return isUnknown && isOlderThan(remote) ? { ...entry, past: "deleted" } : entry;
   }
 
   async #findDoubt(entry: Entry, content: Content | undefined): Promise<Doubt | undefined> {

@@ -273,7 +273,10 @@ export class Mirror {
     const planned = new Set(
       [...plan.ring, ...plan.folder, ...plan.notes].map(({ name }) => name).concat(plan.withheld),
     );
-    for (const name of plan.withheld) this.#books.withhold(name);
+    const withheld = new Set(plan.withheld);
+    for (const { name, past } of entries) {
+      if (withheld.has(name)) this.#books.withhold(name, past === "deleted" ? past : "purged");
+    }
     for (const { name, remote } of entries) {
       if (!planned.has(name) && !plan.open.has(databaseOf(name))) {
         this.#settle(name, { content: contents.get(name), stamp: remote?.stamp });

@@ -54,8 +54,11 @@ export interface Entry {
    */
   readonly descent?: "unrelated" | "deleted";
   readonly doubt?: Doubt | undefined;
-  /** Only with a doubt: the ring has had the content of the file under this name, or has purged the name after its date. */
-  readonly past?: "had" | "purged";
+  /**
+   * Only with a doubt: the ring has had the content of the file under this name. Or it has purged or deleted the name after
+   * the date of the file, and has no content to compare with.
+   */
+  readonly past?: "had" | "purged" | "deleted";
 }
 
 /** A step that changes the ring. */
@@ -126,7 +129,7 @@ export interface Plan {
   readonly ring: readonly RingStep[];
   readonly folder: readonly FolderStep[];
   readonly notes: readonly NoteStep[];
-  /** The files that wait for the user: each may be a purged one, or a save that the ring has never had. */
+  /** The files that wait for the user: each may be a purged or deleted one, or a save that the ring has never had. */
   readonly withheld: readonly string[];
   /** The databases whose files wait until they are closed. */
   readonly open: ReadonlySet<string>;
@@ -145,7 +148,7 @@ export function planMirror(
   const all = [...entries];
   const open = new Set<string>();
   const waits = ({ name }: Step) => open.has(databaseOf(name));
-  const decided = all.filter(({ past }) => past !== "purged").map((entry) => ({
+  const decided = all.filter((entry) => !isWithheld(entry)).map((entry) => ({
     entry,
     step: decideStep(entry, copied),
   }));
@@ -172,9 +175,13 @@ export function planMirror(
     ],
     folder: [...gets, ...erase.filter((step) => !waits(step) || sources.has(step.name))],
     notes: note,
-    withheld: all.filter(({ past }) => past === "purged").map(({ name }) => name),
+    withheld: all.filter(isWithheld).map(({ name }) => name),
     open,
   };
+}
+
+function isWithheld({ past }: Entry): boolean {
+  return past === "purged" || past === "deleted";
 }
 
 /** Whether a step must wait for an open database. In a conflict, the folder's database would be renamed. */

@@ -22,8 +22,8 @@ export interface MirroredRing {
   readonly secret: Secret | undefined;
   /** It is another object whenever the ring may have changed. */
   readonly files: RingFiles;
-  /** Whether a file of this name was ever purged. */
-  wasPurged?(name: string): boolean;
+  /** Whether a file of this name was ever purged, or deleted so long ago that its contents are dropped. */
+  hasLostPast?(name: string): boolean;
 }
 
 /** How a mirror spends some time. */
@@ -218,8 +218,8 @@ export class Machine implements Host {
 
   /** Whether a file has to wait for the person. */
   #mayBeStuck(name: string): boolean {
-    // A mirror in doubt holds back a file that may be the purged one.
-    if (this.#ring.wasPurged?.(name) && this.reportsStuck(name)) return true;
+    // A mirror in doubt holds back a file that may be one of these.
+    if (this.#ring.hasLostPast?.(name) && this.reportsStuck(name)) return true;
     const here = [...this.folder.files.keys()];
     // The situations `database` and `makeRoom` check when these two are reported, and when not.
     const database = name.replace(/-wal$/, "");

@@ -80,7 +80,8 @@ export class Machines implements MirroredRing, AsyncDisposable {
   readonly #everInRing = new Set<string>();
   /** Those of them that were purged. */
   readonly #purged = new Set<string>();
-  readonly #purgedPlaces: string[] = [];
+  /** The places that were purged, and the deleted files whose contents the ring has dropped. */
+  readonly #withoutPast = new Set<string>();
   readonly #lost: string[] = [];
   readonly #unequal: string[] = [];
   readonly #crashes: string[] = [];
@@ -116,13 +117,13 @@ export class Machines implements MirroredRing, AsyncDisposable {
     return new Secret(this.#ring.at(0).owner.login?.password ?? "");
   }
 
-  wasPurged(name: string): boolean {
-    return this.#purgedPlaces.some((place) => isWithin((this.prefix + name).normalize(), place));
+  hasLostPast(name: string): boolean {
+    return this.#withoutPast.values().some((place) => isWithin((this.prefix + name).normalize(), place));
   }
 
   /** Notes that a file or a folder of the ring is purged. */
   notePurge(place: string): void {
-    this.#purgedPlaces.push(place.normalize());
+    this.#withoutPast.add(place.normalize());
     for (const version of this.#everInRing) {
       if (isWithin(this.prefix + version.slice(version.indexOf(" ") + 1), place)) this.#purged.add(version);
     }
@@ -300,6 +301,11 @@ export class Machines implements MirroredRing, AsyncDisposable {
       }
       const isKnown = before.stored.some((other) => other.name === name && other.stamp === stamp);
       if (!isKnown && after.files.get(name)?.stamp !== stamp) this.noteLoser(name, content);
+    }
+    const kept = new Set(stored.map(({ name }) => name.normalize()));
+    for (const version of this.#everInRing) {
+      const name = (this.prefix + version.slice(version.indexOf(" ") + 1)).normalize();
+      if (!kept.has(name)) this.#withoutPast.add(name);
     }
     this.#lastActions.followDoubts((name, content) =>
       this.#purged.has(`${content} ${name}`) ||

@@ -48,9 +48,9 @@ testAsOwner("an old copy brings no deleted file back whose content the ring has 
   // This file needs the room of both.
   await owner.send({ method: "PUT", target: "/docs/new", body: "y".repeat(90_000) });
   owner.save({ "old/later": "saved after the deletion" });
-  await owner.mirrorOnce("~/old --to docs/");
+  assertMatch(await owner.mirrorOnce("~/old --to docs/"), /deleted is not sent, as it was deleted in the ring/);
   assertEquals(await owner.names(), ["docs/later", "docs/new"]);
-  assertEquals(asideTexts(owner.path("old")), [`deleted: ${large}`]);
+  assertEquals(folderTexts(owner, "old").deleted, large);
 }, { server: { bytesMax: 100_000 } });
 
 testAsOwner("a purged file of an old copy stays behind when its folder is renamed in the ring", async (owner) => {
