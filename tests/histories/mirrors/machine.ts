@@ -220,6 +220,13 @@ export class Machine implements Host {
   #mayBeStuck(name: string): boolean {
     // A mirror in doubt holds back a file that may be one of these.
     if (this.#ring.hasLostPast?.(name) && this.reportsStuck(name)) return true;
+    // S3 lets the ring have a file and a folder with one name. No disk can have both.
+    const isClash = (one: string) =>
+      this.#ring.files.has(one) && this.#ring.files.keys().some((other) => other.startsWith(`${one}/`));
+    const isInClash = this.#ring.files.keys().some((one) =>
+      (name === one || name.startsWith(`${one}/`)) && isClash(one)
+    );
+    if (isInClash && this.reportsStuck(name)) return true;
     const here = [...this.folder.files.keys()];
     // The situations `database` and `makeRoom` check when these two are reported, and when not.
     const database = name.replace(/-wal$/, "");

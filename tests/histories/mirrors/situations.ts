@@ -280,6 +280,7 @@ const renamePrivate: MachineKind<RenamePrivate> = {
     async function* turns() {
       await act({ id, on, do: "save", name, content: first }, scene);
       if (!(yield* comeToRest(scene))) return;
+      const wasPublic = (await ring.at(0).get(visitors.stranger, encodePath(machines.prefix + name))).status === 200;
       if (!(await actor.ring("private", machines.prefix + (isInFolder ? folder : name))).isOk) return;
       machines.lookAtRing({ isByMirror: true });
       yield;
@@ -294,7 +295,7 @@ const renamePrivate: MachineKind<RenamePrivate> = {
         if (status === 200) machines.noteUnequal(`${on} has published ${to}, while the private ${name} is missing`);
         yield;
       }
-      if (!machine.output.includes("private", printed)) {
+      if (wasPublic && !machine.output.includes("private", printed)) {
         machines.noteUnequal(`${on} does not say that ${to} is private`);
       }
     }
