@@ -90,6 +90,8 @@ export class Notifier implements Job {
   #alertedAt = 0;
   /** When this server has last asked for the health, and the version of that. */
   #looked = { at: -Infinity, version: "" };
+  /** When another server became the sender. That may last only a moment, as after a pause, and then the waits go on. */
+  #replacedAt: number | undefined;
   /** The last health that has no unsent news. */
   #handled: Health | undefined;
   /** How often the message could not be sent, and when to try again. */
@@ -138,8 +140,9 @@ export class Notifier implements Job {
     if (notify === undefined) return;
     this.#isTested ||= objectIn(webhooks.tested)[self] === markOf(notify);
     if (!this.#isTested) return await this.#test(notify);
-    if (sender?.id === self) await this.#sendProblems(notify, decodeTold(problems.told));
-    else this.#news.reset();
+    this.#replacedAt = sender?.id === self ? undefined : this.#replacedAt ?? this.#now();
+    if (this.#replacedAt === undefined) await this.#sendProblems(notify, decodeTold(problems.told));
+    else if (this.#now() - this.#replacedAt >= this.#settleMs) this.#news.reset();
     if (backend.isCurrent) await this.#sendEvents(notify, this.#inTurn(webhooks).findIndex(({ id }) => id === self));
   }
 
