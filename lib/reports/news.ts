@@ -51,6 +51,7 @@ export class ProblemNews {
   reset(): void {
     this.#seen.clear();
     this.#over.clear();
+    this.dueAt = -Infinity;
   }
 
   /**

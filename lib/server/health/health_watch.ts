@@ -163,7 +163,9 @@ export class HealthWatch {
   async #readList(servers: readonly SeenServer[]): Promise<MirrorList> {
     try {
       if (this.#backend.isCurrent) return await this.#mirrors.read();
-      if (!servers.some(({ status }) => status?.completeness?.isComplete)) return this.#mirrors.last;
+      if (!servers.some(({ member, status }) => status !== undefined && member.status === "alive")) {
+        return this.#mirrors.last;
+      }
       return decodeMirrorList(await new OwnFiles(this.#backend).text(ownNames.mirrors));
     } catch (error) {
       if (!(error instanceof ResourceError)) throw error;

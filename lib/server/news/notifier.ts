@@ -140,9 +140,9 @@ export class Notifier implements Job {
     if (notify === undefined) return;
     this.#isTested ||= objectIn(webhooks.tested)[self] === markOf(notify);
     if (!this.#isTested) return await this.#test(notify);
+    if (this.#now() - (this.#replacedAt ?? Infinity) >= this.#settleMs) this.#news.reset();
     this.#replacedAt = sender?.id === self ? undefined : this.#replacedAt ?? this.#now();
     if (this.#replacedAt === undefined) await this.#sendProblems(notify, decodeTold(problems.told));
-    else if (this.#now() - this.#replacedAt >= this.#settleMs) this.#news.reset();
     if (backend.isCurrent) await this.#sendEvents(notify, this.#inTurn(webhooks).findIndex(({ id }) => id === self));
   }
 
