@@ -133,7 +133,7 @@ export const restore: StepKind<Earlier & { readonly via: "cli" | "page" }> = {
       run: () =>
         via === "cli"
           ? actor.ring("restore", place || "/", "--at", time)
-          : askPage(actor, { path: `_ring/restore?at=${time}&folder=${place}`, writes }),
+          : askPage(actor, { path: `_ring/restore?at=${time}&folder=${encodePath(place)}`, writes }),
     };
   },
 };
