@@ -68,7 +68,7 @@ function setAccess({ place, via }: Access, scene: Scene, access: "private" | "pu
     case "cli":
       return () => actor.ring(access, place);
     case "page":
-      return () => actor.http({ method: "POST", path: `_ring/access?folder=${place}&acl=${access}` });
+      return () => actor.http({ method: "POST", path: `_ring/access?folder=${encodePath(place)}&acl=${access}` });
     case "s3":
       if (!canUseS3(scene, place)) return undefined;
       return () =>
