@@ -258,6 +258,9 @@ export const privateMirror: StepKind<{ readonly place: string; readonly leaf: st
     const run = async () => {
       const folder = `mirror${id}/${place}`;
       actor.save(folder + leaf, content);
+      // The system dates the file by the real clock, which is behind: it would look older than an earlier purge.
+      const date = new Date(Date.now() + 1000);
+      Deno.utimeSync(folder + leaf, date, date);
       const words = ["mirror", folder, "--private", ...parentOf(place) ? ["--from", place] : []];
       const running = actor.start(words);
       let hasEnded = false;
