@@ -22,7 +22,7 @@ import {
   textThat,
   textUpTo,
 } from "../field.ts";
-import { isJsonObject } from "../wire/frame.ts";
+import { isJsonObject, parseFields } from "../wire/frame.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 import { isCommandId } from "./command_id.ts";
 import { isLongerThan } from "./name.ts";
@@ -183,7 +183,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
 
 /** Decodes the facts about a file. Leaves out what this version cannot read: later versions may write other values. */
 export function factsOf({ more }: { readonly more?: string | undefined }): Facts {
-  const values = parseMore(more);
+  const values = parseFields(more);
   const facts: Record<string, unknown> = {};
   for (const key of Object.keys(values)) {
     try {
@@ -212,7 +212,7 @@ export function factOf<Key extends keyof Facts>(
  * `undefined` is removed. All others are kept, those of later versions, too. The keys are in alphabetical order.
  */
 export function withFacts(more: string | undefined, facts: Facts): string {
-  const fields: Readonly<Record<string, unknown>> = { ...parseMore(more), ...facts };
+  const fields: Readonly<Record<string, unknown>> = { ...parseFields(more), ...facts };
   const keys = Object.keys(fields).sort();
   return JSON.stringify(Object.fromEntries(keys.map((key) => [key, fields[key]])));
 }
@@ -230,18 +230,6 @@ export function encodeMore(
   if (isLongerThan(more, moreBytesMax)) more = withFacts(more, { from: undefined });
   assert(!isLongerThan(more, moreBytesMax), `"more" has over ${moreBytesMax} bytes`);
   return more;
-}
-
-/** The fields in `more`; an empty object if `more` is absent or damaged. */
-function parseMore(more: string | undefined): Readonly<Record<string, unknown>> {
-  if (more === undefined) return {};
-  try {
-    const value: unknown = JSON.parse(more);
-    return isJsonObject(value) ? value : {};
-  } catch (error) {
-    if (error instanceof SyntaxError) return {};
-    throw error;
-  }
 }
 
 /** The texts in an object whose keys pass a test. */

@@ -309,3 +309,15 @@ function bodySize(value: JsonObject): number | undefined {
     `Cannot read a frame: its "size" is not an integer from 0 to ${Number.MAX_SAFE_INTEGER}`,
   );
 }
+
+/** Parses a JSON object. A missing text, or any other one, gives an object without fields. */
+export function parseFields(text: string | undefined): Readonly<Record<string, unknown>> {
+  if (text === undefined) return {};
+  try {
+    const value: unknown = JSON.parse(text);
+    return isJsonObject(value) ? value : {};
+  } catch (error) {
+    if (error instanceof SyntaxError) return {};
+    throw error;
+  }
+}

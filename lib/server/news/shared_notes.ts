@@ -3,7 +3,7 @@ import { ResourceError } from "../../files/backend.ts";
 import { OwnFiles } from "../../files/own_files.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
-import { isJsonObject } from "../../protocol/wire/frame.ts";
+import { parseFields } from "../../protocol/wire/frame.ts";
 
 /**
  * How long to wait before the file is written again if the ring could not store it, and before a server that lacks files
@@ -51,7 +51,7 @@ export class SharedNotes {
     const version = backend.isCurrent ? backend.look(this.#name)?.stamp ?? "" : Math.floor(this.#now() / againMs);
     if (this.#read?.version !== version) {
       const text = version === "" ? undefined : await new OwnFiles(backend).text(this.#name);
-      this.#read = { version, fields: decode(text) };
+      this.#read = { version, fields: parseFields(text) };
     }
     return this.#withChanges(this.#read.fields);
   }
@@ -65,7 +65,10 @@ export class SharedNotes {
   async #save(): Promise<void> {
     if (this.isSaved || this.#now() < this.#saveAt) return;
     try {
-      await new OwnFiles(this.#backend).change(this.#name, (text) => JSON.stringify(this.#withChanges(decode(text))));
+      await new OwnFiles(this.#backend).change(
+        this.#name,
+        (text) => JSON.stringify(this.#withChanges(parseFields(text))),
+      );
       this.#unsaved.clear();
       this.#read = undefined;
     } catch (error) {
@@ -79,16 +82,5 @@ export class SharedNotes {
     if (this.isSaved) return fields;
     const changed = [...this.#unsaved].map(([field, change]) => [field, change(fields[field])]);
     return { ...fields, ...Object.fromEntries(changed) };
-  }
-}
-
-/** A missing or damaged file has no fields. */
-function decode(text = "{}"): Fields {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isJsonObject(value) ? value : {};
-  } catch (error) {
-    if (error instanceof SyntaxError) return {};
-    throw error;
   }
 }
