@@ -30,7 +30,7 @@ export function gone(
   const states = others.slice(0, namesMax).map(({ name, text }) => `${name}: ${text}.`);
   const [only] = whole;
   const risk = only === undefined
-    ? `Some files may be only on this server. ${states.join(" ")}`
+    ? `Some files may be only on that server. ${states.join(" ")}`
     : whole.length === 1
     ? `${only.name} has every file, and is the only full copy.`
     : `${whole.length} other servers have every file.`;

@@ -78,7 +78,7 @@ Deno.test("when a server dies, the other one has every file only if it says so",
     const { problems, copies } = healthWith({ a, b: { status: "dead" } });
     return [problems.find(({ kind }) => kind === "gone")?.risk, copies];
   };
-  const only = "Some files may be only on this server. a:4043:";
+  const only = "Some files may be only on that server. a:4043:";
   assertEquals(riskWith({}), ["a:4043 has every file, and is the only full copy.", 1]);
   assertEquals(riskWith({ files: 393, completeness: lacks("b", 207) }), [`${only} has only 393 of about 600.`, 0]);
   assertEquals(riskWith({ condition: { since, lost } }), [`${only} has lost 30 files.`, 0]);
