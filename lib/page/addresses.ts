@@ -5,7 +5,7 @@
 
 import { isIp } from "../status/members.ts";
 import { encodeName, lastPart, topOf } from "./files/names.ts";
-import { linkQuery } from "./login/link.ts";
+import { linkQuery, senderQuery } from "./login/link.ts";
 import type { OwnStatus } from "./servers/ring.ts";
 
 /** The URL of the root folder at the server that the page came from, for example `http://127.0.1.1:8043/`. */
@@ -19,7 +19,7 @@ export const home = new URL("../", import.meta.url).href;
  */
 export function ringUrl(web: string, path: string = ""): string {
   const { href } = new URL(`_ring/${path}`, web);
-  return web === home && path !== "" ? withQuery(href, linkQuery) : href;
+  return web === home && path !== "" ? withQuery(href, senderQuery) : href;
 }
 
 function withQuery(url: string, query: string): string {
@@ -65,7 +65,13 @@ export function lacksFiles({ web, page, sites: [site] = [] }: OwnStatus = {}): b
 
 /** The URL of a file at the server that the page came from. */
 export function fileUrl(name: string, query: string = ""): string {
-  return withQuery(withQuery(home + encodeName(name), query), linkQuery);
+  return withQuery(withQuery(home + encodeName(name), query), senderQuery);
+}
+
+/** The URL that opens a file in a tab of its own, from where people pass it on. */
+export function tabUrl(name: string, { page }: OwnStatus = {}): string {
+  // At its own origin the page sends files without their scripts, so it opens public ones on the site.
+  return page === undefined ? withQuery(home + encodeName(name), linkQuery) : fileUrl(name, "open");
 }
 
 /** Attributes of a link that saves a file instead of showing it. */

@@ -22,7 +22,8 @@ import { Hops } from "./servers/hops.ts";
 import { hasInbox, openInbox } from "./uploads/inbox.ts";
 import { loadOnDemand } from "./load_on_demand.ts";
 import { mayWrite } from "./login/log_in.ts";
-import { LoginMenu } from "./login/login_menu.ts";
+import { link } from "./login/link.ts";
+import { LoginMenu, lostLogin } from "./login/login_menu.ts";
 import { isIp, type Member, stateOf } from "../status/members.ts";
 import type { MirrorsView } from "./servers/mirrors_view.ts";
 import { askNewFolder, askNewName, askTarget } from "./files/name_questions.ts";
@@ -207,8 +208,8 @@ find("share", HTMLButtonElement).addEventListener("click", () => share({ name: f
 find("download-all", HTMLButtonElement).addEventListener("click", () => download(files.wholeList));
 // A browser does not say why a download has failed, and a link may refuse some files.
 document.addEventListener("click", async ({ target }) => {
-  const link = target instanceof Element && ring.status?.isLink ? target.closest("a[download]") : null;
-  const said = link instanceof HTMLAnchorElement && await (await loadOnDemand()).refusalOf(link.href);
+  const anchor = target instanceof Element && ring.status?.isLink ? target.closest("a[download]") : null;
+  const said = anchor instanceof HTMLAnchorElement && await (await loadOnDemand()).refusalOf(anchor.href);
   if (said) toast.show(said);
 });
 startDropZone((chosen) => addFiles(chosen, files.folder));
@@ -330,7 +331,8 @@ function waitForLine(): Promise<void> {
 
 /** Adds the files that another app has sent with the share menu of the phone, if there are any. */
 async function receiveShared(): Promise<void> {
-  if (!await hasInbox() || !await mayWrite()) return;
+  // These files are not meant for the album of a link. They wait for the next login.
+  if (link !== undefined || !await hasInbox() || !await mayWrite()) return;
   const [{ takeInbox }] = await Promise.all([loadOnDemand(), ring.loadStatus()]);
   const taken = await takeInbox(ring);
   if (taken === undefined) return;
@@ -381,9 +383,10 @@ function showRing(): void {
   const past = readRoute().part === "files" ? files.past : undefined;
   const facts = factsOf(ring, { uploads: uploads?.left ?? 0, ...(past === undefined ? {} : { past }) });
   const { servers, files: count } = facts;
-  state.show(describeState(facts), servers);
+  if (ring.hasLostLogin) state.show(lostLogin, []);
+  else state.show(describeState(facts), servers);
   // Uploads wait for the line, so people on a train can go on adding files.
-  const isStopped = facts.silentSince !== undefined && !facts.isGuest && !uploads?.left;
+  const isStopped = facts.silentSince !== undefined && !facts.isGuest && !ring.hasLostLogin && !uploads?.left;
   document.body.classList.toggle("stopped", isStopped);
   for (const id of ["view", "rail"]) find(id, HTMLElement).inert = isStopped;
   setText(find("server-count", HTMLElement), formatCount(servers.length, "server"));

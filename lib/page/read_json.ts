@@ -10,11 +10,12 @@ export type ServerJson = any;
  * the server does not answer.
  *
  * @param path below `/_ring/`
+ * @param ifLoggedOut the result if the server asks for a login
  */
-export async function readJson(path: string): Promise<ServerJson> {
+export async function readJson(path: string, ifLoggedOut?: ServerJson): Promise<ServerJson> {
   try {
     const answer = await fetch(ringUrl(home, path));
-    return answer.ok ? await answer.json() : undefined;
+    return answer.ok ? await answer.json() : answer.status === 401 ? ifLoggedOut : undefined;
   } catch (error) {
     if (error instanceof TypeError || error instanceof SyntaxError) return undefined;
     throw error;

@@ -7,6 +7,7 @@ import { assert } from "../ring/assert.ts";
 import type { PictureStore } from "../storage/store.ts";
 import type { Authorization } from "./auth/authorization.ts";
 import type { Keys } from "./auth/keys.ts";
+import { withoutLink } from "./auth/link_page.ts";
 import type { Login } from "./auth/login.ts";
 import type { Logins } from "./auth/logins.ts";
 import { putPacked } from "./files/packed_puts.ts";
@@ -125,9 +126,11 @@ export class RingRoutes {
 
   /** The page of the ring at a path. Caches must not send it to another client, which may not see it. */
   async page(request: WebRequest, path: string): Promise<Reply> {
+    if (this.parts.options.secret === undefined) return await pageReply(request, path);
     const key = this.parts.authorization.keyOf(request);
-    const reply = await (key?.isLink ? this.login.showLink(request, { key, path }) : pageReply(request, path));
-    if (this.parts.options.secret === undefined) return reply;
+    const reply = key?.isLink
+      ? await this.login.showLink(request, { key, path })
+      : await pageReply(request, path, withoutLink);
     return withFields(reply, { "ETag": undefined, "Cache-Control": "no-store" });
   }
 

@@ -124,7 +124,7 @@ async function walkAsGuest(
   await tab.open(link);
   await tab.waitUntil(`text("#album").includes("From Anna · 14 July 2024 · 6\u00a0photos, 1\u00a0film")`);
   await tab.waitUntil(`all("tbody img, .cover img").filter((tile) => tile.naturalWidth > 0).length === 8`);
-  assertEquals(await tab.value("document.body.innerText.match(/log(ged )?in|server|private|all files|json/gi)"), null);
+  assertEquals(await tab.value("document.body.innerText.match(/logged in|server|private|all files|json/gi)"), null);
   assertEquals(await tab.value(`all("input[type=checkbox]").some((box) => box.offsetWidth > 0)`), false);
   await tab.shoot("guest");
   await tab.click("tr[data-name$='IMG_1.jpg'] a");

@@ -28,6 +28,8 @@ export interface BrowserVisit {
   readonly got: readonly string[];
   /** Whether the list of logins has its own. */
   readonly isListed: boolean;
+  /** Whether the owner's page counts as a guest, if the browser has opened all links, too. */
+  readonly isGuest: boolean;
 }
 
 /** How many browsers ask: the newest ones. */
@@ -41,6 +43,7 @@ export function tryBrowsers(servers: readonly Server[], model: Model): Promise<B
   const closed = model.files.values().find((file) =>
     !model.readersOf(file).has("stranger") && !isShadowed(file.name, model)
   );
+  const links = [...model.guests.values()].flatMap(({ fields }) => fields.cookie ?? []);
   const visit = async (browser: Browser, server: Server, origin: Origin) => {
     const fields = { ...userAgent, cookie: browser.cookie };
     const get = (path: string) => server.send(visitors.stranger, { method: "GET", path, fields, origin });
@@ -51,7 +54,14 @@ export function tryBrowsers(servers: readonly Server[], model: Model): Promise<B
       ...closed && file?.status === 200 && contentsIn(file.text).includes(closed.content) ? [closed.name] : [],
     ];
     const isListed = list.text.includes(`"id":"${browser.id}"`);
-    return { browser, server: server.name, origin, got, isListed };
+    const status = links.length > 0 && await server.send(visitors.stranger, {
+      method: "GET",
+      path: "_ring/status.json?as=login",
+      fields: { ...fields, cookie: [browser.cookie, ...links].join("; ") },
+      origin,
+    });
+    const isGuest = status && status.text.includes('"isLink"');
+    return { browser, server: server.name, origin, got, isListed, isGuest };
   };
   return Promise.all(
     [...model.browsers.values()].slice(-browsersMax).flatMap((browser) =>

@@ -4,6 +4,7 @@
  */
 import type { Mutant } from "../simulator/mutants/mutant.ts";
 import { deployBugs } from "./deploy_bugs.ts";
+import { linkBugs } from "./link_bugs.ts";
 import { mirrorBugs } from "./mirrors/planted_bugs.ts";
 import { photoBugs } from "./photo_bugs.ts";
 import type { RuleName } from "./rules.ts";
@@ -388,6 +389,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: "const lateMsMin = 2.5 * dayMs;",
     replace: "const lateMsMin = Infinity;",
   },
+  ...linkBugs,
   ...photoBugs,
   ...storageBugs,
   ...siteBugs,

@@ -128,11 +128,12 @@ export const rules = {
   /** A link that leaves out places does so at every door. */
   places: wrongPlaces,
 
-  /** A login counts at the page of every server until it ends, and never at a site with a separate page. */
+  /** A login counts at the page of every server until it ends, and never at a site with a separate page. No link replaces it. */
   *logins({ visits, setup, model }: Evidence) {
     const isSeparate = setup.hasSeparatePage || model.hasHadSite;
-    for (const { browser, server, origin, got, isListed } of visits) {
+    for (const { browser, server, origin, got, isListed, isGuest } of visits) {
       const place = `at the ${origin} of ${server}`;
+      if (isGuest) yield `the page of ${browser.name} acts as a link ${place}`;
       const hasEnded = browser.until < Date.now();
       if (hasEnded || (origin === "site" && isSeparate)) {
         for (const thing of got) {

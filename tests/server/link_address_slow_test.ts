@@ -82,6 +82,30 @@ testWithNet("the owner who opens a link stays logged in, and the page of the lin
   assertEquals((await home.json("GET _ring/logins.json")).logins.length, 1);
 });
 
+testWithNet("after the end of its login, the owner's page is no guest, and every page offers a login", async () => {
+  await using home = await Home.start(["Trip/1.jpg"]);
+  await home.do("POST _ring/access?folder=/&acl=private");
+  const guest = await home.share("folder=Trip/&kind=write");
+  const { link: code } = await home.json("POST _ring/pass");
+  const cookie = [...cookiesOf(await home.send(`GET ${code}`, browser)), guest.cookie].join("; ");
+  const open = (path: string) => home.send(`GET ${path}`, { ...browser, cookie });
+  assertStringIncludes((await open("_ring/")).text, '<meta name="ring-login">');
+  assertEquals((await home.send("PUT tax?as=login", { cookie })).status, 201);
+
+  await home.do(`POST _ring/end-login?id=${(await home.json("GET _ring/logins.json")).logins[0].id}`);
+  for (const request of ["GET _ring/status.json", "GET Trip/1.jpg", "PUT Trip/2.jpg", "POST _ring/tus/"]) {
+    assertEquals([request, (await home.send(`${request}?as=login`, { cookie })).status], [request, 401]);
+  }
+  assertEquals((await open("_ring/?as=login")).headers.get("location"), "login");
+  for (const path of ["_ring/login", code]) assertStringIncludes((await open(path)).text, 'type="password"');
+  // The bookmarks of guests.
+  assertEquals((await open("Trip/1.jpg")).text, "Trip/1.jpg");
+  assertMatch((await open("_ring/")).text, /<title>Trip<.*href="\.\/login">Log in/s);
+
+  await home.do("POST _ring/unshare?name=Oma");
+  assertEquals((await open("_ring/?as=login")).headers.get("location"), "login");
+});
+
 testWithNet("the address of one photo reads only that photo, follows its link, and ends with either", async () => {
   await using home = await Home.start(["Trip/1.jpg", "Trip/2.jpg", "Trip/_headers", "tax"]);
   const album = await share(home, "folder=Trip/&kind=write");

@@ -1,5 +1,5 @@
 /** The panel of a file: its preview, its address, and buttons for actions. */
-import { downloadAttributes, fileUrl, lacksFiles, publicUrl } from "../addresses.ts";
+import { downloadAttributes, fileUrl, lacksFiles, publicUrl, tabUrl } from "../addresses.ts";
 import { copyLine } from "../controls/copy_line.ts";
 import { element } from "../shared/element.ts";
 import { describeKind } from "./file_kind.ts";
@@ -140,8 +140,7 @@ export class FilePanel {
 
   #buttons(file: Entry): HTMLDivElement {
     const { name } = file;
-    // At its own origin the page sends files without their scripts, so it opens public ones on the site.
-    const href = fileUrl(name, this.#ring.status?.page === undefined ? "" : "open");
+    const href = tabUrl(name, this.#ring.status);
     const open = { class: "button", href, target: "_blank", rel: "noopener" };
     return element(
       "div",

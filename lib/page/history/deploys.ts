@@ -123,7 +123,7 @@ export class Deploys {
     const url = publicUrl(folder, this.#ring.status);
     const { path = "" } = this.#ring.status?.sites?.[0] ?? {};
     const root = url.startsWith(home) ? home : new URL(`/${path}`, url).href;
-    const address = new URL(ringUrl(root, `preview/${id}/${url.slice(root.length)}`));
+    const address = new URL(`preview/${id}/${url.slice(root.length)}`, ringUrl(root));
     // The service worker of the site does not answer at this spelling of its host name.
     if (hasOwnOrigin) address.hostname += ".";
     return address.href;

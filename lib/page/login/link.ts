@@ -27,6 +27,9 @@ export const linkQuery: string = link === undefined
   ? `link=${link.name}`
   : `ticket=${link.ticket}&visit=${link.visit}`;
 
+/** The parameters with which each request says who sends it. A ring without a secret has neither logins nor links. */
+export const senderQuery: string = globalThis.document?.querySelector("[name=ring-login]") ? "as=login" : linkQuery;
+
 function keepsCookies(): boolean {
   document.cookie = "tried=1";
   const isKept = document.cookie.includes("tried=1");

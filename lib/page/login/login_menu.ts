@@ -3,6 +3,11 @@ import { home, ringUrl } from "../addresses.ts";
 import { find, setText } from "../shared/element.ts";
 import { logIn, loginEvent } from "./log_in.ts";
 import type { Ring } from "../servers/ring.ts";
+import type { PageState } from "../../status/state.ts";
+import { senderQuery } from "./link.ts";
+
+/** The top of the page after the end of its login. */
+export const lostLogin: PageState = { tone: "warn", title: "Your login has ended", why: ["Log in again to go on."] };
 
 /** A button to log in, or a menu to log out. */
 export class LoginMenu {
@@ -28,7 +33,9 @@ export class LoginMenu {
     });
   }
 
-  show({ hasSecret, status }: Ring): void {
+  show({ hasSecret, hasLostLogin, status }: Ring): void {
+    // A reload must not open the album of a link that this browser has visited.
+    if (hasLostLogin && !location.search) history.replaceState(null, "", `?${senderQuery}${location.hash}`);
     const isReader = status?.needsLogin === true;
     const hadFocus = document.activeElement === this.#logIn;
     this.#logIn.hidden = !isReader;

@@ -5,6 +5,7 @@
 import type { Hop } from "../shared/travel.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { isHidden, isLive, type Member, mergeLists } from "../../status/members.ts";
+import { link } from "../login/link.ts";
 import { readJson, type ServerJson } from "../read_json.ts";
 import type { Equality } from "../../status/state.ts";
 import { HealthReader } from "./health_reader.ts";
@@ -165,6 +166,8 @@ export class Ring {
    * open the event streams of the other servers. A ring without a secret has no tickets.
    */
   status: OwnStatus | undefined;
+  /** Whether the login has ended while this page was open. */
+  hasLostLogin = false;
   members: readonly Member[] = [];
   /** The names of links as they were typed, by the names of their keys. */
   labels = new Map<string, string>();
@@ -204,7 +207,7 @@ export class Ring {
   /** Listens again after a login: a stream from before has no events about private files. */
   handleLogin(): void {
     // Reads the files again when the new stream is open.
-    this.#isOwnHeard = undefined;
+    this.#isOwnHeard = this.silence = this.#loading = undefined;
     this.#streams.reopen(home);
   }
 
@@ -319,6 +322,8 @@ export class Ring {
     if (isOpen) return;
     if (web === home && (this.status?.isLink ?? true)) this.#askWithoutStream();
     if (web !== home || !this.#lacksStream) this.#handleSilence(web);
+    // The server also closes the stream when the login ends.
+    if (web === home && !link && this.hasSecret) this.loadStatus();
   }
 
   /** Lets the page of a guest work without events, for as long as the server answers. */
@@ -400,8 +405,11 @@ export class Ring {
    * still be valid. Concurrent calls share one request.
    */
   loadStatus(): Promise<void> {
-    return this.#loading ??= readJson("status.json").then((status = this.status) => {
+    const loggedOut = link ? undefined : { ...this.status, needsLogin: true };
+    return this.#loading ??= readJson("status.json", loggedOut).then((status = this.status) => {
       this.#loading = undefined;
+      const hadLogin = status === loggedOut || (this.hasSecret && !this.status?.needsLogin);
+      this.hasLostLogin = !link && status?.needsLogin === true && (hadLogin || this.hasLostLogin);
       this.status = status;
       this.#merge();
       this.#healthReader.read();

@@ -38,6 +38,8 @@ interface UploadOptions {
   onWait: (reason: string) => void;
   /** Called when the upload waits for the hash of the file. */
   onCheck: () => void;
+  /** Called when the page's server refuses the sender. Returns the reason to wait; `undefined` if the refusal is final. */
+  onRefusal: (status: number) => Promise<string | undefined>;
 }
 
 /** The server to which uploads go: the one that the page came from, or another one if that does not answer. */
@@ -105,7 +107,7 @@ class ResumableUpload {
   }
 
   async run(): Promise<Outcome> {
-    const { route, headers, signal, onWait } = this.#options;
+    const { route, headers, signal, onWait, onRefusal } = this.#options;
     if (takesLong(this.#file)) this.#signs["Ring-Sample"] = await sampleOf(this.#file);
     else await this.#hashed;
     for (let waitMs = pauseMs.first; !signal.aborted; waitMs = Math.min(2 * waitMs, pauseMs.max)) {
@@ -123,8 +125,10 @@ class ResumableUpload {
       const isOutOfStep = this.#isSending && (status === 404 || status === 409);
       const isProxyLimit = status === 413 && answer.getResponseHeader("Tus-Resumable") === null &&
         this.#patchBytes > this.#patchBytesMin;
-      const isShutOut = web !== home && (status === 401 || status === 403);
-      if (!(mayRetry(answer) || isOutOfStep || isProxyLimit || isShutOut)) {
+      const isRefused = status === 401 || status === 403;
+      const isShutOut = isRefused && web !== home;
+      const obstacle = isRefused && web === home ? await onRefusal(status) : undefined;
+      if (!(obstacle || mayRetry(answer) || isOutOfStep || isProxyLimit || isShutOut)) {
         return this.#giveUp(reasonOf(answer));
       }
       if (this.#offset > before) waitMs = pauseMs.first;
@@ -132,7 +136,7 @@ class ResumableUpload {
       if (status === 0 || status >= 502 || isShutOut) route.leave(web);
       // A file that has changed fails like a broken line. This throws then.
       await this.#file.slice(0, 1).arrayBuffer();
-      onWait(status === 0 ? "No connection" : reasonIn(status, responseText));
+      onWait(obstacle ?? (status === 0 ? "No connection" : reasonIn(status, responseText)));
       await new Promise((resolve) => setTimeout(resolve, waitMs));
     }
     return this.#giveUp("stopped");

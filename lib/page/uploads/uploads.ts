@@ -8,6 +8,7 @@ import { fileUrl, home, ringUrl } from "../addresses.ts";
 import { reasonIn, send } from "../command.ts";
 import type { NamedFile } from "./dropped.ts";
 import { find, setText } from "../shared/element.ts";
+import { link } from "../login/link.ts";
 import { mayWrite } from "../login/log_in.ts";
 import { isLive } from "../../status/members.ts";
 import { encodeName, lastPart } from "../files/names.ts";
@@ -233,6 +234,7 @@ export class Uploads {
         this.#underWay.set(row, reason);
         this.#show();
       },
+      onRefusal: (status: number) => this.#findObstacle(status),
     };
     const outcomes = isSmall
       ? await sendSmall(jobs, options)
@@ -242,6 +244,12 @@ export class Uploads {
     for (const [index, job] of jobs.entries()) this.#handleOutcome(job, outcomes[index]);
     this.#showOutcome(row, outcomes.includes(undefined) ? undefined : outcomes[0]);
     this.#next();
+  }
+
+  /** The reason why a refused upload waits; `undefined` if it has failed. */
+  async #findObstacle(status: number): Promise<string | undefined> {
+    await this.#ring.loadStatus();
+    return status === 401 && link === undefined ? "Your login has ended: log in again" : undefined;
   }
 
   /** @param outcome `undefined` if the file has to be sent again, as a resumable upload */
@@ -368,6 +376,6 @@ async function sendSmall(
   if (status === 201 || status === 204) {
     return [{ type: "stored", copies: Number(answer.getResponseHeader("Ring-Copies") ?? 1) }];
   }
-  if (status === 412 || mayRetry(answer)) return [undefined];
+  if (status === 401 || status === 412 || mayRetry(answer)) return [undefined];
   return [{ type: "failed", reason: reasonIn(status, responseText) }];
 }

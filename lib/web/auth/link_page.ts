@@ -43,8 +43,16 @@ export function withLink(html: string, { key, head, visit }: { key: Key; head: s
   const ticket = linkTicketOf(key);
   const facts = { ticket, visit, place: placeOfKey(key), ...(key.part === undefined && { name: key.name }) };
   const meta = `<meta name="ring-link" content="${escapeHtml(JSON.stringify(facts))}">`;
+  const folder = html.includes('="./_ring/') ? "./_ring/" : "./";
   return html.replace("<title>ring</title>", () => `${head}\n${meta}`)
+    // The owner gets here, too: with the cookie of a link, after the end of a login.
+    .replace(/<button id="log-in"/, `<a id="leave-link" class="small soft" href="${folder}login">Log in</a>$&`)
     // An app on the home screen would start without the link.
     .replace(/<link rel="manifest"[^>]*>/, "")
     .replace('zip?name="', `zip?name=&amp;ticket=${ticket}"`);
+}
+
+/** Marks the HTML of the ring's page, so that its requests never use the cookie of a link. */
+export function withoutLink(html: string): string {
+  return html.replace("</title>", '$&<meta name="ring-login">');
 }

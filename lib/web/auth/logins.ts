@@ -10,7 +10,8 @@
  * | a link that shares a folder           | the link exists, and no file says that it has logged out       |
  *
  * A browser can have a login and several links, each in a cookie of its own. The page of a link names it in the parameter
- * `link`. Without that, the login counts, or else the link that may use the file. A request with the ticket of a link
+ * `link`, and every other page sends `as=login`, for which no link counts. Without either, the login counts, or else the
+ * link that may use the file: guests have bookmarks of such addresses. A request with the ticket of a link
  * (`lib/protocol/wire/link_ticket.ts`) needs no cookie: it gets a session of that link in place of all others.
  *
  * Links are not stored as logins: hundreds of people may open one, and each can open it again. Sessions of older releases
@@ -137,8 +138,10 @@ export class Logins {
     return sessionsIn(startSession(key.secret, { isEncrypted: false, nonce }))[0];
   }
 
-  /** Chooses the session that counts: the link that the page names, or the first one, or a link that fits better. */
-  #choose({ url = "", method }: WebRequest, sessions: readonly Session[]): Session | undefined {
+  /** Chooses the session that counts: the one that the page names, or the first one, or a link that fits better. */
+  #choose(request: WebRequest, sessions: readonly Session[]): Session | undefined {
+    if (excludesLinks(request)) return sessions.find((session) => !this.isLink(session));
+    const { url = "", method } = request;
     const [first] = sessions;
     const name = url.includes("link=") ? new URLSearchParams(queryOf(url)).get("link") : null;
     if (first === undefined || (name === null && !this.isLink(first))) return first;
@@ -349,6 +352,11 @@ export class Logins {
     const ask = await receiveFile(this.#backend, { name, size: body.length }, sourceOf(body));
     return (await this.#backend.request({ ...ask, replaces: "" })).answer.status;
   }
+}
+
+/** Whether a request comes from a page that was not opened with a link. */
+export function excludesLinks({ url = "" }: WebRequest): boolean {
+  return /[?&]as=login(?:&|$)/.test(queryOf(url));
 }
 
 /** The ticket of a link in the address of a request. The site sends browsers to the page, where no script can read it. */

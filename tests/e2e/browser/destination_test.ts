@@ -55,7 +55,7 @@ Deno.test({
     await using album = await startAlbum();
     await using owner = await openAsOwner(await openBrowser(), album);
     // A real host name would need a certificate authority.
-    await owner.page.route("**/status.json", async (route) => {
+    await owner.page.route("**/status.json*", async (route) => {
       const status = JSON.parse(await album.ask("GET _ring/status.json"));
       await route.fulfill({ json: { ...status, sites: [{ url: "https://b.example/", folder: "second/" }] } });
     });

@@ -54,7 +54,7 @@ Deno.test({
     try {
       // While the status is loading, the page shows no link to another address: that would lead back here.
       await using visitor = await WatchedPage.open(browser, `${site}/_ring/`);
-      await visitor.page.route("**/status.json", () => {});
+      await visitor.page.route("**/status.json*", () => {});
       await visitor.page.reload();
       await visitor.waitForText("#server-count", "1 server");
       assertEquals(await visitor.page.locator("#elsewhere[hidden]").count(), 1);

@@ -1,0 +1,13 @@
+/** Planted bugs that give the guests of a link more than the owner has shared. */
+import type { PlantedBug } from "./planted_bugs.ts";
+
+/** These bugs. */
+export const linkBugs: readonly PlantedBug[] = [
+  {
+    name: "the owner's page acts as a link when its login has ended",
+    rule: "logins",
+    file: "lib/web/auth/logins.ts",
+    find: "sessions.find((session) => !this.isLink(session))",
+    replace: "sessions[0]",
+  },
+];
