@@ -21,6 +21,7 @@ import type { MirroredRing } from "./mirrored_ring.ts";
 import type { Notes } from "./notes.ts";
 import type { Doubt } from "./plan.ts";
 import type { FileFacts, MirrorState, SyncedFile } from "./state.ts";
+import { beforeStart } from "./waiting.ts";
 
 /**
  * How long a file waits that could not be transferred, for example because a disk is full, in milliseconds: the first time,
@@ -292,7 +293,7 @@ export class Bookkeeping {
   /** Ends all waits: the ring answers again. */
   endWaits(): void {
     for (const [name, { failure }] of this.#pending) {
-      if (failure !== undefined) this.note(name, { failure: { ...failure, at: -Infinity } });
+      if (failure !== undefined) this.note(name, { failure: { ...failure, at: beforeStart } });
     }
   }
 
@@ -312,7 +313,7 @@ export class Bookkeeping {
     return [name, databaseOf(name)].some((waiting) => {
       const wait = this.of(waiting).failure;
       return wait !== undefined && now < wait.at + wait.ms &&
-        filesOfDatabase(name).every((file) => (this.#parts.folder.changed.get(file) ?? -Infinity) <= wait.at);
+        filesOfDatabase(name).every((file) => this.#parts.folder.changedAt(file) <= wait.at);
     });
   }
 }

@@ -3,7 +3,7 @@
  *
  * 1. If the folder itself is gone, perhaps with its disk, the mirror waits until it is back with its state.
  * 2. Otherwise a backup was restored, or `.ring` was deleted. The mirror begins a new state, for the same place and ring.
- *    Without the old one, all files are doubted (`doubted_files.ts`).
+ *    Without the old one, all files are doubted (`evidence.ts`).
  */
 import { DatabaseSync } from "node:sqlite";
 import { ifFound } from "../../storage/data_directory.ts";
@@ -16,7 +16,7 @@ import { makeOwnFolder } from "./folder_writer.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import { type MirroredPlace, notePlace, placeIn } from "./mirrored_place.ts";
 import { dropForeignLog, Seal } from "./seal.ts";
-import { MirrorState } from "./state.ts";
+import { firstMerge, MirrorState } from "./state.ts";
 
 /** How often to look whether the folder is back, in milliseconds. */
 const returnMs = 1000;
@@ -158,7 +158,7 @@ function beginState(folder: string, { place, servers, ignored }: Belonging): voi
   for (const file of [`${path}-wal`, path]) ifFound(() => Deno.removeSync(file));
   const state = new MirrorState(path);
   try {
-    state.noteFact("restored", "true");
+    state.noteFact("restored", firstMerge.merging);
     state.noteFact("servers", servers);
     state.noteFact("ignored", ignored);
     notePlace(state, place);

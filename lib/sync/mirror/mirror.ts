@@ -2,7 +2,7 @@
  * A mirror: keeps a folder equal with the ring, both ways.
  *
  * 1. `mirrored_folder.ts` and `mirrored_ring.ts` collect the names that may have changed.
- * 2. `due_names.ts` waits until they have come to rest. Files that change together are one change of the ring.
+ * 2. `due_names.ts` looks at them, and `waiting.ts` chooses those that have come to rest.
  * 3. `plan.ts` decides what to do, after `doubted_files.ts` and `ancestry.ts` have added their observations.
  * 4. `ring_changes.ts` and `folder_changes.ts` carry out each step, if both sides are still as the plan expects. Otherwise
  *    the name is planned again. All that needs the line runs beside the loop (`transfers.ts`). A file of the folder is destroyed
@@ -20,9 +20,10 @@ import { withAncestry } from "./ancestry.ts";
 import { BacklogProgress } from "./backlog_progress.ts";
 import { Bookkeeping, type Content, type MirrorParts } from "./bookkeeping.ts";
 import { databaseOf, findDatabaseConflicts, findOpenLogs, findOpenText, isLog, isOwnLog } from "./database_logs.ts";
-import { DoubtedFiles } from "./doubted_files.ts";
+import { withDoubts } from "./doubted_files.ts";
 import { type Due, DueNames } from "./due_names.ts";
 import { prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
+import { Evidence } from "./evidence.ts";
 import { FolderChanges } from "./folder_changes.ts";
 import { holdBackLasting } from "./lasting_deletions.ts";
 import { type Entry, type Plan, planMirror } from "./plan.ts";
@@ -34,10 +35,7 @@ import { isSameFile } from "./state.ts";
 import { StuckFiles } from "./stuck_files.ts";
 import { Transfers } from "./transfers.ts";
 import { UnsentFiles } from "./unsent_files.ts";
-
-/** Many files are changed together when nothing has changed for `togetherRestMs`, or after `togetherMsMax`. */
-const togetherRestMs = 300;
-const togetherMsMax = 10_000;
+import { endOfTime, folderRestLeftMs } from "./waiting.ts";
 
 /** A turn looks at all files that wait. With many, the loop pauses for a millisecond for each of so many. */
 const pausedFiles = { min: 2000, perMs: 200 };
@@ -58,7 +56,7 @@ export class Mirror {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
   readonly #names: DueNames;
-  readonly #doubted: DoubtedFiles;
+  readonly #evidence: Evidence;
   readonly #ringChanges: RingChanges;
   readonly #folderChanges: FolderChanges;
   readonly #unsent: UnsentFiles;
@@ -81,7 +79,7 @@ export class Mirror {
     this.#transfers = new Transfers(parts, this.#books);
     const shared = { books: this.#books, transfers: this.#transfers };
     this.#names = new DueNames(parts, shared);
-    this.#doubted = new DoubtedFiles(parts, this.#books);
+    this.#evidence = new Evidence(parts, this.#books);
     this.#ringChanges = new RingChanges(parts, shared);
     this.#folderChanges = new FolderChanges(parts, shared);
     this.#unsent = new UnsentFiles(parts);
@@ -150,13 +148,14 @@ export class Mirror {
     await folder.findChanges();
     // Otherwise `doubtFolders` would change the state.
     for (const [name, at] of folder.changedFolders) folder.settleFolder(name, at);
-    await this.#doubted.collect();
-    return (await this.#plan(await this.#names.collect(Infinity))).plan;
+    await this.#evidence.collect();
+    return (await this.#plan(await this.#names.collect(endOfTime))).plan;
   }
 
   /** Plans the due names. Returns their entries as the planner has seen them. */
   async #plan({ waiting, ...due }: Due): Promise<Planned> {
-    const checked = await withAncestry(await this.#doubted.mark(due.entries, due.contents), this.#parts);
+    const doubted = await withDoubts(due.entries, { contents: due.contents, books: this.#books, parts: this.#parts });
+    const checked = await withAncestry(doubted, this.#parts);
     const entries: Entry[] = [];
     await forEachInTurns(checked, (entry) => {
       const { name, local, remote } = entry;
@@ -183,7 +182,7 @@ export class Mirror {
     this.#connection = ring.connection;
     this.#books.retryFailures(clock.now());
     await folder.findChanges();
-    await this.#doubted.collect();
+    await this.#evidence.collect();
     // With only a part of the rules, ignored files would be sent.
     const hasRules = !folder.isWriting(ignoreFileName);
     this.#transfers.dropOutdated({ all: !hasRules });
@@ -195,10 +194,8 @@ export class Mirror {
     await receiveFolders(this.#parts);
     const now = clock.now();
     if (!this.#names.expectsMore) this.#togetherSince = now;
-    const leftMs = togetherRestMs - folder.restMs(now);
-    if (leftMs > 0 && now > this.#togetherSince && now < this.#togetherSince + togetherMsMax) {
-      return leftMs;
-    }
+    const leftMs = folderRestLeftMs({ since: this.#togetherSince, at: folder.touchedAt }, now);
+    if (leftMs > 0) return leftMs;
     if (!ring.isReady) return lookMs.busy;
     const due = await this.#names.collect(now);
     await this.#progress.noteWork();
@@ -212,7 +209,7 @@ export class Mirror {
     if (!this.#transfers.isReceiving) this.#tellSetAside();
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
     await this.#books.save();
-    this.#doubted.settle();
+    this.#evidence.settle();
     const foldersMs = await sendFolders(this.#parts, this.#names);
     const isOpen = (name: string) => !this.#books.is(name, "withheld");
     const isEqual = !folder.changed.keys().some(isOpen) && !ring.changed.keys().some(isOpen) &&
@@ -299,7 +296,7 @@ export class Mirror {
         this.#settle(name, { content: contents.get(name), stamp: remote?.stamp });
       }
     }
-    this.#doubted.noteSteps(plan.folder);
+    this.#evidence.noteSteps(plan.folder);
     await tellPublished(plan.ring, this.#parts);
     await prepareFolders(plan.ring, this.#parts);
     await this.#folderChanges.begin(plan.folder, contents);

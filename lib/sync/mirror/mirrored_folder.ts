@@ -20,6 +20,7 @@ import type { MirroredNames } from "./mirrored_names.ts";
 import type { Notes } from "./notes.ts";
 import { Seal } from "./seal.ts";
 import { isSameFile, type MirrorState, sizeAndDate, type SyncedFile } from "./state.ts";
+import { beforeStart } from "./waiting.ts";
 
 /** A file that its program leaves open is complete after this pause, in milliseconds. */
 const pauseMs = 10_000;
@@ -101,7 +102,7 @@ export class MirroredFolder implements Disposable {
   #again: { readonly name: string; readonly at: number }[] = [];
   #watcher: FolderWatcher | undefined;
   #seal: Seal | undefined;
-  #touchedAt = -Infinity;
+  #touchedAt = beforeStart;
   #scan: Scan | undefined;
   /** The last complete scan: there was none, or one with other rules, or one with the present rules. */
   #scanned: "never" | "outdated" | "current" = "never";
@@ -202,9 +203,14 @@ export class MirroredFolder implements Disposable {
     return this.#touched.size > 0 || this.#scan !== undefined;
   }
 
-  /** For how many milliseconds nothing has changed. */
-  restMs(now: number): number {
-    return now - this.#touchedAt;
+  /** The time of the last event. */
+  get touchedAt(): number {
+    return this.#touchedAt;
+  }
+
+  /** The time of the last change of a file that is not dealt with yet, or else {@linkcode beforeStart}. */
+  changedAt(name: string): number {
+    return this.#changed.get(name) ?? beforeStart;
   }
 
   /** Whether a program is still writing a file. */
@@ -278,7 +284,7 @@ export class MirroredFolder implements Disposable {
   *#scanSteps(search: Search): Steps {
     const now = this.#options.clock.now();
     // The first scan finds the changes from before the start.
-    yield* this.#walk("", { at: this.#scanned === "never" ? -Infinity : now, search });
+    yield* this.#walk("", { at: this.#scanned === "never" ? beforeStart : now, search });
     yield* this.#findMissing("", { at: now, search });
   }
 

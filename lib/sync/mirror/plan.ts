@@ -26,7 +26,7 @@ import type { Replaceable, Series } from "../../ring/request.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import { databaseOf, isConflict } from "./database_logs.ts";
 
-/** The evidence that a change in the folder may be nobody's work: see `doubted_files.ts`. */
+/** The evidence that a change in the folder may be nobody's work: see `evidence.ts`. */
 export type Doubt = "copy" | "cut" | "emptied" | "noState" | "rules";
 
 /** One name in the three trees. All fields are observations. */

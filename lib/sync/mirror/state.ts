@@ -76,12 +76,23 @@ type FactName =
   | "checked"
   /** The ring: see `known_servers.ts`. */
   | "servers"
-  /** When a missing file counts as deleted: see `doubted_files.ts`. */
+  /** When a missing file counts as deleted: see `evidence.ts`. */
   | "trusted"
   /** The stamp of the last write that the original had made when this folder was copied from it. */
   | "copied"
-  /** Unless empty, the files that the state lacks are doubted: "first", "filling" or "true". See `doubted_files.ts`. */
+  /** One of the {@linkcode firstMerge} values. */
   | "restored";
+
+/** The stages of the first comparison of a new state, with their stored texts. Until it is done, unknown files are doubted. */
+export const firstMerge = {
+  /** The mirror has not seen the ring yet. */
+  undecided: "first",
+  /** The folder of the ring had no files, and gets all. */
+  filling: "filling",
+  /** The ring had files, or the state was lost. */
+  merging: "true",
+  done: "",
+} as const;
 
 /** Whether a file is unchanged. */
 export function isSameFile(a: FileFacts, b: FileFacts): boolean {

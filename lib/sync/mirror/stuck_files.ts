@@ -41,7 +41,7 @@ export class StuckFiles {
     const [before, now] = [this.#waitingSince, clock.now()];
     this.#waitingSince = new Map(waiting.map((name) => [name, before.get(name) ?? now]));
     for (const [name, since] of this.#waitingSince) {
-      if ((folder.changed.get(name) ?? -Infinity) - since < stuckMs) continue;
+      if (folder.changedAt(name) - since < stuckMs) continue;
       found.set(name, `${name} is not sent yet, as a program keeps writing it: it goes at the next pause`);
     }
     const { reason: unsent } = this.#unsent;

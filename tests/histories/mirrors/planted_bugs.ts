@@ -42,7 +42,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror deletes the files that an incomplete copy of its folder lacks",
     rule: "saves",
-    file: "lib/sync/mirror/doubted_files.ts",
+    file: "lib/sync/mirror/evidence.ts",
     find: "const isCopy = ",
     replace: "const isCopy = false && ",
   },
@@ -50,7 +50,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror sends a file that a copy of its folder has cut off",
     rule: "saves",
     file: "lib/sync/mirror/doubted_files.ts",
-    find: "raised !== undefined && await this.#mayBeCut(entry, content)",
+    find: "raised !== undefined && await mayBeCut(entry, { content, parts })",
     replace: "false",
   },
   {
@@ -63,7 +63,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror deletes the files that were removed while they were ignored",
     rule: "saves",
-    file: "lib/sync/mirror/doubted_files.ts",
+    file: "lib/sync/mirror/evidence.ts",
     find: "rules !== this.#seen.rules",
     replace: "false",
   },
