@@ -9,6 +9,7 @@ export { takeInbox } from "./uploads/inbox_dialog.ts";
 export { showLogins } from "./login/logins.ts";
 export { MirrorsView } from "./servers/mirrors_view.ts";
 export { Notifications } from "./servers/notifications.ts";
+export { NumbersPanel } from "./servers/numbers.ts";
 export { showPhoneCode } from "./login/phone.ts";
 export { withPhotoDate } from "./photos/photo_dates.ts";
 export { showPreview } from "./files/preview.ts";

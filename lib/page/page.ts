@@ -29,7 +29,7 @@ import type { MirrorsView } from "./servers/mirrors_view.ts";
 import { askNewFolder, askNewName, askTarget } from "./files/name_questions.ts";
 import { lastPart, overlap, parentOf } from "./files/names.ts";
 import type { Notifications } from "./servers/notifications.ts";
-import { NumbersPanel } from "./servers/numbers.ts";
+import type { NumbersPanel } from "./servers/numbers.ts";
 import { Panel } from "./controls/panel.ts";
 import type { Context } from "./files/renaming.ts";
 import { followLink, isAdder, isGuest, leaveIfEnded, mayChange, showRights } from "./login/rights.ts";
@@ -107,7 +107,7 @@ const ring = new Ring({
   onMembers: handleMembers,
   onNumbers: (id, numbers, previous) => {
     if (id === ring.ownId && numbers.clock !== undefined) noteClock(numbers.clock);
-    numbersPanel.handle(numbers, previous);
+    numbersPanel?.handle(numbers, previous);
     // Shows the number of files as soon as a server reports it.
     if (previous === undefined) showRing();
   },
@@ -138,7 +138,6 @@ const historyView = new HistoryView(history, {
 const deploys = new Deploys(ring, history, { onDone: showDone, onUndo: (command) => undoing.askAndUndo(command) });
 /** Absent while it is loading, or if it cannot be loaded. */
 let notifications: Notifications | undefined;
-const numbersPanel = new NumbersPanel();
 const panel = new Panel();
 const filePanel = new FilePanel(panel, ring, {
   onRename: rename,
@@ -164,6 +163,7 @@ const picture = new Circle(find("picture", HTMLElement), {
 let serverPanel: ServerPanel | undefined;
 /** The same. */
 let mirrorsView: MirrorsView | undefined;
+let numbersPanel: NumbersPanel | undefined;
 let serversView: ServersView | undefined;
 const circles = [picture, state.circle];
 const hops = new Hops((travel) => {
@@ -253,8 +253,9 @@ if (readStored(notificationsKey) !== undefined) loadServerParts();
 /** Loads the servers, the mirrors and the notifications, which people who came for their files do not need. */
 async function loadServerParts(): Promise<void> {
   try {
-    const { MirrorsView, Notifications, ServerPanel, ServersView } = await loadOnDemand();
+    const { MirrorsView, Notifications, NumbersPanel, ServerPanel, ServersView } = await loadOnDemand();
     if (serversView === undefined) circles.push((serversView = new ServersView()).circle);
+    numbersPanel ??= new NumbersPanel();
     mirrorsView ??= new MirrorsView();
     serverPanel ??= new ServerPanel(panel, (text) => toast.show(text));
     if (canNotify()) notifications ??= new Notifications((text) => toast.show(text));
@@ -300,6 +301,8 @@ async function share(
 
 async function addFiles(chosen: readonly NamedFile[], folder: string): Promise<void> {
   const { wanted, note } = chooseFiles(chosen);
+  // The link may follow its folder while this waits.
+  const place = link?.place;
   const exists = folder === files.folder && files.shown.length > 0 && files.past === undefined;
   // Returns to the present, because past files cannot be changed.
   timeSlider.close();
@@ -316,6 +319,9 @@ async function addFiles(chosen: readonly NamedFile[], folder: string): Promise<v
   }
   // With a site folder, the top is private, and no place for the files of a site.
   const placed = folder === "" && ring.status.site !== undefined ? wanted : placeFiles(wanted, folder);
+  for (const named of placed) {
+    if (place !== undefined && named.name.startsWith(place)) named.pathInLink = named.name.slice(place.length);
+  }
   const names = placed.map(({ name }) => name);
   const prepared = await parts.prepareUpload(names, { ring, folder, exists, onWait: waitForLine });
   if (prepared === undefined) return;
@@ -413,7 +419,7 @@ function handleMembers(members: readonly Member[], previous: readonly Member[]):
   if (previous.length > 0 && states[0] !== states[1]) history.refresh();
   showRing();
   showElsewhere();
-  followLink(ring.status);
+  if (followLink(ring.status)) showRoute();
   files.areReadable = !lacksFiles(ring.status);
   files.site = ring.status?.site;
   files.isForAdding = isAdder(ring.status);
@@ -458,7 +464,7 @@ async function handleOwn(isHeard: boolean): Promise<undefined> {
   // The files are read again when the server answers again, as the page has missed events meanwhile.
   if (!isHeard) {
     files.stopLoading();
-    return void await leaveIfEnded();
+    return void await leaveIfEnded(() => Boolean(uploads?.left));
   }
   const loaded = files.load();
   // Reads the history after the files, because the history of a large ring keeps the server busy for a while.

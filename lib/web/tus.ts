@@ -114,13 +114,16 @@ export class Tus {
     const size = numberIn(request, "upload-length");
     const encoded = `${headers["upload-metadata"] ?? ""}`;
     const metadata = decodeMetadata(encoded);
-    const given = metadata.get("filename") ?? metadata.get("name");
+    const path = metadata.get("pathInLink");
+    const [folder] = path !== undefined && sender.key?.isLink ? [...sender.key.added, ...sender.key.written] : [];
+    const given = folder !== undefined ? folder + path : metadata.get("filename") ?? metadata.get("name");
     if (given === undefined) return { status: 400, detail: "Send a filename in Upload-Metadata" };
     const name = wantedName(this.#backend, { sender, given });
     const replaces = headers.overwrite === "T";
     if (replaces && this.#isAppendOnly) return appendOnlyRefusal;
     const { id, ...begun } = await this.#uploads.begin(sender, {
       name,
+      ...(folder !== undefined && { pathInLink: name.slice(folder.length) }),
       size,
       replaces,
       isNew: headers["if-none-match"] === "*",

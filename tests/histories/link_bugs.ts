@@ -10,4 +10,11 @@ export const linkBugs: readonly PlantedBug[] = [
     find: "sessions.find((session) => !this.isLink(session))",
     replace: "sessions[0]",
   },
+  {
+    name: "a link puts its folder before a foreign path",
+    rule: "effect",
+    file: "lib/files/uploads/additions.ts",
+    find: 'normal.includes("/") ? normal',
+    replace: "normal.startsWith(folder) ? normal",
+  },
 ];

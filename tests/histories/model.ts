@@ -166,6 +166,8 @@ export interface Unfinished {
   readonly name: string;
   readonly content: Content;
   readonly path: string;
+  /** The name within the folder of its link, if it follows that link. */
+  readonly pathInLink: string | undefined;
   /** When its last part was sent, in milliseconds since 1970. */
   readonly sentAt: number;
 }

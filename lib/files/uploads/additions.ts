@@ -97,7 +97,8 @@ export function mayKnow({ key }: Sender, name: string): boolean {
 }
 
 /**
- * The name in the ring for a name that a client has sent. A link that adds files may leave out its folder.
+ * The name in the ring for a name that a client has sent. A link that adds files may send a name without a
+ * slash, which goes into its folder. A path outside that folder was meant for other readers, and is refused.
  *
  * @throws {StatusError} If the name is not valid, or the link may not add such a file.
  */
@@ -107,9 +108,10 @@ export function wantedName(
 ): string {
   const [folder = ""] = sender.key?.added ?? [];
   const [normal = given] = nameForms(given);
-  const name = normal.startsWith(folder) ? normal : folder + normal;
+  const name = normal.includes("/") ? normal : folder + normal;
   const error = nameError(name) ?? (isOwnFile(name) ? "This name belongs to the ring" : undefined);
   if (error !== undefined) throw new StatusError(400, error);
+  if (!name.startsWith(folder)) throw new StatusError(400, `This link adds files only to ${quoteText(folder)}`);
   if (!onlyAdds(sender, name)) return name;
   // Programs hide files that begin with a dot, and read their settings from them.
   const parts = name.slice(folder.length).split("/");

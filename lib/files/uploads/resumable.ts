@@ -31,7 +31,7 @@ import {
   type Sender,
 } from "./additions.ts";
 import { join, listAll, readJson, remove, sizeOf, store, storeJson, sweepMultipart } from "./parts.ts";
-import { type Claim, hasEnded, ownerOf, type Room } from "./room.ts";
+import { type Claim, currentName, hasEnded, ownerOf, type Room } from "./room.ts";
 
 /** The most unfinished uploads of one key or link, and of all clients with the ring's secret. */
 export const openUploadsMax = 4000;
@@ -121,11 +121,12 @@ export class ResumableUploads {
   ): Promise<Progress & { readonly id: string }> {
     const { name, size, sha256, sample, replaces = false } = file;
     const sign = sample === undefined ? sha256 : [sample];
-    const facts = JSON.stringify([ownerOf(sender.key), sender.browser, name, size, sign, replaces]);
+    const target = file.pathInLink === undefined ? name : [file.pathInLink];
+    const facts = JSON.stringify([ownerOf(sender.key), sender.browser, target, size, sign, replaces]);
     const id = hash("sha256", sign === undefined ? randomBytes(32) : facts, "hex").slice(0, 32);
     const request = { sender, id };
     return await this.#alone(request, async () => {
-      const begun = await this.#read<Upload>(ownNames.claims, request);
+      const begun = await this.#readUpload(request);
       if (begun !== undefined) return { ...await this.#advance(request, withHash(begun, file)), id };
       const inBucket = await this.#findInBucket(request);
       if (inBucket !== undefined) return { size, offset: size, added: inBucket, id };
@@ -145,7 +146,7 @@ export class ResumableUploads {
   /** Returns how far an upload is. */
   find(request: UploadRequest): Promise<Progress> {
     return this.#alone(request, async () => {
-      const upload = await this.#read<Upload>(ownNames.claims, request);
+      const upload = await this.#readUpload(request);
       return upload === undefined ? this.#resultOf(request) : this.#advance(request, upload);
     });
   }
@@ -153,7 +154,7 @@ export class ResumableUploads {
   /** Stores more bytes of an upload, and the file after the last one. */
   append(request: UploadRequest, patch: Patch): Promise<Progress> {
     return this.#alone(request, async () => {
-      const begun = await this.#read<Upload>(ownNames.claims, request);
+      const begun = await this.#readUpload(request);
       if (begun === undefined) return atOffset(await this.#resultOf(request), patch);
       const upload = withHash(begun, patch);
       const parts = await this.#partsOf(request);
@@ -312,6 +313,11 @@ export class ResumableUploads {
     const { size, added } = await this.#read<Result>(ownNames.finishedUploads, request) ?? {};
     if (size !== undefined && added !== undefined) return { size, offset: size, added };
     throw new StatusError(404, "There is no such upload: it was cancelled, or is old");
+  }
+
+  async #readUpload(request: UploadRequest): Promise<Upload | undefined> {
+    const upload = await this.#read<Upload>(ownNames.claims, request);
+    return upload && { ...upload, name: currentName(this.#backend, upload) };
   }
 
   /** Reads the file of an upload in a folder, unless it belongs to an earlier key of the same name. */

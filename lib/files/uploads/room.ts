@@ -36,6 +36,8 @@ const pauseMsMax = 100;
 export interface Claim {
   /** The name of the file, or of the folder. */
   readonly name: string;
+  /** The rest of the name after the folder of a link, if the file follows that link: see {@linkcode currentName}. */
+  readonly pathInLink?: string;
   /** Bytes. */
   readonly size: number;
   /** The key of the client; absent for the ring's secret. */
@@ -175,7 +177,7 @@ export class Room {
       if (file.name === name) continue;
       const claim = this.#known.get(file.sha256) ?? await readJson<Claim>(backend, file);
       known.set(file.sha256, claim);
-      if (claim.name.startsWith(folder) && !hasEnded(backend, { claim, file })) bytes += claim.size;
+      if (currentName(backend, claim).startsWith(folder) && !hasEnded(backend, { claim, file })) bytes += claim.size;
     }
     this.#known = known;
     return bytes;
@@ -185,6 +187,14 @@ export class Room {
 /** A key as claims name it. A later key of the same name has another stamp. */
 export function ownerOf(key: Key | undefined): Claim["key"] {
   return key && { name: key.name, stamp: key.record.stamp };
+}
+
+/** The name that the file of a claim gets now: its link may have followed its folder since the upload began. */
+export function currentName(backend: Backend, { name, pathInLink, key }: Claim): string {
+  if (pathInLink === undefined || key === undefined) return name;
+  const record = backend.look(keyFileOf(key.name));
+  const place = record?.stamp === key.stamp ? backend.linkStateOf(record).place : undefined;
+  return place === undefined ? name : place + pathInLink;
 }
 
 /** Whether a claim has ended: with its key, or because it was for one write long ago. */

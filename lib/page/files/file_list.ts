@@ -221,7 +221,7 @@ export class FileList {
 
   /** Shows the files to a guest with a link. */
   showForGuest(shared: { root: string | undefined; owner: string }): void {
-    if (this.#shared !== undefined) return;
+    if (this.#shared !== undefined && this.#shared.root === shared.root) return;
     this.#shared = shared;
     this.#renderCrumbs();
     this.#render();

@@ -2,6 +2,7 @@
 import { home, ringUrl } from "../addresses.ts";
 import { find, setText } from "../shared/element.ts";
 import { parentOf } from "../files/names.ts";
+import { readJson } from "../read_json.ts";
 import { fileRoute, photoRoute, readRoute } from "../route.ts";
 import type { OwnStatus, Ring } from "../servers/ring.ts";
 import { link } from "./link.ts";
@@ -19,10 +20,22 @@ export function enterLink(): void {
   if (!name) go(photoRoute(place));
 }
 
-/** Loads the page again if its link has followed its folder to another name. */
-export function followLink({ isLink, rights }: OwnStatus = {}): void {
-  const place = rights && [...rights.read, ...rights.add][0];
-  if (isLink && link !== undefined && place !== undefined && place !== link.place) location.reload();
+/** The file or the folder that the link of this user opens. */
+export function placeOfLink({ isLink, rights }: OwnStatus = {}): string | undefined {
+  return isLink && rights ? [...rights.read, ...rights.add][0] : undefined;
+}
+
+/** Changes the address of the page if its link has followed its folder to another name. Returns whether it has. */
+export function followLink(status: OwnStatus | undefined): boolean {
+  const place = placeOfLink(status);
+  if (link === undefined || place === undefined || place === link.place) return false;
+  const [former, { rest, photo }] = [link.place, readRoute()];
+  const moved = (name: string) => name.startsWith(former) ? place + name.slice(former.length) : "";
+  history.replaceState(null, "", fileRoute(moved(rest)));
+  history.replaceState(null, "", photoRoute(moved(photo)));
+  link.place = place;
+  enterLink();
+  return true;
 }
 
 /** Whether this user can only add files, and sees none. */
@@ -38,14 +51,19 @@ export function isGuest({ rights, isLink = false }: OwnStatus | undefined = {}):
 /**
  * Leaves the page, with all that it shows, if the link of this user has ended. Returns whether it has. The server closes
  * the stream of events then, and answers with status 401.
+ *
+ * @param isBusy whether uploads still try the link
  */
-export async function leaveIfEnded(): Promise<boolean> {
-  if (!("link" in document.body.dataset)) return false;
-  const answer = await fetch(ringUrl(home, "status.json")).catch(() => undefined);
-  const hasEnded = answer?.status === 401 || (answer?.ok && (await answer.json()).needsLogin);
+export async function leaveIfEnded(isBusy: () => boolean = () => false): Promise<boolean> {
+  if (!("link" in document.body.dataset) || !await hasLinkEnded()) return false;
+  do await new Promise((resolve) => setTimeout(resolve, movingMs)); while (isBusy());
   // The address is the link: the server says that it has ended, or starts the next session.
-  if (hasEnded) setTimeout(() => location.reload(), movingMs);
-  return hasEnded === true;
+  if (await hasLinkEnded()) location.reload();
+  return true;
+}
+
+async function hasLinkEnded(): Promise<boolean> {
+  return (await readJson("status.json", { needsLogin: true }))?.needsLogin === true;
 }
 
 /** Whether this user can change a file or a folder, at least after a login. */

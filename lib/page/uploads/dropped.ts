@@ -4,7 +4,8 @@ import { loadOnDemand } from "../load_on_demand.ts";
 import { topOf } from "../files/names.ts";
 import { nameAll } from "../../status/state.ts";
 
-export type NamedFile = { name: string; file: File };
+/** `pathInLink` is the rest of the name after the folder of a link. It stays true when that folder is renamed. */
+export type NamedFile = { name: string; file: File; pathInLink?: string | undefined };
 
 /** A photo whose file is younger than this is probably a copy that a phone has made for the page, in milliseconds. */
 const freshMs = 10 * 60_000;

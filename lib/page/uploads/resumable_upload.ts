@@ -38,8 +38,11 @@ interface UploadOptions {
   onWait: (reason: string) => void;
   /** Called when the upload waits for the hash of the file. */
   onCheck: () => void;
-  /** Called when the page's server refuses the sender. Returns the reason to wait; `undefined` if the refusal is final. */
-  onRefusal: (status: number) => Promise<string | undefined>;
+  /**
+   * Called when the page's server has refused the sender `count` times in a row. Returns the reason to wait; `undefined`
+   * if the refusal is final.
+   */
+  onRefusal: (status: number, count: number) => Promise<string | undefined>;
 }
 
 /** The server to which uploads go: the one that the page came from, or another one if that does not answer. */
@@ -80,7 +83,7 @@ export async function uploadResumably(named: NamedFile, options: UploadOptions):
 }
 
 class ResumableUpload {
-  #name;
+  readonly #names;
   #file;
   #options;
   #patchBytes;
@@ -95,11 +98,12 @@ class ResumableUpload {
   #signs: { "Ring-Sample"?: string; "Repr-Digest"?: string } = {};
   #hashed;
 
-  constructor({ name, file }: NamedFile, options: UploadOptions & { digest: Promise<string> }) {
+  constructor({ name, file, pathInLink }: NamedFile, options: UploadOptions & { digest: Promise<string> }) {
     this.#hashed = options.digest.then((digest) => this.#signs["Repr-Digest"] = `sha-256=:${digest}:`);
     // Avoids an unhandled rejection if the upload ends before it needs the hash.
     this.#hashed.catch(() => {});
-    this.#name = name;
+    // Older servers read only `filename`.
+    this.#names = { filename: name, ...(pathInLink !== undefined && { pathInLink }) };
     this.#file = file;
     this.#patchBytesMin = Math.max(patchBytes.min, Math.ceil(file.size / patchesMax));
     this.#patchBytes = Math.max(patchBytes.max, this.#patchBytesMin);
@@ -110,6 +114,7 @@ class ResumableUpload {
     const { route, headers, signal, onWait, onRefusal } = this.#options;
     if (takesLong(this.#file)) this.#signs["Ring-Sample"] = await sampleOf(this.#file);
     else await this.#hashed;
+    let refusals = 0;
     for (let waitMs = pauseMs.first; !signal.aborted; waitMs = Math.min(2 * waitMs, pauseMs.max)) {
       const [{ web }, before] = [route, this.#offset];
       const answer = await this.#attempt(web);
@@ -127,7 +132,8 @@ class ResumableUpload {
         this.#patchBytes > this.#patchBytesMin;
       const isRefused = status === 401 || status === 403;
       const isShutOut = isRefused && web !== home;
-      const obstacle = isRefused && web === home ? await onRefusal(status) : undefined;
+      if (this.#offset > before || !isRefused) refusals = 0;
+      const obstacle = isRefused && web === home ? await onRefusal(status, ++refusals) : undefined;
       if (!(obstacle || mayRetry(answer) || isOutOfStep || isProxyLimit || isShutOut)) {
         return this.#giveUp(reasonOf(answer));
       }
@@ -146,7 +152,7 @@ class ResumableUpload {
   async #attempt(web: string): Promise<XMLHttpRequest> {
     const [file, { route, headers, signal, onProgress }] = [this.#file, this.#options];
     const common = { ...headers, ...route.headers, "Tus-Resumable": "1.0.0" };
-    const metadata = Object.entries({ filename: this.#name, filetype: file.type }).map(([key, text]) =>
+    const metadata = Object.entries({ ...this.#names, filetype: file.type }).map(([key, text]) =>
       `${key} ${toBase64(new TextEncoder().encode(text))}`
     );
     let answer = await sendRequest(ringUrl(web, "tus/"), {

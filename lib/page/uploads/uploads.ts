@@ -15,7 +15,7 @@ import { encodeName, lastPart } from "../files/names.ts";
 import { parallelMax } from "../parallel.ts";
 import { choose, whenFree } from "../controls/question.ts";
 import { type Outcome, Route, uploadResumably } from "./resumable_upload.ts";
-import { isAdder, mayChange } from "../login/rights.ts";
+import { isAdder, mayChange, placeOfLink } from "../login/rights.ts";
 import type { Ring } from "../servers/ring.ts";
 import { encodePack, takePack } from "./upload_packs.ts";
 import { dateField, mayRetry, sendRequest, type UploadRequest } from "./upload_request.ts";
@@ -28,6 +28,9 @@ const doneMs = 4000;
 
 /** The largest file that is sent with one request, in bytes. */
 const smallBytesMax = 256 * 1024;
+
+/** How often a guest's upload is tried again. While a link follows its folder, it refuses the old name, and seems ended. */
+const retriesMax = { forbidden: 2, ended: 5 };
 
 /** The header fields for a name that is taken, by what the user wants. */
 const takenFields = { ask: { "If-None-Match": "*" }, keep: {}, replace: { "Overwrite": "T" } };
@@ -60,7 +63,7 @@ export class Uploads {
   #underWay = new Map<UploadRow, string>();
   #failed: Job[] = [];
   /** The files that a guest can take back, by their names in the ring if the guest may know these. */
-  #receipts = new Map<string, { row: UploadRow; receipt: string }>();
+  #receipts = new Map<string, { row: UploadRow; job: Job; receipt: string }>();
   #stopper = new AbortController();
   #wakeLock: Promise<WakeLockSentinel | undefined> | undefined;
   // The following are about the files since the list was last done.
@@ -124,11 +127,12 @@ export class Uploads {
     if (note !== "") this.#notes.add(note);
     const { status } = this.#ring;
     const choice: Choice = { ifTaken: "ask" };
-    for (const { name: chosen, file } of files) {
+    for (const { name: chosen, file, pathInLink: path } of files) {
       // The ring takes the two encodings of an accent for one name.
       const name = (isAdder(status) ? lastPart(chosen) : chosen).normalize();
       this.#names.set(name, (this.#names.get(name) ?? 0) + 1);
-      this.#waiting.push({ name, file, choice, isAlone: file.size > smallBytesMax });
+      const pathInLink = path && (isAdder(status) ? name : path.normalize());
+      this.#waiting.push({ name, file, pathInLink, choice, isAlone: file.size > smallBytesMax });
     }
     for (const job of this.#waiting) job.isAlone ||= this.#ifTaken(job) === "keep";
     this.#total.add(files.map(({ file }) => file.size), Date.now());
@@ -154,8 +158,8 @@ export class Uploads {
     for (const name of names) {
       const own = this.#receipts.get(name);
       if (own === undefined) continue;
-      const { row, receipt } = own;
-      const answer = await send(ringUrl(home, `add/${encodeName(row.name)}`), {
+      const { row, job, receipt } = own;
+      const answer = await send(ringUrl(home, `add/${encodeName(this.#currentName(job))}`), {
         method: "DELETE",
         headers: { ...headers, "Ring-Receipt": receipt },
       });
@@ -170,9 +174,15 @@ export class Uploads {
   }
 
   /** Files that are sent together never replace each other. */
-  #ifTaken({ name, choice }: Job): "keep" | "ask" | "replace" {
-    const isKept = this.#names.get(name) !== 1 || !mayChange(this.#ring.status, name);
-    return isKept ? "keep" : choice.ifTaken;
+  #ifTaken(job: Job): "keep" | "ask" | "replace" {
+    const isKept = this.#names.get(job.name) !== 1 || !mayChange(this.#ring.status, this.#currentName(job));
+    return isKept ? "keep" : job.choice.ifTaken;
+  }
+
+  /** The name of a file in the folder that its link opens now. */
+  #currentName({ name, pathInLink }: Job): string {
+    const place = placeOfLink(this.#ring.status);
+    return place === undefined || pathInLink === undefined ? name : place + pathInLink;
   }
 
   #next(): void {
@@ -234,22 +244,25 @@ export class Uploads {
         this.#underWay.set(row, reason);
         this.#show();
       },
-      onRefusal: (status: number) => this.#findObstacle(status),
+      onRefusal: (status: number, count: number) => this.#findObstacle(status, count),
     };
     const outcomes = isSmall
-      ? await sendSmall(jobs, options)
+      ? await sendSmall(jobs.map((job) => ({ ...job, name: this.#currentName(job) })), options)
       : [await uploadResumably(job, { ...options, route: this.#route, onCheck: () => row.say("is being checked") })];
     this.#underWay.delete(row);
     this.#total.handleProgress(-row.loaded);
     for (const [index, job] of jobs.entries()) this.#handleOutcome(job, outcomes[index]);
-    this.#showOutcome(row, outcomes.includes(undefined) ? undefined : outcomes[0]);
+    this.#showOutcome({ row, job }, outcomes.includes(undefined) ? undefined : outcomes[0]);
     this.#next();
   }
 
   /** The reason why a refused upload waits; `undefined` if it has failed. */
-  async #findObstacle(status: number): Promise<string | undefined> {
+  async #findObstacle(status: number, count: number): Promise<string | undefined> {
     await this.#ring.loadStatus();
-    return status === 401 && link === undefined ? "Your login has ended: log in again" : undefined;
+    if (link === undefined) return status === 401 ? "Your login has ended: log in again" : undefined;
+    return count <= (status === 401 ? retriesMax.ended : retriesMax.forbidden)
+      ? "The link is being checked"
+      : undefined;
   }
 
   /** @param outcome `undefined` if the file has to be sent again, as a resumable upload */
@@ -258,19 +271,19 @@ export class Uploads {
     if (outcome.type === "taken") return void this.#askAbout(job);
     if (outcome.type === "failed") this.#failed.push(job);
     const name = outcome.type === "stored" && !isAdder(this.#ring.status) && outcome.name;
-    if (name && name !== job.name) this.#numbered.push(name);
+    if (name && lastPart(name) !== lastPart(job.name)) this.#numbered.push(name);
     // The rest of a failed file will not be sent: it counts as done.
     this.#total.handleProgress(job.file.size);
     this.#total.handleEnd(outcome.type);
   }
 
-  #showOutcome(row: UploadRow, outcome: Outcome | undefined): void {
+  #showOutcome({ row, job }: { row: UploadRow; job: Job }, outcome: Outcome | undefined): void {
     if (outcome === undefined || outcome.type === "taken") return row.root.remove();
     if (outcome.type === "failed") return row.fail(outcome.reason);
     row.succeed(outcome.type === "stored" ? outcome.copies : undefined);
     if (outcome.type === "stored" && outcome.receipt !== undefined) {
       const { receipt, name = receipt } = outcome;
-      this.#receipts.set(name, { row, receipt });
+      this.#receipts.set(name, { row, job, receipt });
       return row.offerTakeBack(() => this.takeBack([name]));
     }
     this.#list.querySelectorAll(".stored")[shownMax]?.remove();
@@ -376,6 +389,8 @@ async function sendSmall(
   if (status === 201 || status === 204) {
     return [{ type: "stored", copies: Number(answer.getResponseHeader("Ring-Copies") ?? 1) }];
   }
-  if (status === 401 || status === 412 || mayRetry(answer)) return [undefined];
+  if (status === 401 || status === 412 || (status === 403 && link !== undefined) || mayRetry(answer)) {
+    return [undefined];
+  }
   return [{ type: "failed", reason: reasonIn(status, responseText) }];
 }

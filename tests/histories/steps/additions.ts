@@ -44,6 +44,8 @@ interface Upload extends ByGuest {
   readonly hasHash: boolean;
   /** Whether the last byte is left to a step `resume`. */
   readonly pauses: boolean;
+  /** Whether a guest sends the path within the link, as the page does. The upload then follows the link. */
+  readonly follows?: boolean;
 }
 
 /** Sends a file with tus, in two parts that go to different servers. */
@@ -62,12 +64,16 @@ export const upload: StepKind<Upload> = {
     const name = dice.pick([...names, ...names.flatMap((name) => files.has(name) ? [name, name] : [])]);
     const equal = dice.chance(0.5) ? files.get(name)?.content : undefined;
     const content = equal?.match(/^(text|large)/) ? equal : dice.content();
-    return { by, name, content, hasHash: dice.chance(0.7), pauses: dice.chance(0.25) };
+    return { by, name, content, hasHash: dice.chance(0.7), pauses: dice.chance(0.25), follows: dice.id % 2 === 0 };
   },
   plan(step, scene) {
     const { id, name, content, hasHash, pauses } = step;
     const { actor, model, ring, setup, files } = scene;
     const text = textOf(content);
+    const { link, grant: { place = "/" } = {} } = actor.person;
+    const follows = step.follows && link !== undefined && isFolder(place) && name.startsWith(place);
+    const pathInLink = follows ? name.slice(place.length) : undefined;
+    const [field, sent] = pathInLink === undefined ? ["filename", name] : ["pathInLink", pathInLink];
     const isInTheWay = foldersOf([name]).some((folder) => files.has(folder.slice(0, -1)));
     return {
       writes: pauses ? [] : writesOf(step, scene),
@@ -81,7 +87,7 @@ export const upload: StepKind<Upload> = {
           fields: {
             ...tus,
             "upload-length": `${text.length}`,
-            "upload-metadata": `filename ${Buffer.from(name).toString("base64")}`,
+            "upload-metadata": `${field} ${Buffer.from(sent).toString("base64")}`,
             ...(hasHash && { "repr-digest": `sha-256=:${hash("sha256", text, "base64")}:` }),
           },
         });
@@ -93,7 +99,7 @@ export const upload: StepKind<Upload> = {
         if (!first.isOk) return first;
         const shown = await findShownParts(actor);
         if (pauses) {
-          model.uploads.set(id, { by: step.by, name, content, path, sentAt: Date.now() });
+          model.uploads.set(id, { by: step.by, name, pathInLink, content, path, sentAt: Date.now() });
           return { ...first, shown };
         }
         const elsewhere = actor.with({ server: ring.at(id) });
@@ -114,9 +120,10 @@ export const resume: StepKind<ByGuest & { readonly step: number }> = {
     const { actor, model, ring } = scene;
     const begun = model.uploads.get(step);
     if (begun === undefined) return undefined;
-    const { path, content } = begun;
+    const { path, content, pathInLink } = begun;
+    const name = pathInLink === undefined ? begun.name : (actor.person.grant?.place ?? "") + pathInLink;
     // Another step may have finished the same upload: the hash of its content decides its ID.
-    const writes = writesOf(begun, scene).map((write): Write => ({ ...write, optional: "equalUpload" }));
+    const writes = writesOf({ name, content }, scene).map((write): Write => ({ ...write, optional: "equalUpload" }));
     const haveOthersWritten = [...model.steps].some(([id, { by, before, after }]) =>
       id > step && by !== actor.person.name && [...after].some(([name, file]) => before.get(name) !== file)
     );
@@ -182,7 +189,7 @@ function writesOf(
   { actor: { person }, files }: Scene,
 ): Write[] {
   const { place = "", kind } = person.grant ?? {};
-  const isRelative = (kind === "add" || kind === "album") && !given.startsWith(place);
+  const isRelative = (kind === "add" || kind === "album") && !given.includes("/");
   const wanted = isRelative ? place + given : given;
   let name = wanted;
   for (let count = 2; files.has(name); count++) name = wanted.replace(".txt", ` (${count}).txt`);
