@@ -17,4 +17,11 @@ export const linkBugs: readonly PlantedBug[] = [
     find: 'normal.includes("/") ? normal',
     replace: "normal.startsWith(folder) ? normal",
   },
+  {
+    name: "a link shows the photos in the bin of a phone",
+    rule: "keys",
+    file: "lib/files/access/key.ts",
+    find: "if (this.hides(name)) return false;",
+    replace: "",
+  },
 ];

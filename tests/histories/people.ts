@@ -68,9 +68,11 @@ export function personWithKey(
   return { name, visitor: "stranger", fields, login: { user, password }, grant };
 }
 
-/** Whether the grant of a person allows to read a file. */
-export function isReaderOf({ grant }: Person, name: string): boolean {
-  return grant !== undefined && grant.kind !== "add" && isWithin(name, grant.place);
+/** Whether the grant of a person allows to read a file. A link that cannot change files shows no hidden ones. */
+export function isReaderOf({ grant, link }: Person, name: string): boolean {
+  if (grant === undefined || grant.kind === "add" || !isWithin(name, grant.place)) return false;
+  const isHidden = name.slice(grant.place.length).split("/").some((part) => part.startsWith(".") || part === "@eaDir");
+  return !isHidden || link === undefined || grant.kind === "write";
 }
 
 /** Whether the grant of a person allows to change a file, and to read its older versions. A link changes no rules. */

@@ -49,7 +49,9 @@ function* wrongGuests({ result: { command, text }, after, model }: Evidence): Ge
     const place = guest.grant?.place ?? "";
     const awaitsFiles = command === "mirror" &&
       !after.files.keys().some((name) => name.startsWith(place));
-    if (isNamed && !awaitsFiles && !closed.some(([name]) => isReaderOf(guest, name))) {
+    // A link is named for its folder, even if that has only hidden files.
+    const { link: _, ...asKey } = guest;
+    if (isNamed && !awaitsFiles && !closed.some(([name]) => isReaderOf(asKey, name))) {
       yield `it names ${guest.name}, which reads no closed file`;
     }
   }

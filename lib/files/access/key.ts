@@ -7,7 +7,7 @@
 import type { Requester } from "../client_changes.ts";
 import { type AccessKey, atPlace, passwordOf, placeOfLink } from "../../protocol/own_files/access_key.ts";
 import { decodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
-import { isRuleName } from "../../protocol/records/guest_files.ts";
+import { isHiddenPath, isRuleName } from "../../protocol/records/guest_files.ts";
 import { isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -169,8 +169,16 @@ export class Key {
   /** Whether the key may read a file, or everything in a folder, whose name ends with a slash or is empty. */
   mayRead(name: string): boolean {
     if (headersPattern.test(name)) return this.mayWrite(name);
+    if (this.hides(name)) return false;
     const isShared = this.files.length > 0 && this.files.includes(name.normalize());
     return (isShared || isWithin(this.folders, name)) && this.#isCurrent();
+  }
+
+  /** Whether a name is hidden within the folder of a link that cannot change files: the owner may never have seen it. */
+  hides(name: string): boolean {
+    if (!this.isLink || this.isWriter) return false;
+    const normal = name.normalize();
+    return this.folders.some((folder) => normal.startsWith(folder) && isHiddenPath(normal.slice(folder.length)));
   }
 
   /** Whether the key may write a file, or everything in a folder. A link never changes the rules of a site. */

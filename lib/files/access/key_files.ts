@@ -185,7 +185,11 @@ async function listFiles(backend: Backend, key: Key, query: ListQuery): Promise<
     const page = await listRange(
       backend,
       { after, prefix: name, limit: rest, areKeys, tombstones },
-      (record) => mayRead(key, record.name) && isListedUnder(record.name, prefix) && (!isFile || record.name === name),
+      {
+        isShown: (record) =>
+          mayRead(key, record.name) && isListedUnder(record.name, prefix) && (!isFile || record.name === name),
+        isSkipped: ({ name }) => isHeadersFile(name) || key.hides(subjectOf(name).name),
+      },
     );
     if (page === undefined) return undefined;
     found.push(...page);
@@ -201,7 +205,7 @@ const empty = { sha256: emptySha256, size: 0, contentType: "", more: withFacts(u
 async function listRange(
   backend: Backend,
   query: ListQuery,
-  isShown: (record: ClientFile) => boolean,
+  { isShown, isSkipped }: Record<"isShown" | "isSkipped", (record: ClientFile) => boolean>,
 ): Promise<readonly ClientFile[] | undefined> {
   const found: ClientFile[] = [];
   for (let { after = "" } = query;;) {
@@ -210,8 +214,8 @@ async function listRange(
     found.push(...page.filter(isShown));
     const last = page.at(-1);
     if (last === undefined || page.length < query.limit) return found.slice(0, query.limit);
-    // A limit of 1 checks whether a file or a folder exists. Continues after a `_headers` that is left out, as more files may follow.
-    const isAnswered = query.limit === 1 && !isHeadersFile(last.name);
+    // A limit of 1 checks whether a file or a folder exists. Continues after a skipped file, as others may follow.
+    const isAnswered = query.limit === 1 && !isSkipped(last);
     if (isAnswered || found.length >= query.limit) return found.slice(0, query.limit);
     after = last.name;
     await nextTurn();

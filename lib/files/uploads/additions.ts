@@ -13,7 +13,7 @@
  */
 import { contentTypeOf } from "../../protocol/records/content_type.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { isActiveType, isRuleName, plainTextType } from "../../protocol/records/guest_files.ts";
+import { isActiveType, isHiddenPath, isRuleName, plainTextType } from "../../protocol/records/guest_files.ts";
 import { isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { keepsMarks } from "../access/guest_marks.ts";
@@ -114,9 +114,9 @@ export function wantedName(
   if (!name.startsWith(folder)) throw new StatusError(400, `This link adds files only to ${quoteText(folder)}`);
   if (!onlyAdds(sender, name)) return name;
   // Programs hide files that begin with a dot, and read their settings from them.
-  const parts = name.slice(folder.length).split("/");
-  if (parts.some((part) => part.startsWith(".")) || (parts.length > 1 && !mayKnow(sender, folder))) {
-    throw new StatusError(400, "The name of the file has a slash, or begins with a dot");
+  const path = name.slice(folder.length);
+  if (isHiddenPath(path) || (path.includes("/") && !mayKnow(sender, folder))) {
+    throw new StatusError(400, "The name of the file has a slash or @eaDir, or begins with a dot");
   }
   return isActiveType(contentTypeOf(name)) && !keepsMarks(backend, name) ? `${name}.txt` : name;
 }

@@ -4,6 +4,7 @@
  */
 import type { Key } from "../../files/access/key.ts";
 import type { Backend } from "../../files/server_backend.ts";
+import { isHiddenPath } from "../../protocol/records/guest_files.ts";
 import { linkTicketOf } from "../../protocol/wire/link_ticket.ts";
 import { escapeHtml } from "../http/reply.ts";
 
@@ -33,7 +34,8 @@ export async function linkHead(key: Key, { backend, root }: { backend: Backend; 
 async function findCover(key: Key, backend: Backend): Promise<string | undefined> {
   const files = await backend.list({ prefix: placeOfKey(key), limit: searchedMax }) ?? [];
   const { name = "" } =
-    files.find(({ name, contentType }) => photoType.test(contentType) && !/\/\./.test(name) && key.mayRead(name)) ?? {};
+    files.find(({ name, contentType }) => photoType.test(contentType) && !isHiddenPath(name) && key.mayRead(name)) ??
+      {};
   const photo = key.forFile(name);
   return photo && `_ring/picture?${new URLSearchParams({ name, size: "screen", ticket: linkTicketOf(photo) })}`;
 }

@@ -1,5 +1,5 @@
-/** Steps in which a guest's file could become a page or a rule. They choose; the steps in `files.ts` carry them out. */
-import { asset, parentOf, passwordIn, ruleLeaves } from "../names.ts";
+/** Steps with names that are special for links: pages, rules, hidden files. They choose; the steps in `files.ts` carry them out. */
+import { asset, isFolder, parentOf, passwordIn, ruleLeaves } from "../names.ts";
 import { choosePassword } from "./access.ts";
 import { move, put } from "./files.ts";
 
@@ -31,4 +31,16 @@ export const promote: typeof move = {
     return { place: name, to, via: "dav" };
   },
   plan: move.plan,
+};
+
+/** Puts a file that file managers hide into the folder of a link, as the owner. */
+export const putHidden: typeof put = {
+  weight: 6,
+  choose(dice) {
+    const places = [...dice.model.guests.values()].flatMap(({ shared }) => shared?.place ?? []);
+    // Only scripts have names with a dot: the model does not know that deploys leave them out.
+    const name = `${dice.pick(places.filter(isFolder))}@eaDir/x.txt`;
+    return { name, content: dice.content(), via: "http" };
+  },
+  plan: put.plan,
 };

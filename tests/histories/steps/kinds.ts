@@ -8,7 +8,7 @@ import { lackingBackup } from "./backups.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { download, mirror, preview, privateMirror, publish, sync } from "./folders.ts";
-import { guestPut, promote } from "./guests.ts";
+import { guestPut, promote, putHidden } from "./guests.ts";
 import { login, logout } from "./logins.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, uncover, undo } from "./past.ts";
 import { lookAt, placelessLink, putFilm } from "./photos.ts";
@@ -44,6 +44,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     changeSecret,
     guestPut,
     promote,
+    putHidden,
     upload,
     resume,
     program,
