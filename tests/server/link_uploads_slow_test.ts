@@ -1,6 +1,8 @@
 /** The folder in which the upload of a guest lands. */
 import { assertEquals } from "@std/assert";
+import { LinkEnds } from "../../lib/server/access/link_ends.ts";
 import { testWithNet } from "../permission.ts";
+import { replaceMethod } from "./double.ts";
 import { Home } from "./link_home.ts";
 
 const tus = { "tus-resumable": "1.0.0", "content-type": "application/offset+octet-stream" };
@@ -48,3 +50,24 @@ for (const kind of ["album", "add", "write"]) {
     assertEquals((await home.do("GET Rome/2.jpg")).text, "abcd");
   });
 }
+
+testWithNet("files that a guest adds in the middle of a rename follow the album, also back with an undo", async () => {
+  await using home = await Home.start(["Trip/1.jpg"]);
+  const guest = await home.share("folder=Trip/&kind=album&private");
+  const late = ["2.jpg", "3.jpg"];
+  const add = async () => late.length > 0 && await home.send(`PUT _ring/add/${late.shift()}`, guest);
+  using _ = replaceMethod(
+    LinkEnds.prototype,
+    "handleWrite",
+    (handleWrite) =>
+      async function (this: LinkEnds, lines, send) {
+        await add();
+        return await handleWrite.bind(this)(lines, (sent) => add().then(() => send(sent)));
+      },
+  );
+  const { id } = await home.do("MOVE Trip/ Rome/");
+  assertEquals([await home.placeOf(guest), await namesIn(home)], ["Rome/", ["Rome/1.jpg", "Rome/2.jpg", "Rome/3.jpg"]]);
+  assertEquals((await home.send("GET Rome/3.jpg")).status, 401);
+  await home.do(`POST _ring/undo?id=${id}`);
+  assertEquals([await home.placeOf(guest), await namesIn(home)], ["Trip/", ["Trip/1.jpg", "Trip/2.jpg", "Trip/3.jpg"]]);
+});

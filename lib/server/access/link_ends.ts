@@ -43,6 +43,7 @@ import { nextTurn } from "../../runtime/turn.ts";
 import type { Driver } from "../driver.ts";
 import type { Job } from "../jobs.ts";
 import { KnownLinks, type Link, linkAt } from "./known_links.ts";
+import { isLateUpload, moveLateUploads } from "./late_uploads.ts";
 
 /** How often all links are checked, in milliseconds. */
 const sweepMs = 60_000;
@@ -139,6 +140,10 @@ export class LinkEnds implements Job {
       if (arrival && (this.#endOf(link) !== undefined || isLastMove(arrival.link))) await this.#arrive(arrival, write);
       changes.push(...this.#changeOf(link, { hasWorked: working.has(link), moves }));
     }
+    for (const link of links.filter((link) => isRemoved(link) && arrivals.get(link)?.names)) {
+      const [from, to] = [link.place, known.currentOf(link).place];
+      if (to !== from) await moveLateUploads(this.#backend, { files: await this.#filesAt(from) ?? [], from, to });
+    }
     return withNews(answer, changes);
   }
 
@@ -226,7 +231,10 @@ export class LinkEnds implements Job {
     const backend = this.#backend;
     const moved = moves.namesAt(link.place);
     if (moved.length === 0 || !backend.isCurrent) return undefined;
-    const files = await this.#filesAt(link.place);
+    const listed = new Set(moved);
+    const files = (await this.#filesAt(link.place))?.filter((file) =>
+      listed.has(file.name.normalize()) || !isLateUpload(file)
+    );
     if (files === undefined) return undefined;
     const contents: Contents = files.length > 0
       ? new Map(files.map(({ name, sha256 }) => [name.normalize(), sha256]))
