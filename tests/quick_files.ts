@@ -92,6 +92,7 @@ export const quickFiles = {
   "page/join_command_test.ts": () => import("./page/join_command_test.ts"),
   "page/page_test.ts": () => import("./page/page_test.ts"),
   "page/photo_dates_test.ts": () => import("./page/photo_dates_test.ts"),
+  "page/reach_test.ts": () => import("./page/reach_test.ts"),
   "planted/finds_test.ts": () => import("./planted/finds_test.ts"),
   "protocol/change_list_test.ts": () => import("./protocol/change_list_test.ts"),
   "protocol/checksum_test.ts": () => import("./protocol/checksum_test.ts"),

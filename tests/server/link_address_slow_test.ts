@@ -152,3 +152,16 @@ testWithNet("a messenger gets the name of the album as text, and its cover only 
   cover.searchParams.set("name", "<b>$&/a.txt");
   assertEquals((await home.send(`GET _ring/picture${cover.search}`)).status, 403);
 });
+
+testWithNet(
+  "the whole address of a link has --page-url, or else the address at which the page was opened",
+  async () => {
+    for (const web of [{ pageUrl: "https://photos.example/ring/" }, {}]) {
+      await using home = await Home.start(["Trip/1.jpg"], 1, web);
+      const { link, url } = await home.json("POST _ring/share?name=Oma&folder=Trip/&kind=read&page=http://nas/");
+      assertMatch(link, /^_ring\//);
+      assertEquals(url, (web.pageUrl ?? "http://nas/") + link);
+      assertEquals((await home.json("POST _ring/link?name=Oma")).url, (web.pageUrl ?? home.ring.server().web) + link);
+    }
+  },
+);

@@ -14,9 +14,9 @@ export class Home implements AsyncDisposable {
 
   private constructor(readonly ring: Ring, readonly secret: Secret, readonly stores: Store[]) {}
 
-  static async start(files: readonly string[], size = 1): Promise<Home> {
+  static async start(files: readonly string[], size = 1, web: { pageUrl?: string } = {}): Promise<Home> {
     const [secret, stores] = [new Secret(Secret.generate()), [] as Store[]];
-    const server = { secret, web: { ip, port: 0 }, onStore: (store: Store) => stores.push(store) };
+    const server = { secret, web: { ip, port: 0, ...web }, onStore: (store: Store) => stores.push(store) };
     const home = new Home(await Ring.start({ size, server }), secret, stores);
     for (const name of files) await home.do(`PUT ${name}`);
     return home;

@@ -96,7 +96,7 @@ export async function openSharing(
   });
   const { form, show } = shareForm({ place, isFixed }, async (choices) => {
     await loading;
-    const query = new URLSearchParams({ ...placeQuery, ...choices });
+    const query = new URLSearchParams({ ...placeQuery, ...choices, page: home });
     if (facts.isPrivate) query.delete("private");
     if (query.has("private") && (facts.site === "whole" || place === "")) {
       const answer = await askAboutSite(place);
@@ -105,10 +105,10 @@ export async function openSharing(
     }
     const answer = await send(ringUrl(home, `share?${query}`), { method: "POST" });
     if ("error" in answer) return result.replaceChildren(`No link was made: ${answer.error}`);
-    const { name, label = name, link, isPrivate } = await answer.reply.json();
+    const { name, label = name, link, url = link, isPrivate } = await answer.reply.json();
     if (isPrivate !== facts.isPrivate) onAccess();
     form.querySelector("input")?.setRangeText("", 0, nameLengthMax);
-    showLink(label, link);
+    showLink(label, url);
     await (loading = load());
   });
   const dialog = element(
@@ -143,10 +143,12 @@ export async function openSharing(
   async function act({ name, label = name, until = 0 }: Share, action: Action): Promise<void> {
     const daysLeft = Math.max(0, Math.floor((until - Date.now()) / 86_400_000));
     const days = action === "extend" ? `&days=${daysLeft + extensionDays}` : "";
-    const answer = await send(ringUrl(home, `${action}?name=${name}${days}`), { method: "POST" });
+    const answer = await send(ringUrl(home, `${action}?name=${name}${days}&page=${encodeURIComponent(home)}`), {
+      method: "POST",
+    });
     if ("error" in answer) return result.replaceChildren(`That has failed: ${answer.error}`);
     const done = await answer.reply.json();
-    if (action === "link") return showLink(label, done.link);
+    if (action === "link") return showLink(label, done.url ?? done.link);
     result.replaceChildren(
       action === "extend"
         ? `The link for ${label} now works until ${formatMoment(done.until)}.`

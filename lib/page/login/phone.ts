@@ -3,6 +3,7 @@ import { renderSVG } from "uqr";
 import { home, ringUrl } from "../addresses.ts";
 import { send } from "../command.ts";
 import { element } from "../shared/element.ts";
+import { describeReach } from "./reach.ts";
 
 const homeScreenHint = "Then choose “Add to home screen” in the phone’s browser, to open it like an app.";
 
@@ -29,16 +30,9 @@ export async function showPhoneCode(): Promise<void> {
   dialog.showModal();
 }
 
-/** The hosts of private networks. */
-const privateHost = /^((10|192\.168|172\.(1[6-9]|2\d|3[01])|100)\.[\d.]+|\[f.*|[^.:]+|.*\.(local|internal|arpa))$/;
-
-/** A warning if a link works only on this computer, or crosses the internet unencrypted; otherwise nothing. */
-export function reachWarning({ hostname, protocol }: URL | Location = location): HTMLParagraphElement[] {
-  const text = /^(127\.[\d.]+|\[::1\]|(.+\.)?localhost)$/.test(hostname)
-    ? `Other devices cannot reach ${hostname}. ` +
-      "Open the page at an address of this computer in your network: the server needs it as --ip."
-    : protocol === "http:" && !privateHost.test(hostname) &&
-      `This link crosses the internet unencrypted. For HTTPS, start the server with --domain ${hostname} --agree.`;
+/** The warning about an address, if there is one. */
+export function reachWarning(url: URL | Location = location): HTMLParagraphElement[] {
+  const text = describeReach(url);
   return text ? [element("p", { class: "small bad" }, text)] : [];
 }
 

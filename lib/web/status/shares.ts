@@ -30,6 +30,7 @@ import { markerLine } from "../../protocol/own_files/marker.ts";
 import { isTopFolder, privacyLines } from "../../protocol/own_files/privacy.ts";
 import { type Acl, withFacts } from "../../protocol/records/facts.ts";
 import { folderAbove, isHeadersFile, isOwnFile, nameError } from "../../protocol/records/name.ts";
+import { pageAddress } from "../../protocol/wire/entrances.ts";
 import { linkReferenceOf } from "../../protocol/wire/link_ticket.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import type { ListedFile } from "../../ring/request.ts";
@@ -64,7 +65,8 @@ const kinds: ReadonlyMap<string | null, readonly string[]> = new Map(
  * `hide-places`, photos are sent without the place where they were taken. The guests see the name `from`. With `cover`,
  * messengers get the first photo.
  */
-export async function share({ backend, secret, query }: ActionContext): Promise<Reply> {
+export async function share(context: ActionContext): Promise<Reply> {
+  const { backend, secret, query } = context;
   if (secret === undefined) return noSecret;
   const rights = rightsIn(query);
   if (typeof rights === "string") return { status: 400, detail: rights };
@@ -98,7 +100,7 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
   return jsonReply({
     name,
     label: key.label,
-    link: linkOf(key, { secret, backend }),
+    ...addressesOf(key, { ...context, secret }),
     isPrivate,
     // People who only add files see none.
     ...(privateInside.length > 0 && query.get("kind") !== "add" && { privateInside }),
@@ -106,10 +108,11 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
 }
 
 /** Returns the address of the link `name` again. */
-export function showLink({ backend, secret, query }: ActionContext): Reply {
+export function showLink(context: ActionContext): Reply {
+  const { backend, secret, query } = context;
   const key = findLink(backend, query.get("name") ?? "");
   if (key === undefined || secret === undefined) return noSuchLink;
-  return jsonReply({ name: key.name, link: linkOf(key, { secret, backend }) });
+  return jsonReply({ name: key.name, ...addressesOf(key, { ...context, secret }) });
 }
 
 /** Lets the link `name` work for at least `days` from now; without that parameter, until it is ended. */
@@ -119,10 +122,19 @@ export async function extend({ backend, query }: ActionContext): Promise<Reply> 
   return jsonReply({ name: key.name, until: await extendLink(backend, key, untilIn(query)) });
 }
 
-/** A link, relative to the page. At a hidden server it names another one, which guests can reach. */
-function linkOf(key: AccessKey, { secret, backend }: { secret: Secret; backend: Backend }): string {
-  const { outerPage = "" } = backend.status();
-  return outerPage + linkReferenceOf({ name: key.name, secret: new Secret(passwordOf(secret, key)) });
+/**
+ * The `link` relative to the page, and the whole `url` for guests. At a hidden server, both name another one, which guests
+ * can reach. A server without `--page-url` and `--domain` may be behind a proxy: then the parameter `page` counts.
+ */
+function addressesOf(
+  key: AccessKey,
+  { secret, backend, pageUrl, domains = [], query }: ActionContext & { readonly secret: Secret },
+): { readonly link: string; readonly url: string | undefined } {
+  const status = backend.status();
+  const { outerPage = "" } = status;
+  const link = outerPage + linkReferenceOf({ name: key.name, secret: new Secret(passwordOf(secret, key)) });
+  const opened = domains.length === 0 ? query.get("page") : null;
+  return { link, url: URL.parse(link, pageUrl ?? opened ?? pageAddress(status) ?? backend.web)?.href };
 }
 
 /** Gives a guest the address that opens only one file of their link, for reading. Nothing is stored for it. */
