@@ -13,6 +13,7 @@ import { ownNames } from "../protocol/own_files/own_files.ts";
 import { commandTime } from "../protocol/records/command_id.ts";
 import { commandKindOf, undoneBy } from "../protocol/records/command_kind.ts";
 import { factOf } from "../protocol/records/facts.ts";
+import { quoteText } from "../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText, type Origin, originOf } from "../protocol/records/origin.ts";
 import { logCommandsMax, logRecordsMax } from "../protocol/wire/history_messages.ts";
 import { isLoopback } from "../ring/address.ts";
@@ -47,7 +48,7 @@ type MountedFiles = Parameters<typeof findRecord>[0] & Partial<Pick<Backend, "pr
 export type HistoryStore = Pick<
   Store,
   | ("look" | "scan" | "versions" | "recordsOf" | "history" | "endOf" | "mayLack" | "namesWith")
-  | ("versionsFrom" | "versionsExpired" | "keepsVersions" | "droppedStamp")
+  | ("versionsFrom" | "versionGaps" | "versionsExpired" | "keepsVersions" | "droppedStamp")
 >;
 
 /** How many records are read at a time, before other requests may run: each may have 100 versions. */
@@ -466,14 +467,16 @@ export class History {
       if (step !== undefined) plan.add(step, records);
       return await this.#answer(plan);
     }
-    const keptFrom = partial ? this.#read((store) => store.versionsExpired) : this.keptFrom;
-    if (at < keptFrom) return refused(410, forgottenText(this.keptFrom));
+    if (at < this.#read((store) => partial ? store.versionsExpired : store.versionGaps.until())) {
+      return refused(410, forgottenText(this.keptFrom));
+    }
     const turns = new Turns();
     for (let start = after;;) {
       await this.whenReady();
       const { files, next } = this.#read((store) => readFiles(store, { prefix, after: start }));
       for (const [name, records] of files) {
         const step = this.#read((store) => restoreStep(store, records, at));
+        if (step?.lost && !partial) return refused(410, forgottenText(this.keptFrom, name));
         const crossing = step && findCrossing(name, records);
         if (crossing !== undefined) return refused(409, crossing);
         if (step !== undefined) plan.add(step, records);
@@ -579,8 +582,10 @@ function cutText(id: string, cutAt: number): string {
 }
 
 /** The error for a time from which not all versions are kept. */
-export function forgottenText(keptFrom: number): string {
-  return `This server has older versions only since ${utcText(keptFrom)}`;
+export function forgottenText(keptFrom: number, name?: string): string {
+  return `This server has older versions ${name === undefined ? "" : `of ${quoteText(name)} `}only since ${
+    utcText(keptFrom)
+  }`;
 }
 
 /** Reads the records and versions of the next names that can have versions. */

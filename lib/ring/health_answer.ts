@@ -13,6 +13,14 @@ export const lastingStates = ["behind", "full", "clock", "copies", "certificate"
 
 export type LastingState = typeof lastingStates[number];
 
+/** The deleted files that a server has dropped before their time, to make room. `names` has the latest few. */
+export interface DroppedFiles {
+  readonly since: number;
+  readonly lastAt: number;
+  readonly count: number;
+  readonly names: readonly string[];
+}
+
 /** The facts that a server knows only about itself. Times are in milliseconds since 1970. */
 export interface Condition {
   /** When each of the states began that the server is in. */
@@ -28,6 +36,7 @@ export interface Condition {
     readonly count: number;
     readonly names: readonly string[];
   };
+  readonly dropped?: DroppedFiles;
   /** When its database was last found to be damaged, and rebuilt from what was left. */
   readonly rebuiltAt?: number;
   /** How far its clock is from those of the others, if it refuses writes for that reason. */

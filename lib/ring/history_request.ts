@@ -157,6 +157,14 @@ export interface EndedVersion {
   readonly ended: number;
 }
 
+/** The versions that a server may lack: those that ended up to a time, in milliseconds since 1970. */
+export interface ListedGaps {
+  /** The time for all files. */
+  readonly until: number;
+  /** The files with a later one. */
+  readonly files?: readonly { readonly name: string; readonly until: number }[];
+}
+
 /** The answer to an ENDED. */
 export interface EndedAnswer {
   readonly type: "ENDED";
@@ -165,6 +173,8 @@ export interface EndedAnswer {
   readonly versions: readonly EndedVersion[];
   /** The time from which every version is kept, in milliseconds since 1970. */
   readonly keptFrom: number;
+  /** The gaps before `keptFrom`. Only in an answer without versions, and not from servers of older releases. */
+  readonly gaps?: ListedGaps;
   /** How many bytes all versions of this server take. Absent if it is of an older release. */
   readonly bytes?: number;
   /** Present, and true, while this server is still getting versions from others. */

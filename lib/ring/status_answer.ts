@@ -40,6 +40,8 @@ export interface DroppedEarly {
   readonly bytes: number;
   /** When it dropped the last one, in milliseconds since 1970. */
   readonly lastAt: number;
+  /** Whether its condition names the deleted files among them. Servers of older releases do not tell these apart. */
+  readonly namesDeleted?: true;
 }
 
 /** The ring as one server sees it. */

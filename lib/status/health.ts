@@ -25,7 +25,7 @@ import { isLive } from "./members.ts";
 import * as words from "./problem_words.ts";
 import { formatDuration } from "./units.ts";
 
-/** Versions that were dropped early are a problem for so many milliseconds. */
+/** The versions that an older release has dropped early may be deleted files. They are a problem for so many milliseconds. */
 const droppedMs = 86_400_000;
 
 /** One member, as far as it is known. */
@@ -260,7 +260,11 @@ function findConditions(about: Answered, { servers, now }: HealthFacts): Found[]
   if (port !== undefined) {
     found.push({ kind: "port", about, since: since.port, mark: port.used, ...words.port(name, port) });
   }
-  if (dropped !== undefined && now - dropped.lastAt < droppedMs) {
+  if (condition?.dropped !== undefined) {
+    const { since, lastAt, count, names } = condition.dropped;
+    found.push({ kind: "dropped", about, since, names, mark: lastAt, ...words.droppedFiles(name, count) });
+  }
+  if (dropped !== undefined && !dropped.namesDeleted && now - dropped.lastAt < droppedMs) {
     found.push({
       kind: "dropped",
       about,

@@ -176,6 +176,17 @@ export function port(name: string, { usual, used }: NonNullable<Condition["port"
   };
 }
 
+export function droppedFiles(name: string, count: number): Words {
+  return {
+    title: `${name} has dropped ${formatCount(count, "deleted file")} early to make room`,
+    risk: `This server cannot bring ${count === 1 ? "it" : "them"} back any more.`,
+    steps: [
+      "A backup, or a server with more room, may still have a copy: `ring restore NAME --from BACKUP`",
+      "To keep deleted files for their whole time, give it a larger disk, or a higher `--max-bytes`",
+    ],
+  };
+}
+
 export function dropped(name: string, { versions, bytes }: DroppedEarly): Words {
   return {
     title: `${name} has dropped older versions of files to make room`,

@@ -9,6 +9,8 @@ import { ifRoom } from "./disk_error.ts";
 import type { DiskSpace } from "./disk_space.ts";
 import type { RecordWriter, WriteOptions, Written } from "./record_writer.ts";
 import type { Room } from "./room.ts";
+import { isPart } from "./store_rules.ts";
+import { lastGroupFor } from "./version_choice.ts";
 import { bytesOfName } from "./version_rules.ts";
 import type { VersionTrimmer } from "./version_trimmer.ts";
 
@@ -61,7 +63,8 @@ export class BatchWriter {
       ({ record }) => this.#writer.bringsContent(record) ? "contents" : "rest",
     );
     const bytes = contents.reduce((sum, { body }) => sum + (body?.length ?? 0), 0);
-    for (const _ of contents.length === 0 ? [] : this.#room.attempts(() => ({ bytes }))) {
+    const upTo = lastGroupFor({ size: bytes, isInParts: contents.every(({ record }) => isPart(record)) });
+    for (const _ of contents.length === 0 ? [] : this.#room.attempts(() => ({ bytes, upTo }))) {
       const outcomes = write(false);
       if (outcomes !== undefined) return outcomes;
     }

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { nextTurn } from "../runtime/turn.ts";
 import { emptySha256, type FileRecord, inlineBytesMax } from "../ring/file_record.ts";
+import type { ListedGaps } from "../ring/history_request.ts";
 import type { MemberId } from "../ring/membership/member.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import type { RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../ring/step.ts";
@@ -35,11 +36,21 @@ import {
   holdersMax,
   isContent,
   isOutsideQuota,
+  isPart,
   keptBody,
   Quota,
   type QuotaOptions,
 } from "./store_rules.ts";
-import { bytesOf, chooseForFullDisk, type Droppable, type KeptVersions, takeCensusNow } from "./version_choice.ts";
+import {
+  bytesOf,
+  chooseForFullDisk,
+  type Droppable,
+  type Group,
+  type KeptVersions,
+  lastGroupFor,
+  takeCensusNow,
+} from "./version_choice.ts";
+import { Gaps } from "./version_gaps.ts";
 import { VersionGauge } from "./version_gauge.ts";
 import { bytesOfVersion, type StoreRoom, type VersionOptions, versionRoom } from "./version_rules.ts";
 import { VersionTrimmer } from "./version_trimmer.ts";
@@ -92,10 +103,7 @@ export class MemoryStore implements Store {
     this.#kept = {
       page: (options) => this.#versions.page(options),
       has: (version) => this.endOf(version) !== undefined,
-      hasFile: (name) => {
-        const record = this.look(name);
-        return record !== undefined && !record.deleted;
-      },
+      look: (name) => this.look(name),
       useOf: (version) =>
         this.#records.hasFileWith(version.sha256)
           ? { user: "file", versions: 0, bytes: version.size }
@@ -123,6 +131,7 @@ export class MemoryStore implements Store {
   lacksRoomFor(name: string, size: number): "disk" | "quota" | undefined {
     if (isOutsideQuota({ name })) return undefined;
     if (isContent({ name }) && this.#isMemoryFull()) return "disk";
+    if (isPart({ name }) && !this.canHold({ size, isInParts: true })) return "disk";
     const growth = growthOf({ size }, this.look(name));
     return this.#quota.accepts(this.#records.totals, growth) ? undefined : "quota";
   }
@@ -191,7 +200,8 @@ export class MemoryStore implements Store {
   write(batch: readonly RecordWrite[]): WriteOutcome[] {
     const contents = batch.filter(({ record }) => this.#bringsContent(record));
     const bytes = contents.reduce((bytes, { body }) => bytes + (body?.length ?? 0), 0);
-    if (contents.length > 0) this.#isFull = this.#isMemoryFull() || !this.#makeRoom(bytes);
+    const upTo = lastGroupFor({ size: bytes, isInParts: contents.every(({ record }) => isPart(record)) });
+    if (contents.length > 0) this.#isFull = this.#isMemoryFull() || !this.#makeRoom(bytes, upTo);
     const replaced = new Set<string>();
     const outcomes = batch.map((write) => this.#writeOne(write, replaced));
     this.#cleaner.noteWritten(batch, { outcomes, replaced });
@@ -250,7 +260,7 @@ export class MemoryStore implements Store {
     return this.#versions.of(name).find(({ record }) => record.stamp === stamp)?.ended;
   }
 
-  keepVersions(versions: readonly (EndedVersion & { body?: Uint8Array })[], from?: number): void {
+  keepVersions(versions: readonly (EndedVersion & { body?: Uint8Array })[], gaps?: ListedGaps): void {
     for (const { body, ...ended } of versions) {
       const { sha256, size } = ended.record;
       const hasBody = () => body !== undefined || this.#bodies.get(sha256)?.length === size;
@@ -259,9 +269,13 @@ export class MemoryStore implements Store {
       if (body !== undefined) this.#keepBodyOfVersion(sha256, body);
       if (isNew && this.#versions.isUsed(sha256)) this.#trimmer.noteStored(bytesOfVersion(ended.record));
     }
-    if (from !== undefined) this.#versions.noteComplete(from);
+    if (gaps !== undefined) this.#versions.setUnreceived(new Gaps(gaps));
     this.#cleaner.noteVersions(versions.map(({ record }) => record));
     this.#trimVersions();
+  }
+
+  get versionGaps(): Gaps {
+    return this.#versions.gaps;
   }
 
   get versionsFrom(): number {
@@ -297,8 +311,8 @@ export class MemoryStore implements Store {
     return Promise.resolve();
   }
 
-  canHold({ size = 0, isList }: NewBody): boolean {
-    return isList === true || this.#chooseFor(size) !== undefined;
+  canHold(body: NewBody): boolean {
+    return body.isList === true || this.#chooseFor(body.size ?? 0, lastGroupFor(body)) !== undefined;
   }
 
   createBody(body: NewBody = {}): BodyWriter {
@@ -310,7 +324,7 @@ export class MemoryStore implements Store {
         this.#bodies.set(sha256, body);
         this.#cleaner.noteArrival(sha256);
       },
-      hasRoomFor: (bytes) => body.isList === true || this.#makeRoom(bytes),
+      hasRoomFor: (bytes) => body.isList === true || this.#makeRoom(bytes, lastGroupFor(body)),
     });
   }
 
@@ -378,13 +392,13 @@ export class MemoryStore implements Store {
 
   /** Once full, the memory stays full until a small file could fit. */
   #isMemoryFull(): boolean {
-    if (this.#isFull) this.#isFull = this.#chooseFor(inlineBytesMax) === undefined;
+    if (this.#isFull) this.#isFull = this.#chooseFor(inlineBytesMax, "rows") === undefined;
     return this.#isFull;
   }
 
   /** Drops versions until there is memory for `bytes` more bytes of bodies. Returns whether there is enough. */
-  #makeRoom(bytes: number): boolean {
-    for (let chosen = this.#chooseFor(bytes); chosen !== undefined; chosen = this.#chooseFor(bytes)) {
+  #makeRoom(bytes: number, upTo: Group): boolean {
+    for (let chosen = this.#chooseFor(bytes, upTo); chosen !== undefined; chosen = this.#chooseFor(bytes, upTo)) {
       if (chosen.length === 0) return true;
       this.#trimmer.noteDropped(bytesOf(chosen));
       this.#drop(chosen);
@@ -393,11 +407,11 @@ export class MemoryStore implements Store {
   }
 
   /** The versions that have to go for `bytes` more bytes of bodies; `undefined` if these cannot fit. */
-  #chooseFor(bytes: number): readonly Droppable[] | undefined {
+  #chooseFor(bytes: number, upTo: Group): readonly Droppable[] | undefined {
     const missing = bytes - this.#memoryLeft();
     if (missing <= 0) return [];
     const census = takeCensusNow(this.#kept, { wantedBytes: missing });
-    const chosen = chooseForFullDisk(missing, { census, kept: this.#kept, room: this.#room });
+    const chosen = chooseForFullDisk(missing, { census, kept: this.#kept, upTo });
     return chosen.length > 0 ? chosen : undefined;
   }
 
@@ -411,6 +425,10 @@ export class MemoryStore implements Store {
 
   get storedVersionBytes(): number {
     return this.#gauge.bytes;
+  }
+
+  get deletedBytes(): number {
+    return takeCensusNow(this.#kept, { wantedBytes: 0 }).lastCopies.deletedBytes;
   }
 
   get logBytes(): number {

@@ -8,6 +8,7 @@ import { SortedList, SortedNames } from "./sorted_list.ts";
 import type { EndedVersion, VersionsOptions } from "./store.ts";
 import { compareName, keptBody } from "./store_rules.ts";
 import type { BodyUse, Droppable } from "./version_choice.ts";
+import { Gaps, MissingVersions } from "./version_gaps.ts";
 import {
   bytesOfVersion,
   type EndCursor,
@@ -16,7 +17,6 @@ import {
   hasVersions,
   isStaged,
   keepMsDefault,
-  MissingVersions,
   readEndCursor,
   receivedAt,
   stagedMs,
@@ -60,7 +60,7 @@ export class MemoryVersions {
     this.#keepMs = options.keepMs ?? keepMsDefault;
     this.#date = options.date ?? Date.now;
     this.#expiry = new ExpiryClock(options);
-    this.#missing = new MissingVersions(this.#date());
+    this.#missing = new MissingVersions(new Gaps({ until: this.#date() }));
   }
 
   /** See {@linkcode Store.versionsFrom}. */
@@ -68,14 +68,19 @@ export class MemoryVersions {
     return Math.max(this.#missing.completeFrom, this.oldest);
   }
 
-  /** Notes that this store has received all versions since this time from another server. */
-  noteComplete(from: number): void {
-    this.#missing.noteComplete(from);
+  /** See {@linkcode Store.versionGaps}. */
+  get gaps(): Gaps {
+    return this.#missing.all.union(new Gaps({ until: this.oldest }));
+  }
+
+  /** Sets the gaps that are left after a fetch from other servers. */
+  setUnreceived(gaps: Gaps): void {
+    this.#missing.unreceived = gaps;
   }
 
   /** See {@linkcode Store.mayLack}. */
   mayLack(ended: number, name: string): boolean {
-    return ended <= this.oldest || this.#missing.mayLack(ended, name);
+    return ended <= this.oldest || ended <= this.#missing.until(name);
   }
 
   /** The room that all versions take ({@linkcode bytesOfVersion}). */
@@ -165,17 +170,18 @@ export class MemoryVersions {
   }
 
   /** Drops versions that `chooseVersions` has chosen. A body leaves the staging area, too. */
-  dropChosen({ record, hasBody }: Droppable): void {
+  dropChosen({ record, hasBody, isDeletedFile }: Droppable): void {
     const isChosen = (version: EndedVersion) => version.record.stamp === record.stamp;
     for (const version of hasBody ? this.withBody(record.sha256) : this.of(record.name).filter(isChosen)) {
       this.#lose(version, "room");
     }
     if (hasBody) this.dropContent(record);
+    if (hasBody && isDeletedFile) this.removals.noteDeletedFile(record.name);
   }
 
   /** Drops a version, and notes that it is missing. */
   #lose(version: NumberedVersion, reason: RemovalReason): void {
-    this.#missing.noteLoss(version, { isOldest: reason === "time" });
+    this.#missing.dropped.add(version.ended, reason === "time" ? undefined : version.record.name);
     this.#drop(version, reason);
   }
 

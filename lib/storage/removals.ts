@@ -1,5 +1,6 @@
 /** The reasons for which a store gives up the content of an older version. Each removal names one, and is counted. */
 import type { FileRecord } from "../ring/file_record.ts";
+import { type DroppedFiles, lostNamesMax } from "../ring/health_answer.ts";
 import { isStaged } from "./version_rules.ts";
 
 /**
@@ -28,6 +29,8 @@ export interface RemovalCount {
 
 /** Counts the removals of a store since it was opened. */
 export class Removals {
+  /** The deleted files whose last content was dropped for room. */
+  deletedFiles: DroppedFiles | undefined;
   readonly #counts = new Map<RemovalReason, RemovalCount>();
   readonly #date: () => number;
 
@@ -41,6 +44,13 @@ export class Removals {
     if (deleted || isStaged(name)) return;
     const { versions, bytes } = this.countOf(reason);
     this.#counts.set(reason, { versions: versions + 1, bytes: bytes + size, lastAt: this.#date() });
+  }
+
+  /** Notes that the last content of a deleted file was dropped for room. */
+  noteDeletedFile(name: string): void {
+    const lastAt = this.#date();
+    const { since = lastAt, count = 0, names = [] } = this.deletedFiles ?? {};
+    this.deletedFiles = { since, lastAt, count: count + 1, names: [name, ...names].slice(0, lostNamesMax) };
   }
 
   countOf(reason: RemovalReason): RemovalCount {

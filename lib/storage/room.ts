@@ -3,9 +3,9 @@
  *
  * 1. A write that cannot fit is refused, and nothing is dropped for it.
  * 2. Leftovers go first: the parts of interrupted uploads, bodies whose records have not come, and small pictures.
- * 3. Versions go last: older ones beyond their share, then deleted files, then the rest. They go only for new content,
- *    and only if that is known to fit then. They go in steps, while the upload needs them: it may still be cancelled.
- *    An upload of unknown size takes their room only while it is smaller than they are.
+ * 3. Versions go last, in the order of `version_choice.ts`. They go only for new content, and only if that is known to fit
+ *    then. They go in steps, while the upload needs them: it may still be cancelled. An upload of unknown size takes only
+ *    the first group.
  * 4. A write without new content uses the reserve instead (`disk_space.ts`).
  *
  * A question whether there is room drops nothing, and neither does a disk that others have filled.
@@ -19,7 +19,17 @@ import type { PictureFiles } from "./picture_files.ts";
 import type { RecordTable } from "./record_table.ts";
 import type { NewBody } from "./store.ts";
 import type { RecordTotals } from "./store_rules.ts";
-import { bytesIn, type Census, chooseForFullDisk, type Droppable, takeCensusNow } from "./version_choice.ts";
+import {
+  bytesIn,
+  type Census,
+  chooseForFullDisk,
+  type Droppable,
+  type Group,
+  groups,
+  groupsBefore,
+  lastGroupFor,
+  takeCensusNow,
+} from "./version_choice.ts";
 import type { StoreRoom } from "./version_rules.ts";
 import type { VersionTable } from "./version_table.ts";
 
@@ -63,8 +73,10 @@ export interface RoomOptions {
 /** The room that a write needs, in bytes. */
 export interface Need {
   readonly bytes: number;
-  /** Versions make room only if they have so many more: for the rest of a deploy, or to keep them. */
+  /** Versions make room only if they have so many more: for the rest of a deploy. */
   readonly besides?: number;
+  /** The last group of versions that may go; all if absent. */
+  readonly upTo?: Group;
 }
 
 /** A census, and the store that it describes. */
@@ -73,8 +85,8 @@ interface KnownCensus extends Census {
   versionBytes: number;
   /** Until this time of the monotonic clock, it stands for a store that has changed a little. */
   readonly until: number;
-  /** It has had too few candidates for so many bytes, as others were about to be restored. */
-  readonly refusedBytes: number;
+  /** It has had too few candidates for this need, as others were about to be restored. */
+  refused?: { readonly bytes: number; readonly upTo: Group };
 }
 
 /** The room on the disk of one store. */
@@ -96,6 +108,12 @@ export class Room {
   /** Whether the disk refuses even a small file, whatever is dropped for it. */
   get isFull(): boolean {
     return this.#options.space.isFull && !this.canHold({ size: 0 });
+  }
+
+  /** About how many bytes deleted files take. This may read all versions. */
+  get deletedBytes(): number {
+    const known = this.#recentCensus;
+    return (known !== undefined && this.#isCurrent(known) ? known : this.#takeCensus(0)).lastCopies.deletedBytes;
   }
 
   /** Whether a body can fit, if need be in the place of leftovers and versions. One of unknown size may, until the disk is full. */
@@ -144,20 +162,16 @@ export class Room {
     return this.attempts(() => this.#needOf(body, writer));
   }
 
-  #needOf({ size, following = 0, isPart }: NewBody, writer?: FileWriter): Need {
-    const { bodies, records } = this.#options;
-    const writers = [...bodies.writers].filter(({ isInterrupted }) => !isInterrupted);
-    const bytes = size === undefined ? writeBytesMin : writer?.missingBytes ?? size;
-    if (size === undefined || isPart) {
-      const sent = sumOf(writers.map(({ writtenBytes }) => writtenBytes)) + records.count(ownNames.parts).bytes;
-      return { bytes, besides: sent + bytes };
-    }
-    if (writer === undefined) return { bytes, besides: following };
+  #needOf(body: NewBody, writer?: FileWriter): Need {
+    const [{ size, following = 0 }, upTo] = [body, lastGroupFor(body)];
+    if (size === undefined) return { bytes: writeBytesMin, upTo };
+    if (writer === undefined) return { bytes: size, besides: following, upTo };
+    const writers = [...this.#options.bodies.writers].filter(({ isInterrupted }) => !isInterrupted);
     // The other uploads have to fit, too: they might take the room.
     const others = writers.filter((other) => other !== writer && other.missingBytes < Infinity);
     const rest = Math.max(following, sumOf(others.map(({ missingBytes }) => missingBytes)));
     // Its record needs room, too.
-    return { bytes: bytes + writeBytesMin, besides: rest };
+    return { bytes: writer.missingBytes + writeBytesMin, besides: rest, upTo };
   }
 
   /** Measures the room for files and versions together. This is quick, and may find less room than there is. */
@@ -215,49 +229,59 @@ export class Room {
   }
 
   /** Drops the versions for the next part of a write. Returns whether it has dropped anything. */
-  #dropVersions({ bytes: own, besides = 0 }: Need): boolean {
+  #dropVersions({ bytes: own, besides = 0, upTo = "rows" }: Need): boolean {
     const { drop, totals, space } = this.#options;
     const all = Math.max(own, writeBytesMin) + space.missingBytes;
     const bytes = Math.min(all, Math.max(stepBytesMin, stepShare * all));
-    const chosen = this.#choose({ bytes, besides: all - bytes + besides });
+    const chosen = this.#choose({ bytes, besides: all - bytes + besides, upTo });
     const before = totals().versionBytes;
     const hasDropped = drop(chosen);
     const census = this.#census;
     if (census === undefined || chosen.length === 0) return hasDropped;
     this.#drops++;
-    for (const ranking of [census.older, census.deleted, census.rows]) ranking.remove(new Set(chosen));
+    for (const group of groups) census[group].remove(new Set(chosen));
     census.versionBytes -= before - totals().versionBytes;
     return hasDropped;
   }
 
   /** Returns versions that free the bytes of a need; none if all together are too few. */
-  #choose({ bytes, besides = 0 }: Need): readonly Droppable[] {
-    const { versions, totals, now } = this.#options;
+  #choose({ bytes, besides = 0, upTo = "rows" }: Need): readonly Droppable[] {
+    const { versions: kept, totals } = this.#options;
     const wantedBytes = bytes + besides;
-    if (wantedBytes > versions.bytesOf(totals())) return [];
-    const { bytes: fileBytes, versionBytes } = totals();
-    const known = this.#census;
-    if (known !== undefined && Math.abs(versionBytes - known.versionBytes) <= staleShare * versionBytes) {
-      const isEnough = bytesIn(known) >= wantedBytes;
-      const chosen = isEnough ? this.#chooseFrom(known, bytes) : [];
-      const isSame = (known.versionBytes === versionBytes && known.fileBytes === fileBytes) || now() < known.until;
-      if (chosen.length > 0 || (isSame && (!isEnough || bytes >= known.refusedBytes))) return chosen;
+    if (wantedBytes > kept.bytesOf(totals())) return [];
+    const isEnough = (census: Census) => bytesIn(census, upTo) >= wantedBytes;
+    const chooseFrom = (census: Census) => isEnough(census) ? chooseForFullDisk(bytes, { census, kept, upTo }) : [];
+    const known = this.#recentCensus;
+    if (known !== undefined) {
+      const [chosen, isCurrent] = [chooseFrom(known), this.#isCurrent(known)];
+      // A census remembers only the first versions of a group. The others have to go before the next group, too.
+      const isUsedUp = (group: Group) => isCurrent && known[group].first.length === known[group].count;
+      if (chosen.length > 0 && groupsBefore(chosen).every(isUsedUp)) return chosen;
+      if (isCurrent && (!isEnough(known) || (known.refused?.upTo === upTo && bytes >= known.refused.bytes))) return [];
     }
-    const beganAt = now();
-    const census = takeCensusNow(versions, { wantedBytes });
-    const until = now() + censusPause * (now() - beganAt);
-    const isEnough = bytesIn(census) >= wantedBytes;
-    const chosen = isEnough ? this.#chooseFrom(census, bytes) : [];
-    const refusedBytes = isEnough && chosen.length === 0 ? bytes : Infinity;
-    this.#census = { ...census, fileBytes, versionBytes, until, refusedBytes };
+    const census = this.#takeCensus(wantedBytes);
+    const chosen = chooseFrom(census);
+    if (isEnough(census) && chosen.length === 0) census.refused = { bytes, upTo };
     return chosen;
   }
 
-  #chooseFrom(census: Census, bytes: number): readonly Droppable[] {
-    const { versions: kept, bodies } = this.#options;
-    const room = this.measure();
-    const arriving = sumOf([...bodies.writers].map(({ writtenBytes }) => writtenBytes));
-    return chooseForFullDisk(bytes, { census, kept, room: { ...room, fileBytes: room.fileBytes + arriving } });
+  /** The last census, unless the versions have changed much. */
+  get #recentCensus(): KnownCensus | undefined {
+    const [known, { versionBytes }] = [this.#census, this.#options.totals()];
+    return known && Math.abs(versionBytes - known.versionBytes) <= staleShare * versionBytes ? known : undefined;
+  }
+
+  /** Whether nothing has changed since a census, or it is too early for the next one. */
+  #isCurrent(known: KnownCensus): boolean {
+    const { bytes, versionBytes } = this.#options.totals();
+    return (known.versionBytes === versionBytes && known.fileBytes === bytes) || this.#options.now() < known.until;
+  }
+
+  #takeCensus(wantedBytes: number): KnownCensus {
+    const { versions, totals, now } = this.#options;
+    const [{ bytes: fileBytes, versionBytes }, beganAt] = [totals(), now()];
+    const census = takeCensusNow(versions, { wantedBytes });
+    return this.#census = { ...census, fileBytes, versionBytes, until: now() + censusPause * (now() - beganAt) };
   }
 
   #bytesOf(hashes: readonly string[]): number {

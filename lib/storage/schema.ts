@@ -229,7 +229,7 @@ function configure(database: DatabaseSync, path: string): void {
 const namesQuery = `
   SELECT group_concat(item.name || '.' || ifnull(part.name, ''), ' ' ORDER BY item.name, cid) AS names
   FROM sqlite_schema AS item LEFT JOIN pragma_table_info(item.name) AS part
-  WHERE item.name NOT IN ('has_differences', 'completeness')`;
+  WHERE item.name NOT IN ('has_differences', 'completeness', 'gaps')`;
 
 /** Whether a database has exactly the tables, columns and indexes of `schema`. */
 function hasTables(database: DatabaseSync): boolean {

@@ -109,6 +109,12 @@ export function isContent(record: Pick<FileRecord, "name" | "more">): boolean {
   return hasVersions(name) || name.startsWith(ownNames.parts);
 }
 
+/** Whether a file has bytes of an unfinished upload. The claim and the result of an upload of known size have none. */
+export function isPart({ name }: Pick<FileRecord, "name">): boolean {
+  const { parts, claims, finishedUploads } = ownNames;
+  return name.startsWith(parts) && !name.startsWith(claims) && !name.startsWith(finishedUploads);
+}
+
 /** Whether a store accepts a record although its quota is reached: a staged file, or the mark of a purge. */
 export function isOutsideQuota({ name }: Pick<FileRecord, "name">): boolean {
   return isStaged(name) || name.startsWith(purgedFolder);

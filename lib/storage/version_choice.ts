@@ -3,17 +3,23 @@
  * (`version_trimmer.ts`).
  *
  * The size of a version does not say what it frees: the versions that a renamed folder leaves share their bodies with the
- * files. So a **census** reads all versions, counts each body once, and sorts them into three kinds:
+ * files. So a **census** reads all versions, counts each body once, and sorts them into three groups. **They go in this
+ * order, whatever is short:**
  *
- * - **Deleted files**: the versions of a name that has no file, and those that a deletion has ended. The oldest go first.
- * - **Older versions** of existing files. Files that have many lose theirs first.
- * - **Rows**: tombstones, empty files, and versions whose body a file has. They free next to nothing, and an undo needs
- *   them. So they count for no limit, and go last on a full disk.
+ * 1. **Older versions** of existing files, except the newest of each. Files that have many lose theirs first.
+ * 2. **Last copies**, which the undo of a recent mistake needs: deleted files, and the newest version of each existing file.
+ *    The oldest go first. A version is of a deleted file if its name has no file, or if a deletion has ended it.
+ * 3. **Rows**: tombstones, empty files, and versions whose body a file has. They free next to nothing, and an undo needs
+ *    them. So they count for no limit, and go only on a full disk.
  */
 import type { FileRecord } from "../ring/file_record.ts";
-import type { EndedVersion } from "./store.ts";
+import type { EndedVersion, NewBody } from "./store.ts";
 import { keptBody } from "./store_rules.ts";
-import { bytesOfVersion, excessOf, type StoreRoom } from "./version_rules.ts";
+import { bytesOfVersion } from "./version_rules.ts";
+
+/** The groups of versions, in the order in which they go. */
+export const groups = ["older", "lastCopies", "rows"] as const;
+export type Group = typeof groups[number];
 
 /** How many versions a census reads in one step, which takes some milliseconds. */
 const censusStep = 512;
@@ -40,7 +46,8 @@ export interface KeptVersions {
   /** At least `limit` versions after a name, if there are so many: by name, and all of each name, the newest first. */
   page(options: { readonly after: string; readonly limit: number }): readonly EndedVersion[];
   has(version: FileRecord): boolean;
-  hasFile(name: string): boolean;
+  /** The current record of a name. */
+  look(name: string): FileRecord | undefined;
   useOf(version: FileRecord): BodyUse;
   /** Whether a body is about to be restored. */
   isHeld(sha256: string): boolean;
@@ -50,23 +57,22 @@ export interface KeptVersions {
 
 /** Something that a store can drop: a body with all its versions, or one version that takes only its row. */
 export interface Droppable {
-  /** The version, or one of them. */
+  /** The version; of several, the one that ended last. */
   readonly record: FileRecord;
   readonly hasBody: boolean;
   readonly bytes: number;
+  /** Whether any of its versions is of a deleted file. */
   readonly isDeleted: boolean;
-  /** How many newer versions its file has. */
+  /** Whether `record` is the last content of a name that has no file. */
+  readonly isDeletedFile: boolean;
+  /** How many newer versions its file has. Those with the content of the file do not count. */
   readonly depth: number;
   /** In milliseconds since 1970. */
   readonly ended: number;
 }
 
 /** The versions of a store at one moment. */
-export interface Census {
-  readonly older: Ranking;
-  readonly deleted: Ranking;
-  readonly rows: Ranking;
-}
+export type Census = Readonly<Record<Group, Ranking>>;
 
 /** Options of {@linkcode takeCensus}. */
 export interface CensusOptions {
@@ -78,10 +84,12 @@ export interface CensusOptions {
 
 /** Reads all versions. Yields between its steps; the store may change meanwhile. */
 export function* takeCensus(kept: KeptVersions, { wantedBytes, unsized }: CensusOptions): Generator<void, Census> {
-  const older = new Ranking((a, b) => b.depth - a.depth || a.ended - b.ended, wantedBytes + spareBytes);
-  const deleted = new Ranking((a, b) => a.ended - b.ended, wantedBytes + spareBytes);
-  const rows = new Ranking((a, b) => a.ended - b.ended, Math.min(wantedBytes, spareBytes) + spareBytes / 16);
-  const rank = (one: Droppable) => (one.isDeleted ? deleted : older).add(one);
+  const census: Census = {
+    older: new Ranking((a, b) => b.depth - a.depth || a.ended - b.ended, wantedBytes + spareBytes),
+    lastCopies: new Ranking((a, b) => a.ended - b.ended, wantedBytes + spareBytes),
+    rows: new Ranking((a, b) => a.ended - b.ended, Math.min(wantedBytes, spareBytes) + spareBytes / 16),
+  };
+  const rank = (one: Droppable) => census[groupOf(one)].add(one);
   /** The bodies of several versions. The version that has the best reason to stay decides. */
   const shared = new Map<string, { readonly use: BodyUse; best?: Droppable }>();
   for (const version of versionsOf(kept)) {
@@ -92,14 +100,24 @@ export function* takeCensus(kept: KeptVersions, { wantedBytes, unsized }: Census
     const { record, record: { sha256 } } = version;
     const body = keptBody(record) === undefined ? undefined : shared.get(sha256) ?? { use: kept.useOf(record) };
     if (body !== undefined && body.use.versions > 1) shared.set(sha256, body);
-    if (body === undefined || body.use.user === "file") rows.add(version);
+    if (body === undefined || body.use.user === "file") rank(version);
     else if (body.use.user === "versions" && !unsized?.has(sha256)) {
       body.best = merge(version, body.best ?? { ...version, hasBody: true, bytes: body.use.bytes });
       if (body.use.versions <= 1) rank(body.best);
     }
   }
   for (const { best } of shared.values()) if (best !== undefined) rank(best);
-  return { older, deleted, rows };
+  return census;
+}
+
+function groupOf({ hasBody, isDeleted, depth }: Droppable): Group {
+  if (!hasBody) return "rows";
+  return isDeleted || depth === 0 ? "lastCopies" : "older";
+}
+
+/** The position of a version's group in the order. */
+function turnOf(one: Droppable): number {
+  return groups.indexOf(groupOf(one));
 }
 
 /** Takes a census without a pause. */
@@ -113,10 +131,14 @@ function* versionsOf(kept: KeptVersions): Generator<Droppable | undefined> {
   for (let after = "";; yield undefined) {
     const page = kept.page({ after, limit: censusStep });
     for (const [name, versions] of Map.groupBy(page, ({ record }) => record.name)) {
-      const hasFile = kept.hasFile(name);
-      for (const [depth, { record, ended }] of versions.entries()) {
-        const isDeleted = !hasFile || versions[depth - 1]?.record.deleted === true;
-        yield { record, hasBody: false, bytes: bytesOfVersion(record) - record.size, isDeleted, depth, ended };
+      const current = kept.look(name);
+      const file = current?.deleted ? undefined : current;
+      let depth = 0;
+      for (const [index, { record, ended }] of versions.entries()) {
+        const isDeleted = file === undefined || versions[index - 1]?.record.deleted === true;
+        const [bytes, isDeletedFile] = [bytesOfVersion(record) - record.size, file === undefined && depth === 0];
+        yield { record, hasBody: false, bytes, isDeleted, isDeletedFile, depth, ended };
+        if (!record.deleted && record.sha256 !== file?.sha256) depth++;
       }
       after = name;
     }
@@ -127,17 +149,19 @@ function* versionsOf(kept: KeptVersions): Generator<Droppable | undefined> {
 /** Adds a version to the others of its body. */
 function merge(version: Droppable, others: Droppable): Droppable {
   return {
-    ...others,
+    ...(version.ended > others.ended ? version : others),
+    hasBody: true,
     bytes: others.bytes + version.bytes,
     isDeleted: others.isDeleted || version.isDeleted,
     depth: Math.min(others.depth, version.depth),
-    ended: Math.max(others.ended, version.ended),
   };
 }
 
-/** The versions of one kind. It counts all, and remembers only those that go first. */
+/** The versions of one group. It counts all, and remembers only those that go first. */
 export class Ranking {
   bytes = 0;
+  /** The part of `bytes` that deleted files take. */
+  deletedBytes = 0;
   count = 0;
   readonly #compare: (a: Droppable, b: Droppable) => number;
   readonly #rememberedBytes: number;
@@ -158,6 +182,7 @@ export class Ranking {
 
   add(one: Droppable): void {
     this.bytes += one.bytes;
+    if (one.isDeleted) this.deletedBytes += one.bytes;
     this.count++;
     if (this.#first.push(one) > 2 * this.#sorted + censusStep) this.#sort();
   }
@@ -166,6 +191,7 @@ export class Ranking {
   remove(dropped: ReadonlySet<Droppable>): void {
     const { gone = [], left = [] } = Object.groupBy(this.first, (one) => dropped.has(one) ? "gone" : "left");
     this.bytes -= bytesOf(gone);
+    this.deletedBytes -= bytesOf(gone.filter(({ isDeleted }) => isDeleted));
     this.count -= gone.length;
     [this.#first, this.#sorted] = [left, left.length];
   }
@@ -178,16 +204,31 @@ export class Ranking {
   }
 }
 
+/** The versions that {@linkcode chooseVersions} chooses from. */
+export interface Choice {
+  readonly census: Census;
+  readonly kept: KeptVersions;
+  /** The last group that may go. */
+  readonly upTo: Group;
+}
+
 /**
- * Returns the fewest candidates that free `bytes`, in their order; all that can go, if they free less.
- *
- * 1. It takes the first candidates until they free enough.
- * 2. The last one may free more than was missing. So it spares as many of the others as it can, the smallest first.
+ * The last group that may go for a write on a full disk. An upload of unknown size may still be refused after it has taken
+ * versions, so it takes no last copy.
  */
-export function chooseVersions(
-  bytes: number,
-  { candidates, kept }: { readonly candidates: Iterable<Droppable>; readonly kept: KeptVersions },
-): readonly Droppable[] {
+export function lastGroupFor({ size, isInParts }: NewBody): Group {
+  return size === undefined || isInParts ? "older" : "rows";
+}
+
+/**
+ * Returns the fewest versions that free `bytes`, in their order; all that can go, if they free less.
+ *
+ * 1. It takes the first versions until they free enough.
+ * 2. The last one may free more than was missing. So it spares as many of the others as it can: those of the later group
+ *    first, and of these the smallest.
+ */
+export function chooseVersions(bytes: number, { census, kept, upTo }: Choice): readonly Droppable[] {
+  const candidates = groupsUpTo(upTo).flatMap((group) => census[group].first);
   const chosen = new Set<Droppable>();
   const bodies = new Set<string>();
   /** Differences whose bases are chosen. A base stays on the disk as long as one of its differences does. */
@@ -196,7 +237,7 @@ export function chooseVersions(
   for (const one of candidates) {
     if (surplus >= 0) break;
     const { record, record: { sha256 }, hasBody } = one;
-    if (chosen.has(one) || !kept.has(record) || kept.isHeld(sha256)) continue;
+    if (!kept.has(record) || kept.isHeld(sha256)) continue;
     if (hasBody) {
       const dependents = kept.dependentsOf(sha256);
       if (kept.useOf(record).user !== "versions" || !dependents.every((other) => bodies.has(other))) continue;
@@ -206,33 +247,33 @@ export function chooseVersions(
     chosen.add(one);
     surplus += one.bytes;
   }
-  for (const one of [...chosen].reverse().sort((a, b) => a.bytes - b.bytes)) {
-    if (one.bytes > surplus) break;
-    if (needed.has(one.record.sha256)) continue;
+  for (const one of [...chosen].reverse().sort((a, b) => turnOf(b) - turnOf(a) || a.bytes - b.bytes)) {
+    if (one.bytes > surplus || needed.has(one.record.sha256)) continue;
     chosen.delete(one);
     surplus -= one.bytes;
   }
   return [...chosen];
 }
 
-/**
- * Returns the versions that free `bytes` on a full disk; none if all together free less. Older versions beyond their share
- * go first, then deleted files, then the rest, and rows last.
- */
-export function chooseForFullDisk(
-  bytes: number,
-  { census: { older, deleted, rows }, kept, room }: { census: Census; kept: KeptVersions; room: StoreRoom },
-): readonly Droppable[] {
-  const excess = excessOf({ ...room, freeBytes: 0 }, { olderBytes: older.bytes, deletedBytes: deleted.bytes });
-  const beyond = chooseVersions(Math.min(bytes, excess.older), { candidates: older.first, kept });
-  const candidates = beyond.concat(deleted.first, older.first, rows.first);
-  const chosen = chooseVersions(bytes, { candidates, kept });
+/** Returns the versions that free `bytes` on a full disk; none if all that may go free less. */
+export function chooseForFullDisk(bytes: number, choice: Choice): readonly Droppable[] {
+  const chosen = chooseVersions(bytes, choice);
   return bytesOf(chosen) >= bytes ? chosen : [];
 }
 
-/** The bytes that dropping all versions frees. */
-export function bytesIn({ older, deleted, rows }: Census): number {
-  return older.bytes + deleted.bytes + rows.bytes;
+/** The groups that a choice has used up: all that go before the group of its last version. */
+export function groupsBefore(chosen: readonly Droppable[]): readonly Group[] {
+  const last = chosen.at(-1);
+  return last === undefined ? [] : groups.slice(0, turnOf(last));
+}
+
+function groupsUpTo(last: Group): readonly Group[] {
+  return groups.slice(0, groups.indexOf(last) + 1);
+}
+
+/** The bytes that dropping all versions up to a group frees. */
+export function bytesIn(census: Census, upTo: Group = "rows"): number {
+  return groupsUpTo(upTo).reduce((sum, group) => sum + census[group].bytes, 0);
 }
 
 /** The bytes that dropping these frees. */

@@ -55,9 +55,13 @@ export class VersionDropper {
   drop(chosen: readonly Droppable[]): void {
     // Small transactions fit into the reserve.
     for (let first = 0; first < chosen.length; first += dropStep) {
-      this.changeVersions("drop versions", (changes) => {
-        for (const one of chosen.slice(first, first + dropStep)) this.#versions.dropChosen(one, changes);
-      });
+      const dropped = this.changeVersions(
+        "drop versions",
+        (changes) => chosen.slice(first, first + dropStep).filter((one) => this.#versions.dropChosen(one, changes)),
+      );
+      for (const { record, isDeletedFile } of dropped) {
+        if (isDeletedFile) this.#writer.removals.noteDeletedFile(record.name);
+      }
       this.#space.noteTransaction();
     }
   }

@@ -41,7 +41,7 @@ export const thinnedTo = 90;
 /** The part of the room that older versions may take even if files need all of it. The log may take as much. */
 const roomShare = 1 / 10;
 
-/** Deleted files leave this part of the disk free, and at most so many bytes. */
+/** All versions leave this part of the disk free, and at most so many bytes. */
 const freeShare = 1 / 20;
 const freeBytesMax = 5_000_000_000;
 
@@ -112,7 +112,7 @@ export interface StoreRoom {
   readonly fileBytes: number;
 }
 
-/** The bytes of the two kinds of versions (`version_choice.ts`). */
+/** The bytes of the versions of existing files, and of deleted files. */
 export interface VersionBytes {
   readonly olderBytes: number;
   readonly deletedBytes: number;
@@ -120,12 +120,13 @@ export interface VersionBytes {
 
 /** By how many bytes the versions of a store exceed each limit; negative if there is room. */
 export interface Excess {
-  /** Older versions may take a tenth of the room, and also what is left of the quota, or half of what is left of the disk. */
+  /**
+   * Older versions may take a tenth of the room, and also what is left of the quota, or half of what is left of the disk.
+   * No last copy goes for this limit (`version_choice.ts`).
+   */
   readonly older: number;
-  /** Deleted files may take what files leave of the quota. */
-  readonly quota: number;
-  /** They may fill the disk, except for a twentieth. */
-  readonly disk: number;
+  /** All versions may take what files leave of the quota and a tenth, and may fill the disk except for a twentieth. */
+  readonly all: number;
 }
 
 /** Compares versions with their limits. A deleted file keeps the room that it had, so a deletion exceeds none. */
@@ -137,68 +138,25 @@ export function excessOf(room: StoreRoom, { olderBytes, deletedBytes }: VersionB
   const left = Math.max(0, Math.min(quota - used, (disk - used) / 2));
   return {
     older: olderBytes - roomShare * Math.min(quota, disk) - left,
-    quota: used - quota,
-    disk: Math.min(freeShare * diskBytes, freeBytesMax) - freeBytes,
+    all: Math.max(
+      olderBytes + deletedBytes - quotaOfVersions(room),
+      Math.min(freeShare * diskBytes, freeBytesMax) - freeBytes,
+    ),
   };
 }
 
+function quotaOfVersions({ quota, fileBytes }: StoreRoom): number {
+  return roomShare * quota + Math.max(0, quota - fileBytes);
+}
+
 /** The most bytes that versions of both kinds may take together, while they take `versionBytes`. */
-export function versionRoom({ quota, freeBytes, fileBytes }: StoreRoom, versionBytes: number): number {
-  return Math.min(roomShare * quota + Math.max(0, quota - fileBytes), freeBytes + versionBytes);
+export function versionRoom(room: StoreRoom, versionBytes: number): number {
+  return Math.min(quotaOfVersions(room), room.freeBytes + versionBytes);
 }
 
 /** The limit of the log, while it and the versions take `pastBytes`: a tenth of the disk. The quota is only for files. */
 export function logRoom({ freeBytes, fileBytes }: StoreRoom, pastBytes: number): LogSize {
   return { entries: logEntriesMax, bytes: Math.max(logBytesMin, roomShare * (freeBytes + fileBytes + pastBytes)) };
-}
-
-/** How many names of files with dropped versions are remembered. */
-const lostNamesMax = 10_000;
-
-/**
- * The versions that a store has dropped, or never had. All times are in milliseconds since 1970.
- *
- * The history of a file that has lost no version is still complete. This is known until the store is opened again: from
- * then on, all versions before the last loss count as incomplete.
- */
-export class MissingVersions {
-  /** Any version that ended up to this time may be missing, as this store has not received it. */
-  #until: number;
-  /** The same for versions that were dropped, and whose names are not in `#names`. */
-  #unnamed = 0;
-  /** The latest end of all versions that were dropped, and of those of each file. */
-  #latest = 0;
-  readonly #names = new Map<string, number>();
-
-  /** Any version that ended up to the time `until` may be missing. */
-  constructor(until: number) {
-    this.#until = until;
-  }
-
-  /** The time from which no version is missing. */
-  get completeFrom(): number {
-    return Math.max(this.#until, this.#latest);
-  }
-
-  /** Notes that the store has every version since this time, except for those that it had no room for. */
-  noteComplete(from: number): void {
-    this.#until = from;
-  }
-
-  /** Notes that a version was dropped. `isOldest` if all older ones were dropped before. */
-  noteLoss({ record: { name }, ended }: EndedVersion, { isOldest }: { isOldest: boolean }): void {
-    this.#latest = Math.max(this.#latest, ended);
-    if (isOldest) this.#unnamed = Math.max(this.#unnamed, ended);
-    else this.#names.set(name, Math.max(ended, this.#names.get(name) ?? 0));
-    if (this.#names.size <= lostNamesMax) return;
-    this.#unnamed = this.#latest;
-    this.#names.clear();
-  }
-
-  /** Whether a version of a file that ended at this time may be missing. */
-  mayLack(ended: number, name: string): boolean {
-    return ended <= Math.max(this.#until, this.#unnamed, this.#names.get(name) ?? 0);
-  }
 }
 
 /** The room that a whole version takes, in bytes. A body that several versions share counts once for each. */

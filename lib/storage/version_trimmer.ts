@@ -70,14 +70,14 @@ export class VersionTrimmer {
     return this.isBusy;
   }
 
-  /** Whether the versions may be over a limit, also with so many more bytes. It counts all as both kinds, without a census. */
+  /** Whether the versions may be over a limit, also with so many more bytes. It counts all as older versions, without a census. */
   mayBeOver(moreBytes = 0): boolean {
     const bytes = this.#options.versionBytes() + moreBytes;
     if (bytes === 0) return false;
     const now = this.#options.measure();
     const room = { ...now, freeBytes: now.freeBytes - moreBytes };
-    const { quota, disk } = excessOf(room, { olderBytes: 0, deletedBytes: bytes });
-    return Math.max(quota, disk, excessOf(room, { olderBytes: bytes, deletedBytes: 0 }).older) > 0;
+    const { older, all } = excessOf(room, { olderBytes: bytes, deletedBytes: 0 });
+    return Math.max(older, all) > 0;
   }
 
   *#trim(): Generator<void> {
@@ -85,16 +85,18 @@ export class VersionTrimmer {
     const owed = this.#owedBytes;
     this.#isDue = false;
     const census = yield* takeCensus(kept, { wantedBytes: owed, unsized });
-    const { older, deleted, rows } = census;
-    this.#dueBytes = Math.min(waitBytes * (older.count + deleted.count + rows.count), waitShare * bytesIn(census));
+    const { older, lastCopies, lastCopies: { deletedBytes }, rows } = census;
+    this.#dueBytes = Math.min(waitBytes * (older.count + lastCopies.count + rows.count), waitShare * bytesIn(census));
     const room = measureExactly === undefined ? measure() : yield* measureExactly();
-    const excess = excessOf(room, { olderBytes: older.bytes, deletedBytes: deleted.bytes });
-    const first = chooseVersions(Math.min(owed, excess.older), { candidates: older.first, kept });
-    const lacking = Math.max(excess.quota, excess.disk - bytesOf(first));
-    const second = chooseVersions(Math.min(owed - bytesOf(first), lacking), { candidates: deleted.first, kept });
-    const chosen = [...first, ...second];
+    const excess = excessOf(room, { olderBytes: bytesIn(census, "lastCopies") - deletedBytes, deletedBytes });
+    const isUnsized = (unsized?.size ?? 0) > 0;
+    const lacking = Math.min(owed, excess.all);
+    const first = chooseVersions(Math.max(lacking, Math.min(owed, excess.older)), { census, kept, upTo: "older" });
+    // Last copies wait while new versions may still shrink.
+    const isEnough = bytesOf(first) >= lacking || isUnsized;
+    const chosen = isEnough ? first : chooseVersions(lacking, { census, kept, upTo: "lastCopies" });
     // Bytes that have fitted are not owed any more. A write whose version has no size yet may still need room.
-    this.#owedBytes -= (unsized?.size ?? 0) > 0 ? bytesOf(chosen) : Math.max(owed, bytesOf(chosen));
+    this.#owedBytes -= isUnsized ? bytesOf(chosen) : Math.max(owed, bytesOf(chosen));
     this.#isDue &&= this.#owedBytes > this.#dueBytes;
     for (let start = 0; start < chosen.length; start += dropsAtOnce) {
       if (start > 0) yield;

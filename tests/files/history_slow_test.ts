@@ -290,7 +290,7 @@ Deno.test("a restore to a time before the oldest kept version is refused, and de
   const past = new Past();
   const command = past.run(alice, { a: "1" });
   past.run(alice, { b: "1" });
-  past.store.keepVersions([], begin + 1500);
+  past.store.keepVersions([], { until: begin + 1500 });
   const at = begin + 1000;
   for (
     const answer of [
@@ -386,11 +386,11 @@ Deno.test("undo reports that a server keeps no older versions", async () => {
 
 for (const earlier of [[], ["small"], ["small", undefined]]) {
   Deno.test(`undo keeps a file whose older version had no room, after ${earlier.length} others`, async () => {
-    const past = new Past({ bytesMax: 10_000 });
+    const past = new Past({ bytesMax: 40_000 });
     for (const text of earlier) past.run(alice, { a: text });
     const deletion = past.run(alice, { b: "1" }) && past.run(alice, { b: undefined });
-    past.run(alice, { a: "1".repeat(4800) });
-    const undo = past.run(alice, { a: "2".repeat(4800) });
+    past.run(alice, { a: "1".repeat(19_900) });
+    const undo = past.run(alice, { a: "2".repeat(19_900) });
     const { steps } = await past.history.planUndo({ undo, after: "" }, alice);
     const replaces = past.store.look("a")?.stamp;
     assertEquals<unknown>(steps, [{ item: "a", replaces, lost: true }]);
@@ -401,11 +401,11 @@ for (const earlier of [[], ["small"], ["small", undefined]]) {
 
 Deno.test("undo deletes a new file, even if a file of the same change has lost its older version", async () => {
   const past = new Past({ bytesMax: 10_000 });
-  past.run(alice, { a: "1".repeat(4000) });
+  past.run(alice, { a: "1".repeat(4900) });
   const undo = idAt(past.second);
   const more = encodeMore({ by: alice, command: undo, what: "sync" });
   const stamp = begin + past.second * secondMs + 500;
-  const writes = Object.entries({ a: 4000, new: 10 }).map(([name, size]) =>
+  const writes = Object.entries({ a: 4900, new: 10 }).map(([name, size]) =>
     inline(name, { stamp, body: new Uint8Array(size) })
   );
   past.store.write(writes.map((write) => ({ ...write, record: { ...write.record, more } })));

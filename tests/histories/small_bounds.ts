@@ -35,7 +35,8 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "storage/sorted_list.ts": { partItemsMax: 4 },
   "storage/version_choice.ts": { censusStep: 3 },
   "storage/version_dropper.ts": { checkedEntries: 2 },
-  "storage/version_rules.ts": { dropStep: 2, lostNamesMax: 2 },
+  "storage/version_rules.ts": { dropStep: 2 },
+  "storage/version_gaps.ts": { gapNamesMax: 2 },
   "storage/version_table.ts": { countedRows: 2 },
   "storage/version_trimmer.ts": { dropsAtOnce: 2 },
 

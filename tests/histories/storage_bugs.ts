@@ -29,7 +29,7 @@ export const storageBugs: readonly PlantedBug[] = [
     name: "an upload that can never fit drops the versions before it is refused",
     rule: "kept",
     file: "lib/storage/room.ts",
-    find: "const chosen = this.#choose({ bytes, besides: all - bytes + besides });",
+    find: "const chosen = this.#choose({ bytes, besides: all - bytes + besides, upTo });",
     replace: "const chosen = this.#choose({ bytes: writeBytesMin });",
   },
   {

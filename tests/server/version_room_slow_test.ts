@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { statusLines } from "../../lib/cli/members/status.ts";
 import { RingClient } from "../../lib/client/client.ts";
+import { stampMillis } from "../../lib/ring/stamp.ts";
 import { configureLog } from "../../lib/runtime/log.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
@@ -12,13 +13,20 @@ import { first, withInsertion } from "../storage/differences/large_versions.ts";
 import { bytesOf } from "../storage/sample.ts";
 import { replaceMethod } from "./double.ts";
 import { FakeWebhook } from "./fake_webhook.ts";
-import { ip, Ring } from "./ring.ts";
+import { ip, Ring, untilAlive } from "./ring.ts";
 
 const permissions = needs("net", "read", "write");
 
-async function connect(ring: Ring) {
-  const client = await RingClient.connect(ring.server(0).address, { timeoutMs: 60_000 });
+async function connect(ring: Ring, index = 0) {
+  const client = await RingClient.connect(ring.server(index).address, { timeoutMs: 60_000 });
   return Object.assign(client, { [Symbol.dispose]: () => client.close() });
+}
+
+/** The deleted files that a server reports as dropped. */
+async function droppedAt(ring: Ring, index: number): Promise<readonly string[] | undefined> {
+  using client = await connect(ring, index);
+  const { id, health } = await client.status({ withHealth: true });
+  return health?.problems.find(({ kind, server }) => kind === "dropped" && server === id)?.names;
 }
 
 /** Adds a server on disk to a ring. */
@@ -57,7 +65,7 @@ Deno.test(
   },
 );
 
-Deno.test("versions that go early for room are in the log, the status and a message", permissions, async () => {
+Deno.test("a dropped version is a line in the status, and a dropped deleted file a message", permissions, async () => {
   await using webhook = new FakeWebhook();
   const lines: string[] = [];
   configureLog({ verbose: false, format: "json" });
@@ -76,8 +84,36 @@ Deno.test("versions that go early for room are in the log, the status and a mess
   await eventually(() => lines.some((line) => /Dropped \d older versions? of files early/.test(line)), {
     what: "a line in the log",
   });
+  assertEquals(await droppedAt(ring, 0), undefined);
+  await client.delete("a");
+  await client.put("b", { size: 90_000, body: bytesOf(90_000) });
+  assertEquals(await droppedAt(ring, 0), ["a"]);
   const countOf = (index: number) =>
-    webhook.texts.join("\n").split(`${ring.server(index).address} has dropped older versions`).length - 1;
+    webhook.texts.join("\n").split(`${ring.server(index).address} has dropped 1 deleted file`).length - 1;
   await eventually(() => countOf(0) > 0 && countOf(1) > 0, { what: "a message about each server" });
   assertEquals([countOf(0), countOf(1)], [1, 1]);
+  assert(!webhook.texts.join().includes("older versions"));
+});
+
+Deno.test("a restarted and a new server know which files have lost versions", permissions, async () => {
+  const stores: Store[] = [];
+  const server = { bytesMax: 100_000, onStore: (store: Store) => void stores.push(store) };
+  await using ring = await Ring.start({ size: 2, onDisk: true, server });
+  using client = await connect(ring);
+  await client.put("photo", { size: 40_000, body: bytesOf(40_000) });
+  await client.delete("photo");
+  const deletedAt = stampMillis((await client.newestVersion("photo"))?.stamp ?? "");
+  for (const seed of [11, 12, 13]) await client.put("dump", { size: 40_000, body: bytesOf(40_000, seed) });
+  assertEquals(await droppedAt(ring, 1), ["photo"]);
+  await ring.server(1).stop();
+  for (const seed of [14, 15]) await client.put("dump", { size: 40_000, body: bytesOf(40_000, seed) });
+  ring.servers[1] = await startServer({ ip, port: 0, dataDirectory: () => ring.directories[1] ?? "", ...server });
+  await untilAlive(ring.server(1).address, 2);
+  await addServer(ring, server);
+  for (const store of stores.slice(2)) {
+    const isKnown = () => store.versionsFrom === stores[0]?.versionsFrom && !store.mayLack(deletedAt, "page");
+    await eventually(isKnown, { what: "gaps of single files" });
+    assert(store.mayLack(deletedAt, "photo") && store.mayLack(store.versionsFrom, "dump"));
+  }
+  assertEquals(await droppedAt(ring, 1), ["photo"]);
 });

@@ -49,6 +49,12 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
   ],
   [{ condition: { since, port: { usual: 8043, used: 8044 } } }, "port", "b:4043 uses port 8044 instead of 8043", 2],
   [
+    { condition: { since, dropped: { since: now - 9 * dayMs, lastAt: now - 9 * dayMs, count: 1, names: ["a.jpg"] } } },
+    "dropped",
+    "b:4043 has dropped 1 deleted file early to make room",
+    2,
+  ],
+  [
     { dropped: { versions: 2, bytes: 9, lastAt: now - 1 } },
     "dropped",
     "b:4043 has dropped older versions of files to make room",

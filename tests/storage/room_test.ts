@@ -1,6 +1,7 @@
 /** A store on a full disk gives up leftovers first, and versions only for a write that then fits. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { randomBytes } from "node:crypto";
+import { DatabaseSync } from "node:sqlite";
 import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
 import { stagingFolder } from "../../lib/ring/file_record.ts";
 import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
@@ -76,30 +77,24 @@ const openEnded: Record<string, (store: DiskStore, bytes: number) => Promise<unk
   "without a size": (store, bytes) => send(store, bytes, {}),
   async "in parts"(store, bytes) {
     for (let n = 0; n < bytes / (100 * kB); n++) {
-      const body = await send(store, 100 * kB, { size: 100 * kB, isPart: true });
+      const body = await send(store, 100 * kB, { size: 100 * kB, isInParts: true });
       store.write([{ record: recordOf(`${ownNames.parts}1/${n}`, { stamp: nextStamp(), body }) }]);
     }
   },
 };
 
 for (const [how, upload] of Object.entries(openEnded)) {
-  for (
-    const [freeBytes, bytes, fits, kept] of [[300, 600, true, 3], [300, 3000, false, 2], [
-      1700,
-      4000,
-      false,
-      4,
-    ]] as const
-  ) {
+  for (const [bytes, fits, dumps] of [[600, true, 2], [1500, false, 1], [9000, false, 1]] as const) {
     testInDirectory(
-      `an upload ${how} of ${bytes} kB, with ${freeBytes} kB free, takes deleted files only while it is smaller than they`,
+      `an upload ${how} of ${bytes} kB takes older versions, and no last copy`,
       (directory) =>
         visit(directory, async (store) => {
           await makeHistory(store);
-          using _ = new SmallDisk(directory, { freeBytes: freeBytes * kB, isReported: true });
+          for (let night = 0; night < 4; night++) await put(store, "dump", randomBytes(400 * kB));
+          using _ = new SmallDisk(directory, { freeBytes: 300 * kB, isReported: true });
           if (fits) await upload(store, bytes * kB);
           else await assertRejects(() => upload(store, bytes * kB), StoreFullError);
-          assertEquals(keptIn(store).filter((name) => name !== "thesis").length, kept);
+          assertEquals(keptIn(store), [...Array(dumps).fill("dump"), ...history]);
         }),
     );
   }
@@ -208,3 +203,24 @@ testInDirectory(
       assertEquals(keptIn(store), history);
     }),
 );
+
+for (const isOlderRelease of [false, true]) {
+  const what = isOlderRelease ? "all files if an older release has dropped more" : "only its own file";
+  testInDirectory(`after a restart, a dropped version is a gap of ${what}`, async (directory) => {
+    let ended = 0;
+    await visit(directory, async (store) => {
+      store.keepVersions([], { until: 0 });
+      await makeHistory(store);
+      using _ = new SmallDisk(directory, { freeBytes: 0, isReported: true });
+      await send(store, 300 * kB);
+      ended = store.versionsFrom;
+    });
+    if (isOlderRelease) {
+      using database = new DatabaseSync(`${directory}/ring.db`);
+      database.exec("UPDATE server SET versions_from = versions_from + 1");
+    }
+    await visit(directory, (store) => {
+      assertEquals(["photo1", "other"].map((name) => store.mayLack(ended, name)), [true, isOlderRelease]);
+    });
+  });
+}

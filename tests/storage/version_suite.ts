@@ -22,7 +22,7 @@ export function testVersions(testWithStore: StoreTest): void {
   const still = { versions: { date: () => now } };
 
   testWithStore("reads the records and versions of several files together", (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const writes = ["b", "a", "b", "é", "b"].map((name, at) => ({
       record: recordOf(name, { stamp: now + at, body: bytesOf(0) }),
     }));
@@ -37,7 +37,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, still);
 
   testWithStore("finds the names that have a content, or had it in a version", (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const [body, other] = [bytesOf(10), bytesOf(11)];
     const writes = [["a", body], ["b", body], ["c", body], ["b", other], ["d", other]] as const;
     for (const [at, [name, body]] of writes.entries()) {
@@ -49,7 +49,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, still);
 
   testWithStore("finds the writes of one command in the log", (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const moreOf = (command: string) => `{"by":"10.0.0.7","command":"${command}"}`;
     const writes = ["1", "2", undefined, "1", "2"].map((command, at) => {
       const record = recordOf(at === 4 ? "0" : `${at}`, { stamp: now + at, body: bytesOf(0) });
@@ -67,7 +67,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, still);
 
   testWithStore("keeps each record that is replaced as a version", async (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     for (const size of [0, 100, largeBytes]) {
       const name = `file ${size}`;
       const [first, second] = [1, 2].map((seed) => bytesOf(size, seed));
@@ -91,7 +91,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, still);
 
   testWithStore("keeps a write that is older than the stored record as a version", async (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const [current, late] = [bytesOf(10), bytesOf(20)];
     store.write([inline("a", { stamp: now + 3, body: current })]);
     const writes = [inline("a", { stamp: now + 1, body: late }), tombstone("a", now + 2)];
@@ -104,7 +104,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, still);
 
   testWithStore("lists the versions of a folder by name, and never splits a name", (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const names = ["a", "b/1", "b/2", "b/3", "c"];
     const writes = names.flatMap((name, i) =>
       [1, 2, 3, 4].map((n) => inline(name, { stamp: now + 10 * n + i, body: bytesOf(n) }))
@@ -119,7 +119,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, still);
 
   testWithStore("lists all writes, the newest first", (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const writes = [
       inline("a", { stamp: now + 1, body: bytesOf(1) }),
       inline("b", { stamp: now + 3, body: bytesOf(1) }),
@@ -136,7 +136,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, still);
 
   testWithStore("keeps the deletion in its log when the tombstone is dropped", (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const writes = [inline("a", { stamp: now + 1, body: bytesOf(1) }), tombstone("a", now + 2)];
     store.write(writes);
     assertEquals(store.collect({ upTo: stampAt(now + 9), limit: 9 }), 1);
@@ -148,7 +148,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, still);
 
   testWithStore("lists versions for another server in the order of their ends", (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     store.write([
       inline("a", { stamp: now + 1, body: bytesOf(1) }),
       inline("a", { stamp: now + 3, body: bytesOf(2) }),
@@ -164,7 +164,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, still);
 
   testWithStore("adds the versions that another server has kept", async (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const [small, large] = [bytesOf(10), bytesOf(largeBytes)];
     await upload(store, large);
     const versions: (EndedVersion & { body?: Uint8Array })[] = [
@@ -174,7 +174,7 @@ export function testVersions(testWithStore: StoreTest): void {
     ];
     const missing = { record: recordOf("a", { stamp: now, body: bytesOf(7) }), ended: now + 1 };
     const old = { record: tombstone("a", 1).record, ended: 2 };
-    store.keepVersions([...versions, missing, old], now - 5);
+    store.keepVersions([...versions, missing, old], { until: now - 5 });
     store.keepVersions(versions);
     await store.sync();
     const expected = recordsOf(versions).toReversed();
@@ -189,7 +189,7 @@ export function testVersions(testWithStore: StoreTest): void {
 
   const clock = { now };
   testWithStore("drops the versions that ended more than 30 days ago", async (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const [small, large, last] = [bytesOf(10), bytesOf(largeBytes), bytesOf(3)];
     await upload(store, large);
     store.write([inline("a", { stamp: now + 1, body: small })]);
@@ -210,7 +210,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, { versions: { date: () => clock.now } });
 
   testWithStore("lets versions take a tenth of its quota, and what files leave free", async (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     store.write([1, 2].map((n) => inline(`b/${n}`, { stamp: now + n, body: bytesOf(45_000, n) })));
     for (let n = 3; n < 50; n++) {
       store.write([inline("a", { stamp: now + n, body: bytesOf(1000, n) })]);
@@ -245,16 +245,43 @@ export function testVersions(testWithStore: StoreTest): void {
     },
   );
 
-  testWithQuota("drops deleted files only beyond its quota, the oldest first, and the fewest", (_, files) => {
-    const names = ["a", "b", "c", "d"];
-    for (const name of names) files.put(name, 20_000);
-    files.delete("b", "a", "c", "d");
-    files.put("fits", 18_000);
-    assertEquals(files.keptNames, names);
-    files.put("needs two", 25_000);
-    assertEquals(files.keptNames, ["c", "d"]);
-    files.put("fits again", 10_000);
-    assertEquals(files.keptNames, ["c", "d"]);
+  testWithQuota(
+    "drops deleted files only beyond its quota and a tenth, the oldest first, and the fewest",
+    (_, files) => {
+      const names = ["a", "b", "c", "d"];
+      for (const name of names) files.put(name, 20_000);
+      files.delete("b", "a", "c", "d");
+      files.put("fits", 28_000);
+      assertEquals(files.keptNames, names);
+      files.put("needs two", 25_000);
+      assertEquals(files.keptNames, ["c", "d"]);
+      files.put("fits again", 10_000);
+      assertEquals(files.keptNames, ["c", "d"]);
+    },
+  );
+
+  testWithQuota("drops older versions first, then deleted files and newest versions by age", (store, files) => {
+    for (const name of ["photo 1", "photo 2", "letter"]) files.put(name, 15_000);
+    files.delete("photo 1");
+    files.put("letter", 100);
+    files.delete("photo 2");
+    for (let night = 0; night < 4; night++) files.put("dump", 15_000);
+    const kept = () => store.versions({ limit: 99 }).map(({ name }) => name);
+    const dropped = [1, 2, 3, 4, 5].map((n) => {
+      const before = kept();
+      files.put(`new ${n}`, 15_000);
+      return before.find((name, index) => name !== kept()[index]);
+    });
+    assertEquals(dropped, ["dump", "dump", "photo 1", "letter", "photo 2"]);
+    assertEquals(store.removals.deletedFiles?.names, ["photo 2", "photo 1"]);
+  });
+
+  testWithQuota("keeps the last other content of a file that was saved again unchanged", (_, files) => {
+    files.put("letter", 15_000);
+    files.restore(files.put("letter", 100));
+    files.put("large", 60_000);
+    for (let night = 0; night < 6; night++) files.put("dump", 15_000);
+    assert(files.store.versions({ name: "letter", limit: 1 }).some(({ size }) => size === 15_000));
   });
 
   testWithQuota("keeps a deleted file as such when its name is used again", (_, files) => {
@@ -306,7 +333,7 @@ export function testVersions(testWithStore: StoreTest): void {
   });
 
   testWithStore("keeps older versions when a file is replaced that is too large for a version", (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const [small, large, other] = [bytesOf(100), bytesOf(60_000), bytesOf(60_000, 2)];
     store.write([inline("small", { stamp: now + 1, body: small })]);
     store.write([inline("large", { stamp: now + 2, body: large })]);
@@ -344,7 +371,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, { versions: { date: () => late.now } });
 
   testWithStore("keeps at most 100 versions of one name, and fewer of the older ones", (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const second = 1000;
     const count = 1000;
     for (let n = 0; n <= count; n++) {
@@ -360,7 +387,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, still);
 
   testWithStore("drops versions before it refuses a write", async (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const body = (n: number) => bytesOf(inlineBytesMax, n);
     for (let n = 0; n < 40; n++) {
       assertEquals(store.write([inline("a", { stamp: now + n, body: body(n) })])[0]?.outcome, "stored");
@@ -371,7 +398,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, { ...still, isLittle: true });
 
   testWithStore("keeps no version that is older than the mark of a purge", async (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const secret = bytesOf(100);
     const file = inline("a", { stamp: now + 1, body: secret });
     store.write([file, tombstone("a", now + 2), inline("b", { stamp: now + 1, body: bytesOf(1) })]);
@@ -398,7 +425,7 @@ export function testVersions(testWithStore: StoreTest): void {
     ]
   ) {
     testWithStore(`drops staged content of a purged file if the mark comes ${what} the deletion`, async (store) => {
-      store.keepVersions([], now);
+      store.keepVersions([], { until: now });
       const bodies = [bytesOf(100), bytesOf(largeBytes)];
       for (const [n, body] of bodies.entries()) {
         const sha256 = sha256Of(body);
@@ -438,7 +465,7 @@ export function testVersions(testWithStore: StoreTest): void {
         clocks.date += milliseconds;
         clocks.monotonic += milliseconds;
       };
-      store.keepVersions([], now);
+      store.keepVersions([], { until: now });
       store.write([{ record: staged, body: bytesOf(30) }]);
       store.write([inline("a", { stamp: now + 1, body: bytesOf(10) })]);
       store.write([tombstone("a", now + 2)]);
@@ -471,7 +498,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }, { versions: { keepMs: 0, date: () => now, evenMs: evenMsDefault } });
 
   testWithStore("stores the field `more`, but leaves it out of the digests, as older servers drop it", (store) => {
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     const plain = inline("a", { stamp: now + 1, body: bytesOf(10) });
     const full = { ...plain, record: { ...plain.record, more: '{"by":"10.0.0.4"}' } };
     const deletion = { ...tombstone("b", now + 1).record, more: '{"é":1}' };
@@ -493,7 +520,7 @@ class Writer {
 
   constructor(readonly store: Store, now: number) {
     this.#stamp = now;
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
   }
 
   /** The names that have versions with content. */

@@ -288,7 +288,7 @@ Deno.test({
   fn: async () => {
     using opened = openDiskStoreToHarm({});
     const { store, loseBody } = opened;
-    store.keepVersions([], now);
+    store.keepVersions([], { until: now });
     await fill(store);
     loseBody(sha256Of(bytesOf(100, 4)));
     await scrub(store);

@@ -11,6 +11,9 @@ const stepsMax = 16;
 const readSentence = textUpTo(64 * 1024);
 const readNames = listOf(textUpTo(4 * nameBytesMax), 4 * lostNamesMax);
 
+/** Reads the files that a server has lost or dropped. */
+export const readNamedFiles = objectOf({ since: readDate, lastAt: readDate, count: readCount, names: readNames });
+
 export const readCondition: Reader<Condition> = objectOf(
   {
     since: objectOf({}, {
@@ -25,7 +28,8 @@ export const readCondition: Reader<Condition> = objectOf(
   {
     progress: objectOf({ files: readCount, ms: readCount }),
     isRepairing: readTrue,
-    lost: objectOf({ since: readDate, lastAt: readDate, count: readCount, names: readNames }),
+    lost: readNamedFiles,
+    dropped: readNamedFiles,
     rebuiltAt: readDate,
     clock: objectOf({ seconds: readCount, side: oneOf(["ahead of", "behind"]) }),
     minCopies: readCount,

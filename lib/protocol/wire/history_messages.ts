@@ -73,6 +73,13 @@ export const requestReaders: readonly [string, Reader<HistoryRequest>][] = [
   ["ENDED", objectOf({ type: oneOf(["ENDED"]), after: readLabel })],
 ];
 
+/** The most files in the gaps of an answer to ENDED. */
+export const gapFilesMax = 10_000;
+
+const readGaps = objectOf({ until: readCount }, {
+  files: listOf(objectOf({ name: readName, until: readCount }), gapFilesMax),
+});
+
 const readLogged = objectOf(
   {
     id: emptyOr(readCommandId),
@@ -127,7 +134,7 @@ export const answerReaders: readonly [string, Reader<LogAnswer | VersionsAnswer 
         versions: listOf(objectOf({ record: readRecord, ended: readCount }), pageRecordsMax),
         keptFrom: readCount,
       },
-      { next: readLabel, bytes: readCount, partial: readTrue },
+      { next: readLabel, bytes: readCount, partial: readTrue, gaps: readGaps },
     ),
   ],
 ];

@@ -9,7 +9,7 @@ import { decodeReply, encodeRequest } from "../../protocol/wire/messages.ts";
 import type { Address } from "../../ring/address.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { type Store, StoreFailedError, StoreFullError } from "../../storage/store.ts";
-import { isContent } from "../../storage/store_rules.ts";
+import { isContent, isPart } from "../../storage/store_rules.ts";
 import { isStaged } from "../../storage/version_rules.ts";
 import type { BodyConnection, BodyConnections } from "./body_connections.ts";
 import { fetchPieces, mayHaveBase } from "./fetch_pieces.ts";
@@ -116,7 +116,8 @@ export class BodyFetches {
 
   #newBody({ record, isVersion }: FetchTask): GrowingBody {
     const isList = isStaged(record.name) && !isContent(record);
-    return new GrowingBody(this.#options.store, { size: record.size, following: isVersion ? Infinity : 0, isList });
+    const [following, isInParts] = [isVersion ? Infinity : 0, isPart(record)];
+    return new GrowingBody(this.#options.store, { size: record.size, following, isInParts, isList });
   }
 
   /** Returns whether to ask the sources once more, after a pause. */

@@ -20,7 +20,6 @@ import type { NewFile, Transfer } from "../../files/file_request.ts";
 import type { Refusals } from "../../status/traffic/activity.ts";
 import { logger } from "../../runtime/log.ts";
 import { optional } from "../../protocol/field.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { PatchError } from "../../protocol/pieces.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import { encodeRequest } from "../../protocol/wire/messages.ts";
@@ -30,6 +29,7 @@ import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
 import { fullError } from "../../storage/disk_error.ts";
 import type { BodyReader, Store } from "../../storage/store.ts";
+import { isPart } from "../../storage/store_rules.ts";
 import { isStaged } from "../../storage/version_rules.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { BodyConnections } from "./body_connections.ts";
@@ -67,7 +67,7 @@ export interface Upload {
   readonly size: number;
   /** See `NewBody.following`. Only the first server knows it: the others have to store what that one has accepted. */
   readonly following?: number | undefined;
-  readonly isPart?: boolean | undefined;
+  readonly isInParts?: boolean | undefined;
   /** The servers that have the body or are receiving it; none, if it comes from a client. */
   readonly visited: readonly MemberId[];
   /** The connection on which another server sends it, or a client that can go on after a break. */
@@ -138,14 +138,14 @@ export class BodyTransfers {
     const { self, boot, store } = this.#options;
     const upload = `${self}-${boot}-${++this.#count}`;
     // A part of an upload of S3 or tus does not say how many will follow.
-    const [{ following }, isPart] = [file, name.startsWith(ownNames.parts)];
+    const [{ following }, isInParts] = [file, file.isInParts || isPart({ name })];
     // The other servers fetch a list when its record arrives: only then do they know that no version may go for it.
     const isList = isStaged(name);
     if (size !== undefined && !isList) {
       // Refuses before a byte is read, or sent to the next server.
       const rest = size - (transfer?.offset ?? 0);
-      if (!store.canHold({ size: rest, following, isPart })) throw fullError("write a body");
-      const fresh = { name: upload, size, following, isPart };
+      if (!store.canHold({ size: rest, following, isInParts })) throw fullError("write a body");
+      const fresh = { name: upload, size, following, isInParts };
       if (transfer) return await this.#receiveTransfer(chunks, { ...fresh, transfer });
       return { ...await this.receive(chunks, { ...fresh, visited: [] }), upload };
     }
@@ -158,7 +158,7 @@ export class BodyTransfers {
     }
     const stored = await body.commit();
     if (isList) return stored;
-    await this.#send(GrowingBody.stored(store, stored), { name: upload, size: stored.size, visited: [] });
+    await this.#send(GrowingBody.stored(store, stored), { name: upload, size: stored.size, isInParts, visited: [] });
     return { ...stored, upload };
   }
 
@@ -183,7 +183,7 @@ export class BodyTransfers {
   /** @throws {PatchError} If the kept part has another size than the client expects, or the body another hash. */
   async #receiveTransfer(
     chunks: AsyncIterable<Uint8Array>,
-    { transfer, ...fresh }: Pick<Upload, "name" | "size" | "following" | "isPart"> & { transfer: Transfer },
+    { transfer, ...fresh }: Pick<Upload, "name" | "size" | "following" | "isInParts"> & { transfer: Transfer },
   ): Promise<ReceivedBody> {
     const { label, offset, sha256, connection: source } = transfer;
     const part = offset === 0 ? undefined : this.#partialBodies.find(label);
@@ -201,7 +201,7 @@ export class BodyTransfers {
    * store fails.
    */
   receive(chunks: AsyncIterable<Uint8Array>, upload: Upload, part?: GrowingBody): Promise<StoredBody> {
-    const { name, size, following, isPart } = upload;
+    const { name, size, following, isInParts } = upload;
     if (size === 0) {
       this.#partialBodies.abandon(name);
       this.#sendNothing(upload);
@@ -209,7 +209,7 @@ export class BodyTransfers {
     }
     if (upload.label !== undefined) this.#partialBodies.dropFile(upload.label);
     const isRead = this.#receivers(upload).length > 0;
-    const body = part ?? new GrowingBody(this.#options.store, { isRead, size, following, isPart });
+    const body = part ?? new GrowingBody(this.#options.store, { isRead, size, following, isInParts });
     const received = this.#receive(chunks, body, upload);
     const arrival = { upload, body, received, isAwaited: false };
     this.#arrivals.set(name, arrival);
@@ -326,7 +326,8 @@ export class BodyTransfers {
         const next = connections.take(address) ?? await connections.dial(address);
         log.debug(() => `sent BODY of ${size} bytes to ${address}`);
         const head = { type: "BODY", from: self, to: id, upload: name, visited, size } as const;
-        next.connection.send(encodeRequest({ ...head, ...optional("label", upload.label) })).catch(() => {});
+        const more = { ...optional("label", upload.label), ...(upload.isInParts && { isInParts: true as const }) };
+        next.connection.send(encodeRequest({ ...head, ...more })).catch(() => {});
         next.connection.sendBody(size, body.chunks()).then(() => connections.keep(next), (error) => {
           log.debug(() => `cannot send the rest of a BODY to ${address}: ${String(error)}`);
           next[Symbol.dispose]();

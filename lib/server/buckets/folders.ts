@@ -31,6 +31,7 @@ import {
   StoreFailedError,
   StoreFullError,
 } from "../../storage/store.ts";
+import { formatSize } from "../../status/units.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { ServerBackend, ServerBackendOptions } from "../backend.ts";
 import { askOn } from "../peers/dialler.ts";
@@ -249,7 +250,7 @@ export class RingFiles implements ServedFolder {
     const lack = driver.read((store) => store.lacksRoomFor(name, size));
     if (lack !== undefined) {
       activity.refusals.note("room");
-      return lack === "disk" ? diskFull : quotaReached;
+      return lack === "disk" ? diskFull(driver) : quotaReached;
     }
     const error = driver.node.putRefusal;
     return error === undefined ? undefined : { status: 503, error };
@@ -393,7 +394,13 @@ async function listAt(
 }
 
 /** The answer to a PUT when the disk is full. */
-const diskFull = { status: 507, error: "There is no room left on this server's disk" } as const;
+function diskFull(driver: FolderParts["driver"]): Refusal {
+  const bytes = driver.read((store) => store.deletedBytes);
+  const deleted = `; deleted files take ${
+    formatSize(bytes)
+  }, and make room only for an upload of known size that fits then`;
+  return { status: 507, error: `There is no room left on this server's disk${bytes > 0 ? deleted : ""}` };
+}
 
 /** The answer to a PUT when the server has reached its quota. */
 const quotaReached = {
@@ -402,11 +409,11 @@ const quotaReached = {
 } as const;
 
 /** The answer if the store cannot take a body now, but works; `undefined` for other errors. */
-export function storeRefusal(error: unknown): Refusal | undefined {
+export function storeRefusal(error: unknown, driver: FolderParts["driver"]): Refusal | undefined {
   if (error instanceof FileTooLargeError) {
     return { status: 507, error: "The file is larger than any that this server's disk can hold" };
   }
-  if (error instanceof StoreFullError) return diskFull;
+  if (error instanceof StoreFullError) return diskFull(driver);
   if (!isTooManyOpenFiles(error)) return undefined;
   return { status: 503, error: "This server has too many open files; try again" };
 }

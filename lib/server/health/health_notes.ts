@@ -15,8 +15,9 @@ import {
   readName,
   textUpTo,
 } from "../../protocol/field.ts";
+import { readNamedFiles } from "../../protocol/wire/health_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
-import { lostFilesMax } from "../../ring/health_answer.ts";
+import { type DroppedFiles, lostFilesMax } from "../../ring/health_answer.ts";
 import { ifFound, replaceFile } from "../../storage/data_directory.ts";
 import type { Job } from "../jobs.ts";
 
@@ -30,7 +31,7 @@ const readNotes = objectOf(
     ports: listOf(objectOf({ key: readKey, port: readCount }), entriesMax),
     lost: listOf(objectOf({ name: readName, at: readDate }, { sha256: readDigest }), lostFilesMax),
   },
-  { rebuiltAt: readDate, wasPrivate: readBoolean },
+  { rebuiltAt: readDate, wasPrivate: readBoolean, dropped: readNamedFiles },
 );
 
 const log = logger("server");
@@ -53,6 +54,7 @@ export class HealthNotes implements Job {
   readonly ports = new Map<string, number>();
   /** By name, the oldest first. */
   readonly lost = new Map<string, LostFile>();
+  dropped: DroppedFiles | undefined;
   rebuiltAt: number | undefined;
   /** Whether the ring was private when the server last looked. A rebuilt database may have lost that record. */
   wasPrivate = false;
@@ -65,10 +67,11 @@ export class HealthNotes implements Job {
     const text = path && ifFound(() => Deno.readTextFileSync(path));
     if (text === undefined) return;
     try {
-      const { since, ports, lost, rebuiltAt, wasPrivate = false } = readNotes(JSON.parse(text), "health.json");
+      const { since, ports, lost, dropped, rebuiltAt, wasPrivate = false } = readNotes(JSON.parse(text), "health.json");
       for (const { key, at } of since) this.since.set(key, at);
       for (const { key, port } of ports) this.ports.set(key, port);
       for (const { name, ...file } of lost) this.lost.set(name, file);
+      this.dropped = dropped;
       this.rebuiltAt = rebuiltAt;
       this.wasPrivate = wasPrivate;
     } catch (error) {
@@ -106,6 +109,7 @@ export class HealthNotes implements Job {
       since: [...this.since].slice(-entriesMax).map(([key, at]) => ({ key, at })),
       ports: [...this.ports].slice(-entriesMax).map(([key, port]) => ({ key, port })),
       lost: [...this.lost].map(([name, file]) => ({ name, ...file })),
+      dropped: this.dropped,
       rebuiltAt: this.rebuiltAt,
       ...(this.wasPrivate && { wasPrivate: true }),
     };

@@ -6,7 +6,6 @@ import type { Store } from "../../storage/store.ts";
 import type { Scrub } from "../bodies/scrub.ts";
 import type { Driver } from "../driver.ts";
 import type { Job } from "../jobs.ts";
-import { droppedEarlyIn } from "../news/dropped_versions.ts";
 import type { SiteCertificate } from "../sites/site_certificate.ts";
 import type { WebFront } from "../web_front.ts";
 import type { HealthNotes } from "./health_notes.ts";
@@ -53,6 +52,7 @@ export class OwnCondition implements Job {
 
   constructor(options: OwnConditionOptions) {
     this.#options = options;
+    options.store.removals.deletedFiles ??= options.notes.dropped;
     this.#notes = options.notes;
     this.pauseMs = options.pauseMs ?? pauseMsDefault;
   }
@@ -94,6 +94,7 @@ export class OwnCondition implements Job {
     const { isCurrent, node } = driver;
     const { since: dates, rebuiltAt } = this.#notes;
     const [lost, certificate, port] = [this.#readLost(), this.#readCertificate(), this.#readPort()];
+    const dropped = this.#readDropped();
     const aheadMs = 1000 * Math.round(node.wrongClockMs / 1000);
     const side = aheadMs > 0 ? "ahead of" : "behind";
     const clock = aheadMs !== 0 && { seconds: Math.abs(aheadMs) / 1000, side } as const;
@@ -111,7 +112,7 @@ export class OwnCondition implements Job {
       lost?.count,
       lost?.lastAt,
       rebuiltAt,
-      droppedEarlyIn(store)?.lastAt,
+      dropped?.lastAt,
     ].join("");
     if (summary !== this.#summary) this.version++;
     this.#summary = summary;
@@ -129,12 +130,21 @@ export class OwnCondition implements Job {
       }),
       ...(this.#options.scrub.isRepairing && { isRepairing: true }),
       ...(lost && { lost }),
+      ...(dropped && { dropped }),
       ...(rebuiltAt !== undefined && { rebuiltAt }),
       ...(clock && { clock }),
       ...(hasTooFew && { minCopies }),
       ...(certificate && { certificate }),
       ...(port && { port }),
     };
+  }
+
+  /** The deleted files that were dropped early, until all of them would have expired anyway. */
+  #readDropped(): Condition["dropped"] {
+    const { removals, versionsExpired } = this.#options.store;
+    if ((removals.deletedFiles?.lastAt ?? Infinity) <= versionsExpired) removals.deletedFiles = undefined;
+    if (this.#notes.dropped !== removals.deletedFiles) this.#notes.noteChange();
+    return this.#notes.dropped = removals.deletedFiles;
   }
 
   #noteBehind(isBehind: boolean): void {

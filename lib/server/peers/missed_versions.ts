@@ -20,9 +20,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { logger } from "../../runtime/log.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
+import { gapFilesMax } from "../../protocol/wire/history_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { Address } from "../../ring/address.ts";
 import { type FileRecord, hasLargeBody, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
+import type { ListedGaps } from "../../ring/history_request.ts";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
 import type { Node } from "../../ring/node.ts";
 import type { EndedAnswer, EndedVersion, ErrorAnswer } from "../../ring/request.ts";
@@ -31,6 +33,7 @@ import { utcText } from "../../ring/utc_text.ts";
 import { every } from "../../runtime/shared_timer.ts";
 import type { Store } from "../../storage/store.ts";
 import { keptBody } from "../../storage/store_rules.ts";
+import { Gaps } from "../../storage/version_gaps.ts";
 import { bytesOfVersion, keepMsDefault } from "../../storage/version_rules.ts";
 import { nextTurn } from "../../runtime/turn.ts";
 import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
@@ -89,8 +92,8 @@ interface Source {
 interface Progress {
   /** Where the next page begins. */
   after: string;
-  /** When the fetch is finished, this server has every version since this time. */
-  from: number;
+  /** The versions that this server may still lack when the fetch is finished. */
+  readonly gaps: Gaps;
   /** How many bytes of versions there is no room for here. */
   surplus: number;
   /** The versions that may become differences, and are fetched after the last page. The newest is at the end. */
@@ -104,11 +107,11 @@ interface Origin {
 }
 
 /** The time in which this server was away, or did not exist: it may have missed versions. */
-interface Gap {
-  /** The time from which this server had every version before the gap; infinite for a new server. */
-  readonly from: number;
-  /** The time from which it has every version now. */
-  best: number;
+interface Absence {
+  /** The versions that this server may have lacked before; all, for a new server. */
+  readonly before: Gaps;
+  /** The versions that it may lack now. */
+  left: Gaps;
 }
 
 /** Keeps the history of one server complete. */
@@ -122,7 +125,7 @@ export class MissedVersions {
   #isAway = true;
   /** Whether it has been a ring by itself. Then it has its own history, even if that is empty. */
   #hasRunAlone = false;
-  #gap: Gap | undefined;
+  #absence: Absence | undefined;
   /** Cancels the next check. */
   #cancel: (() => void) | undefined;
   #isClosed = false;
@@ -149,7 +152,7 @@ export class MissedVersions {
   /** Whether this server has the older versions that the others have, as far as it has room for them. */
   get isComplete(): boolean {
     if (this.#keepMs === 0 || !this.#options.driver.node.allServersKeepFacts) return true;
-    if (this.#gap !== undefined) return false;
+    if (this.#absence !== undefined) return false;
     // While all other servers are joining, none of them can send versions.
     return !this.#isAway || (this.#options.driver.isCurrent && this.#others.length === 0);
   }
@@ -174,10 +177,15 @@ export class MissedVersions {
   /** Answers an ENDED. */
   list(after: string): EndedAnswer {
     const answer = this.#use((store) => listEnded(store, after));
-    if (this.isComplete) return answer;
     // The other server may have been away at the same time, and need only what this one had before.
-    const keptFrom = Math.min(answer.keptFrom, Math.floor(this.#gap?.from ?? Infinity));
-    return { ...answer, keptFrom, partial: true };
+    const before = (this.isComplete ? undefined : this.#absence?.before) ?? new Gaps({ until: Infinity });
+    const gaps = answer.versions.length > 0 ? undefined : this.#use((store) => store.versionGaps).intersection(before);
+    return {
+      ...answer,
+      keptFrom: Math.min(answer.keptFrom, Math.floor(before.completeFrom)),
+      ...(gaps && { gaps: listGaps(gaps) }),
+      ...(!this.isComplete && { partial: true }),
+    };
   }
 
   /**
@@ -250,7 +258,7 @@ export class MissedVersions {
       if (!source.isDone && await this.#fetchFrom(address, source)) source.isDone = true;
       if (source.isDone) source.until = Date.now() - skewMs;
     }
-    if (others.every(({ id }) => this.#sourceOf(id).isDone)) this.#gap = undefined;
+    if (others.every(({ id }) => this.#sourceOf(id).isDone)) this.#absence = undefined;
   }
 
   /** Notes that this server has every file again, but may have missed versions if there are other servers. */
@@ -259,9 +267,12 @@ export class MissedVersions {
     for (const source of this.#sources.values()) source.isDone = false;
     if (others.length === 0) return;
     const isNew = this.#start === 0 && this.#sources.size === 0 && !this.#hasRunAlone;
-    const from = isNew ? Infinity : this.#gap?.from ?? this.#use((store) => store.versionsFrom);
-    this.#gap = { from, best: Infinity };
-    this.#use((store) => store.keepVersions([], Date.now()));
+    const all = new Gaps({ until: Infinity });
+    this.#absence = {
+      before: isNew ? all : this.#absence?.before ?? this.#use((store) => store.versionGaps),
+      left: all,
+    };
+    this.#use((store) => store.keepVersions([], { until: Date.now() }));
   }
 
   #sourceOf(id: MemberId): Source {
@@ -308,13 +319,13 @@ export class MissedVersions {
       page = await askFor(connection, page.next);
     }
     delete source.progress;
-    const gap = this.#gap;
-    if (gap === undefined) return;
-    const isUnchanged = this.#isUnchanged({ from: source.until + skewMs, until: progress.from });
-    const from = isUnchanged ? Math.min(gap.from, progress.from) : progress.from;
-    if (from >= gap.best) return;
-    gap.best = from;
-    this.#use((store) => store.keepVersions([], gap.best));
+    const absence = this.#absence;
+    if (absence === undefined) return;
+    const { gaps } = progress;
+    const isUnchanged = this.#isUnchanged({ from: source.until + skewMs, until: gaps.until() });
+    const left = isUnchanged ? gaps.intersection(absence.before.union(namedAfter(gaps, 0))) : gaps;
+    absence.left = absence.left.intersection(left);
+    this.#use((store) => store.keepVersions([], absence.left.list()));
   }
 
   /**
@@ -333,9 +344,14 @@ export class MissedVersions {
     return `${Math.max(until, Date.now() - this.#keepMs)}`;
   }
 
+  /** A position after all versions. The answer to it has the gaps instead. */
+  get #afterAll(): string {
+    return `${Date.now() + this.#keepMs}`;
+  }
+
   /** Whether the history of another server begins earlier than that of this one. */
   #hasMore({ keptFrom }: EndedAnswer, { until }: Source): boolean {
-    const known = this.#gap?.from ?? 0;
+    const known = this.#absence?.before.completeFrom ?? 0;
     return until > 0 && keptFrom < known - skewMs && known > Date.now() - this.#keepMs + skewMs;
   }
 
@@ -345,10 +361,14 @@ export class MissedVersions {
   ): Promise<Progress> {
     const { keptFrom, bytes = 0 } = page;
     const isWhole = until === 0;
-    const from = !isWhole && keptFrom <= until + skewMs ? this.#gap?.from ?? keptFrom : keptFrom;
+    const { gaps: listed } = page.versions.length === 0 ? page : await askFor(connection, this.#afterAll);
+    const [theirs, before] = [new Gaps(listed ?? { until: keptFrom }), this.#absence?.before];
+    // Their gaps from before the absence do not matter: this server has its own versions of that time.
+    const recent = theirs.until() <= until + skewMs ? namedAfter(theirs, until) : theirs;
+    const gaps = isWhole || before === undefined ? theirs : before.union(recent);
     const room = this.#use((store) => store.versionBytesMax);
     const sharedBytes = isWhole && bytes > room ? await this.#countShared(connection, page) : 0;
-    return { after: this.#firstAfter({ until }), from, surplus: isWhole ? bytes - sharedBytes - room : 0, large: [] };
+    return { after: this.#firstAfter({ until }), gaps, surplus: isWhole ? bytes - sharedBytes - room : 0, large: [] };
   }
 
   /** The bytes that the other server counts for versions whose bodies are here, or come with an earlier version. */
@@ -369,7 +389,7 @@ export class MissedVersions {
     return versions.filter(({ record, ended }) => {
       if (progress.surplus <= 0 || (record.size > 0 && this.#hasBody(record))) return true;
       progress.surplus -= bytesOfVersion(record);
-      progress.from = Math.max(progress.from, ended);
+      progress.gaps.add(ended, record.name);
       return false;
     });
   }
@@ -395,9 +415,10 @@ export class MissedVersions {
       const next = this.#batchOf(wanted);
       wanted = wanted.slice(next.length);
       const fetched = await Promise.all(next.map(({ record }) => this.#fetchBody(record, address)));
-      // A version without its body cannot be restored, so the history is complete only from its end on.
-      const lost = next.filter((_, index) => !fetched[index]?.ok).map(({ ended }) => ended);
-      progress.from = Math.max(progress.from, ...lost);
+      // A version without its body cannot be restored.
+      for (const [index, { record, ended }] of next.entries()) {
+        if (!fetched[index]?.ok) progress.gaps.add(ended, record.name);
+      }
       const whole = next.map((version, index) => {
         const { body } = fetched[index] ?? {};
         return { ...version, ...(body && { body }) };
@@ -433,7 +454,7 @@ export class MissedVersions {
     let connection: FrameConnection | undefined;
     try {
       connection = await this.#options.dialler.dial(address, { stallMs: answerMsMax });
-      return await askFor(connection, `${Date.now() + this.#keepMs}`);
+      return await askFor(connection, this.#afterAll);
     } catch (error) {
       log.debug(() => `cannot ask ${address} for its versions: ${String(error)}`);
       return undefined;
@@ -447,6 +468,17 @@ export class MissedVersions {
     if (this.#isClosed) throw new Error("This server is stopping");
     return this.#options.driver.read(use);
   }
+}
+
+/** The gaps of single files that end after a time. */
+function namedAfter(gaps: Gaps, time: number): Gaps {
+  return new Gaps({ until: 0, files: gaps.list().files.filter(({ until }) => until > time) });
+}
+
+/** Lists gaps with as many names as fit into one answer. */
+function listGaps(gaps: Gaps): ListedGaps {
+  const { until, files } = gaps.list(pageOf(gaps.list().files, gapFilesMax).length);
+  return { until: Math.floor(until), files };
 }
 
 function listEnded(store: Store, after: string): EndedAnswer {

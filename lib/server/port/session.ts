@@ -487,17 +487,17 @@ export class Session {
   }
 
   /** Stores another server's large body, and sends it on. */
-  async #receiveBody({ upload, visited, size, label, from, to }: BodyMessage): Promise<void> {
+  async #receiveBody({ upload, visited, size, label, isInParts, from, to }: BodyMessage): Promise<void> {
     const { connection, store, driver, transfers } = this.#options;
     const isMember = driver.node.members.some(({ id }) => id === from);
     if (to !== store.id || !isMember) {
       throw new ConnectionError("Cannot accept a body: the sender is no member, or it is for another server");
     }
     try {
-      const arrival = { name: upload, size, label, visited: [...visited, from], source: connection };
+      const arrival = { name: upload, size, label, isInParts, visited: [...visited, from], source: connection };
       await this.#receiving(() => transfers.receive(connection.body(), arrival));
     } catch (error) {
-      const refusal = storeRefusal(error);
+      const refusal = storeRefusal(error, driver);
       if (refusal === undefined) throw error;
       log.warn(() => `Cannot store a body of ${size} bytes: ${refusal.error}`);
       // The rest of the body is fetched when its record comes.
