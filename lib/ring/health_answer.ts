@@ -9,7 +9,7 @@ export const lostNamesMax = 10;
 export const problemsMax = 100;
 
 /** The states of a server that last for a while, and whose beginning it remembers. */
-export const lastingStates = ["behind", "full", "clock", "copies", "certificate", "port"] as const;
+export const lastingStates = ["behind", "full", "clock", "copies", "certificate", "port", "webhook"] as const;
 
 export type LastingState = typeof lastingStates[number];
 
@@ -19,6 +19,16 @@ export interface DroppedFiles {
   readonly lastAt: number;
   readonly count: number;
   readonly names: readonly string[];
+}
+
+/** The states of a webhook. A server without `--notify` has `none`. */
+export const webhookStates = ["none", "untested", "working", "failing"] as const;
+
+/** The result of the last message to a server's webhook. */
+export interface WebhookState {
+  readonly state: typeof webhookStates[number];
+  /** The last answer of a failing webhook, without its URL. */
+  readonly failure?: string;
 }
 
 /** The facts that a server knows only about itself. Times are in milliseconds since 1970. */
@@ -47,6 +57,8 @@ export interface Condition {
   readonly certificate?: { readonly hosts: string; readonly until?: number; readonly failure?: string };
   /** The port that its links have, if another program has taken that, and the one that it uses instead. */
   readonly port?: { readonly usual: number; readonly used: number };
+  /** Its webhook. Absent if the server is of an older release, which may have one or not. */
+  readonly webhook?: WebhookState;
 }
 
 /**
@@ -65,6 +77,8 @@ export const problemKinds = [
   "rebuilt",
   "certificate",
   "port",
+  "webhook",
+  "unwatched",
   "backup",
   "mirror",
   "dropped",

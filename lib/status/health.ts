@@ -78,6 +78,7 @@ export function healthOf(facts: HealthFacts): Health {
     ...servers.filter((server) => !hasAnswered(server)).map((server) => findGone(server, servers)),
     ...answered.flatMap((server) => [...findLacks(server, servers), ...findConditions(server, facts)]),
     ...findDifference(facts),
+    ...findUnwatched(servers),
     ...backups.flatMap((backup) => findBackup(backup, now)),
     ...mirrors.filter(({ state }) => state === "stuck").map(findStuck),
   ].sort((a, b) => problemKinds.indexOf(a.kind) - problemKinds.indexOf(b.kind)).map((one) => problemOf(one, facts));
@@ -226,7 +227,7 @@ function findConditions(about: Answered, { servers, now }: HealthFacts): Found[]
   const { member, status: { condition, dropped, members, readOnly, id } } = about;
   if (id !== member.id) return [];
   const name = nameOf(member);
-  const { since = {}, lost, rebuiltAt, clock, minCopies, certificate, port } = condition ?? {};
+  const { since = {}, lost, rebuiltAt, clock, minCopies, certificate, port, webhook } = condition ?? {};
   const found: Found[] = [];
   if (lost !== undefined) {
     const isAnyGone = !servers.every(hasAnswered);
@@ -264,6 +265,9 @@ function findConditions(about: Answered, { servers, now }: HealthFacts): Found[]
     const { since, lastAt, count, names } = condition.dropped;
     found.push({ kind: "dropped", about, since, names, mark: lastAt, ...words.droppedFiles(name, count) });
   }
+  if (webhook?.state === "failing") {
+    found.push({ kind: "webhook", about, since: since.webhook, ...words.webhook(name, webhook) });
+  }
   if (dropped !== undefined && !dropped.namesDeleted && now - dropped.lastAt < droppedMs) {
     found.push({
       kind: "dropped",
@@ -286,6 +290,14 @@ function findConditions(about: Answered, { servers, now }: HealthFacts): Found[]
 function findDifference({ areDifferent, servers }: HealthFacts): Found[] {
   const isExplained = servers.some((server) => !["whole", "gone"].includes(stateOf(server, servers)));
   return areDifferent && !isExplained ? [{ kind: "behind", about: "files", ...words.different }] : [];
+}
+
+/** The only server with `--notify`, as it cannot report its own death. A silent or older server may have that flag, too. */
+function findUnwatched(servers: readonly SeenServer[]): Found[] {
+  const [about, second] = servers.filter(({ status }) => status?.condition?.webhook?.state !== "none");
+  if (servers.length < 2 || second !== undefined || about?.status?.condition?.webhook === undefined) return [];
+  const mark = hashOf(servers.map(({ member }) => member.id).sort());
+  return [{ kind: "unwatched", about, mark, ...words.unwatched(nameOf(about.member)) }];
 }
 
 function findBackup(backup: ListedBackup, now: number): Found[] {

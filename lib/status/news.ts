@@ -20,13 +20,15 @@ const lastingTimes: Readonly<Record<string, number>> = {
   copies: 10,
   apart: 10,
   certificate: 10,
+  unwatched: 10,
+  webhook: 20,
   mirror: 60,
   behind: 120,
   unknown: 2880,
 } satisfies { [Kind in ProblemKind]?: number };
 
 /** How many units a problem must be over before it counts as a new one, if that is not one. */
-const overTimes: Readonly<Record<string, number>> = { full: 120, certificate: 120 };
+const overTimes: Readonly<Record<string, number>> = { full: 120, certificate: 120, unwatched: 120 };
 
 /** How many units a message waits at most for further news. */
 const delayTimesMax = 2;

@@ -4,7 +4,7 @@
  */
 import type { BackupTrouble, ListedBackup } from "../protocol/own_files/backup_states.ts";
 import type { ListedMirror } from "../protocol/own_files/mirror_list.ts";
-import { type Condition, type Holding, lostFilesMax, type Problem } from "../ring/health_answer.ts";
+import { type Condition, type Holding, lostFilesMax, type Problem, type WebhookState } from "../ring/health_answer.ts";
 import type { DroppedEarly } from "../ring/status_answer.ts";
 import { nameMirror } from "./mirrors.ts";
 import { formatCount, formatDuration, formatSize } from "./units.ts";
@@ -45,6 +45,7 @@ export function gone(
       ? [`A new server has its address. If its disk is only not mounted, mount it, and restart. Otherwise: ${forget}`]
       : [
         first,
+        "If the machine is on, check the network: the internet may be down, there or here",
         "If ring runs there, its log says why it does not get in: `journalctl -u ring`",
         "If it has missed a new secret or a new address, start it once with `--join` and a new invitation",
         `If it is gone for good: ${forget}`,
@@ -162,7 +163,8 @@ export function certificate({ hosts, until, failure }: NonNullable<Condition["ce
     risk: `${until === undefined ? "" : "It was not renewed. "}Without a valid one, browsers do not show the site.` +
       (failure === undefined ? "" : ` The last order has failed: ${failure}`),
     steps: [
-      "With --domain: check that DNS leads here, and that port 80 is open. Then: `sudo systemctl restart ring`",
+      "With --domain: check that the internet works, that DNS leads here, and that port 80 is open. " +
+      "Then: `sudo systemctl restart ring`",
       ...(until === undefined ? [] : ["With --tls-cert: replace the file. Then: `sudo systemctl reload ring`"]),
     ],
   };
@@ -184,6 +186,25 @@ export function droppedFiles(name: string, count: number): Words {
       "A backup, or a server with more room, may still have a copy: `ring restore NAME --from BACKUP`",
       "To keep deleted files for their whole time, give it a larger disk, or a higher `--max-bytes`",
     ],
+  };
+}
+
+export function webhook(name: string, { failure }: WebhookState): Words {
+  return {
+    title: `The webhook of ${name} does not accept messages`,
+    risk: `No alarm of that server arrives. The last attempt: ${failure}.`,
+    steps: [
+      "Check that machine's connection to the internet. The server tries again every five minutes",
+      "If the URL is wrong, or its token has ended, type there: `sudo ring service --install --notify URL`",
+    ],
+  };
+}
+
+export function unwatched(name: string): Words {
+  return {
+    title: `Nobody would report the death of ${name}`,
+    risk: "It is the only server with --notify.",
+    steps: ["Type on another server: `sudo ring service --install --notify URL`"],
   };
 }
 

@@ -1,7 +1,8 @@
-/** The end of `ring service --install`: waits for the first certificate, and prints the problems of the ring. */
+/** The end of `ring service --install`: waits for the first certificate and the test message, and prints the problems of the ring. */
 import { setTimeout as delay } from "node:timers/promises";
 import { Remote } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";
+import type { WebhookState } from "../../ring/health_answer.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { readCredentials, type TlsFiles } from "../connection/credential_files.ts";
 import { findRing } from "../connection/find_ring.ts";
@@ -34,7 +35,8 @@ export async function printServiceHealth(print: (line: string) => void, options:
     const giveUpAt = performance.now() + waitMsMax;
     let status = await ask();
     if (hasDomain && awaitsCertificate(status)) print("waiting for the certificate");
-    while (hasDomain && awaitsCertificate(status) && performance.now() < giveUpAt) {
+    const waits = () => (hasDomain && awaitsCertificate(status)) || status.condition?.webhook?.state === "untested";
+    while (waits() && performance.now() < giveUpAt) {
       await delay(pauseMs);
       status = await ask();
     }
@@ -42,9 +44,24 @@ export async function printServiceHealth(print: (line: string) => void, options:
     if (hasDomain && condition?.certificate === undefined) {
       for (const { url } of sites) print(`the site is at ${url}`);
     }
+    for (const line of testLines(condition?.webhook)) print(line);
     for (const line of health === undefined ? [] : verdictLines(health)) print(line);
   } catch (error) {
     print(`cannot tell whether all is well: ${describeFailure(error).message}`);
+  }
+}
+
+/** The result of the test message, if the server has a webhook. */
+function testLines({ state, failure }: WebhookState = { state: "none" }): string[] {
+  switch (state) {
+    case "none":
+      return [];
+    case "untested":
+      return ["the test message is not sent yet; sudo ring status will show a failure"];
+    case "working":
+      return ["the webhook has accepted the test message"];
+    case "failing":
+      return [`the test message has failed: ${failure}`];
   }
 }
 

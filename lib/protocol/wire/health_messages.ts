@@ -1,6 +1,6 @@
 /** Decodes the parts of a STATUS about health (`lib/ring/health_answer.ts`). */
 import { nameBytesMax } from "../../ring/file_record.ts";
-import { type Condition, type Health, lostNamesMax, problemsMax } from "../../ring/health_answer.ts";
+import { type Condition, type Health, lostNamesMax, problemsMax, webhookStates } from "../../ring/health_answer.ts";
 import { membersMax } from "../../ring/membership/member.ts";
 import { listOf, objectOf, oneOf, readCount, readDate, type Reader, readId, readTrue, textUpTo } from "../field.ts";
 
@@ -23,6 +23,7 @@ export const readCondition: Reader<Condition> = objectOf(
       copies: readDate,
       certificate: readDate,
       port: readDate,
+      webhook: readDate,
     }),
   },
   {
@@ -35,6 +36,7 @@ export const readCondition: Reader<Condition> = objectOf(
     minCopies: readCount,
     certificate: objectOf({ hosts: readSentence }, { until: readDate, failure: readSentence }),
     port: objectOf({ usual: readCount, used: readCount }),
+    webhook: objectOf({ state: oneOf(webhookStates) }, { failure: readSentence }),
   },
 );
 

@@ -96,8 +96,10 @@ export class HealthWatch {
 
   /** Answers a STATUS that asks for the condition of this server, or for the health, too. */
   async answer(part: "condition" | "health"): Promise<StatusAnswer> {
+    // The condition comes first: a client that waits for a change of it must not get an older health.
+    const condition = this.own.read();
     const health = part === "health" && { health: await this.read() };
-    return { ...this.#status(), ...health };
+    return { ...this.#backend.status(), condition, ...health };
   }
 
   #status(): StatusAnswer {

@@ -1,6 +1,12 @@
 /** The condition of this server: collects the facts that only it knows, and notes since when each has been so. */
 import type { Credentials } from "../../protocol/wire/credentials.ts";
-import { type Condition, lastingStates, lostFilesMax, lostNamesMax } from "../../ring/health_answer.ts";
+import {
+  type Condition,
+  lastingStates,
+  lostFilesMax,
+  lostNamesMax,
+  type WebhookState,
+} from "../../ring/health_answer.ts";
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Scrub } from "../bodies/scrub.ts";
@@ -33,6 +39,7 @@ export interface OwnConditionOptions {
   /** The part that orders certificates, if this server has one. */
   readonly order: () => Pick<SiteCertificate, "names" | "failure"> | undefined;
   readonly webFront: Pick<WebFront, "chosenPorts"> | undefined;
+  readonly webhook: () => WebhookState;
 }
 
 /** The condition of one server. */
@@ -99,7 +106,15 @@ export class OwnCondition implements Job {
     const side = aheadMs > 0 ? "ahead of" : "behind";
     const clock = aheadMs !== 0 && { seconds: Math.abs(aheadMs) / 1000, side } as const;
     const hasTooFew = isCurrent && node.circle.length < minCopies;
-    const holds = { full: driver.isFull, clock, copies: hasTooFew, certificate, port };
+    const webhook = this.#options.webhook();
+    const holds = {
+      full: driver.isFull,
+      clock,
+      copies: hasTooFew,
+      certificate,
+      port,
+      webhook: webhook.state === "failing",
+    };
     // Right after a start, a server does not know yet whether its clock is still wrong.
     const isOver = (key: string) => isCurrent && Object.hasOwn(holds, key);
     const states = Object.entries(holds).filter(([, fact]) => fact).map(([state]) => state);
@@ -136,6 +151,7 @@ export class OwnCondition implements Job {
       ...(hasTooFew && { minCopies }),
       ...(certificate && { certificate }),
       ...(port && { port }),
+      webhook,
     };
   }
 

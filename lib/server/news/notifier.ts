@@ -10,7 +10,8 @@
  * The events of mirrors are in the list of mirrors, which also notes that they were sent.
  *
  * Each server sends a test message to a new webhook when it starts. So a wrong URL is noticed at once, and not when
- * something breaks.
+ * something breaks. A webhook that has refused its last message is a problem of the ring. It gets the test message every
+ * five minutes, and at each start, until it accepts one.
  */
 import { createHash } from "node:crypto";
 import type { Backend } from "../../files/server_backend.ts";
@@ -20,7 +21,7 @@ import { describeTest, ProblemNews, settleMsDefault, type Told } from "../../sta
 import type { State } from "../../status/state.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
-import type { Health } from "../../ring/health_answer.ts";
+import type { Health, WebhookState } from "../../ring/health_answer.ts";
 import { comparePlace, isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import { MirrorFile } from "../../web/status/mirror_file.ts";
 import type { HealthWatch } from "../health/health_watch.ts";
@@ -42,6 +43,9 @@ export interface NotifyOptions {
   /** The clock for these times, in milliseconds; `performance.now()` if absent. */
   readonly now?: () => number;
 }
+
+/** A message has `failed` after its last attempt. */
+type Outcome = "sent" | "later" | "failed";
 
 const pausesMsDefault: readonly number[] = [5_000, 20_000, 60_000];
 
@@ -99,6 +103,8 @@ export class Notifier implements Job {
   #sendAt = -Infinity;
   /** Whether the webhook has accepted the test message, or the last attempt has failed. */
   #isTested = false;
+  /** Why the last attempt has failed; absent if it has not. */
+  #failure: string | undefined;
   /** The IDs of the events that this server has sent, as the ring may be unable to store that; and when to send more. */
   #sentEvents: readonly string[] = [];
   #eventsAt = -Infinity;
@@ -112,6 +118,13 @@ export class Notifier implements Job {
     this.#problems = new SharedNotes(backend, { name: ownNames.sentProblems, now });
     this.#mirrors = new MirrorFile(backend);
     this.#news = new ProblemNews({ settleMs: this.#settleMs });
+  }
+
+  /** The result of the last message. */
+  get webhook(): WebhookState {
+    if (this.#options.notify === undefined) return { state: "none" };
+    if (this.#failure !== undefined) return { state: "failing", failure: this.#failure };
+    return { state: this.#isTested ? "working" : "untested" };
   }
 
   #now(): number {
@@ -140,10 +153,14 @@ export class Notifier implements Job {
     if (notify === undefined) return;
     this.#isTested ||= objectIn(webhooks.tested)[self] === markOf(notify);
     if (!this.#isTested) return await this.#test(notify);
+    const sendAt = this.#sendAt;
+    const maySend = this.#now() >= sendAt;
     if (this.#now() - (this.#replacedAt ?? Infinity) >= this.#settleMs) this.#news.reset();
     this.#replacedAt = sender?.id === self ? undefined : this.#replacedAt ?? this.#now();
     if (this.#replacedAt === undefined) await this.#sendProblems(notify, decodeTold(problems.told));
     if (backend.isCurrent) await this.#sendEvents(notify, this.#inTurn(webhooks).findIndex(({ id }) => id === self));
+    const hadNoNews = maySend && sendAt === this.#sendAt;
+    if (hadNoNews && this.#failure !== undefined) await this.#test(notify);
   }
 
   /** Reads a file, and makes sure that it lists this server as a sender if, and only if, this has the flag. */
@@ -192,12 +209,12 @@ export class Notifier implements Job {
     }
     const health = watch.last;
     if (health === undefined || health === this.#handled || this.#signal.aborted) return;
-    const { states, told } = this.#news.look(health, before, { now, date: Date.now() });
+    // A message that this webhook is failing would be wrong as soon as it arrived.
+    const problems = health.problems.filter(({ kind, server, key }) =>
+      kind !== "webhook" || server !== this.#options.self || key in before
+    );
+    const { states, told } = this.#news.look({ ...health, problems }, before, { now, date: Date.now() });
     const outcome = states.length === 0 ? "sent" : await this.#send(notify, states);
-    if (outcome === "failed") {
-      this.#sendAt = this.#now() + lookTimes.max * this.#settleMs;
-      await this.#problems.change("failed", (ids) => [...this.#othersIn(ids), this.#options.self]);
-    }
     if (outcome !== "sent") return;
     this.#handled = health;
     if (told !== before) await this.#problems.change("told", () => told);
@@ -222,23 +239,32 @@ export class Notifier implements Job {
     }));
   }
 
-  /** Sends a test message. If the webhook does not accept it, the next start of this server tries again. */
   async #test(notify: NotifyOptions): Promise<void> {
-    const outcome = await this.#send(notify, [describeTest()]);
-    if (outcome === "later") return;
-    this.#isTested = true;
-    if (outcome === "failed") return;
-    await this.#webhooks.change("tested", (tested) => ({
-      ...Object.fromEntries(Object.entries(objectIn(tested)).filter(([id]) => this.#isMember(id))),
-      [this.#options.self]: markOf(notify),
-    }));
+    if (await this.#send(notify, [describeTest()]) !== "later") this.#isTested = true;
   }
 
-  /** Sends a message, unless it is too early for the next attempt. After `later`, call this again. */
-  async #send(
+  /** Sends a message, and notes the outcome in the ring. After `later`, call this again. */
+  async #send(notify: NotifyOptions, states: readonly State[]): Promise<Outcome> {
+    const { self } = this.#options;
+    const wasWorking = this.webhook.state === "working";
+    const outcome = await this.#attempt(notify, states);
+    if (outcome === "later" || (outcome === "sent" && wasWorking)) return outcome;
+    if (outcome === "failed") {
+      this.#sendAt = this.#now() + lookTimes.max * this.#settleMs;
+      await this.#problems.change("failed", (ids) => [...this.#othersIn(ids), self]);
+    }
+    await this.#webhooks.change("tested", (tested) => ({
+      ...Object.fromEntries(Object.entries(objectIn(tested)).filter(([id]) => this.#isMember(id))),
+      [self]: outcome === "sent" ? markOf(notify) : undefined,
+    }));
+    return outcome;
+  }
+
+  /** Posts a message, unless it is too early for the next attempt. */
+  async #attempt(
     { url: text, authority, pausesMs = pausesMsDefault }: NotifyOptions,
     states: readonly State[],
-  ): Promise<"sent" | "later" | "failed"> {
+  ): Promise<Outcome> {
     if (this.#now() < this.#sendAt) return "later";
     const { address, page } = this.#options;
     const url = new URL(text);
@@ -249,11 +275,13 @@ export class Notifier implements Job {
       await postMessage(url, { states, page, signature }, { authority, signal: this.#signal });
       log.info(`Sent to ${url.host}: ${what}`);
       this.#failures = 0;
+      this.#failure = undefined;
       return "sent";
     } catch (error) {
       if (this.#signal.aborted) return "later";
       const pauseMs = pausesMs[this.#failures++];
       const reason = error instanceof Error ? error.message : "";
+      this.#failure = reason.replaceAll(url.hostname, "HOST");
       if (pauseMs !== undefined) {
         const text = `Cannot send to ${url.host} (--notify): ${reason}. Trying again`;
         // A user who has just started the server may still look at its log.
