@@ -59,6 +59,8 @@ export interface Condition {
   readonly port?: { readonly usual: number; readonly used: number };
   /** Its webhook. Absent if the server is of an older release, which may have one or not. */
   readonly webhook?: WebhookState;
+  /** The room for more files, with that of older versions, and the size of its disk or quota. Absent if it is unknown. */
+  readonly room?: { readonly freeBytes: number; readonly bytesInAll: number };
 }
 
 /**
@@ -79,6 +81,7 @@ export const problemKinds = [
   "port",
   "webhook",
   "unwatched",
+  "room",
   "backup",
   "mirror",
   "dropped",
@@ -122,6 +125,10 @@ export interface Holding {
   readonly has: "everything" | "part" | "unknown";
   /** The same for people: `catching up, 393 of 600, about 2 min left`. */
   readonly text: string;
+  /** Its room for more files, if it has reported that. */
+  readonly freeBytes?: number;
+  /** Its domains that show one folder. Absent if it does not answer, or knows no site folders. */
+  readonly domains?: readonly { readonly url: string; readonly folder: string }[];
 }
 
 /** All is well if, and only if, `problems` is empty. */

@@ -12,6 +12,7 @@ import { type ListedBackup, troubleOf } from "../protocol/own_files/backup_state
 import type { ListedMirror, MirrorList } from "../protocol/own_files/mirror_list.ts";
 import { localAddressOf } from "../ring/address.ts";
 import {
+  type Condition,
   type Health,
   type Holding,
   type Problem,
@@ -27,6 +28,10 @@ import { formatDuration } from "./units.ts";
 
 /** The versions that an older release has dropped early may be deleted files. They are a problem for so many milliseconds. */
 const droppedMs = 86_400_000;
+
+/** Files should leave this part of their room free. Of a disk that other programs fill, so many bytes are enough. */
+const freeShare = 1 / 20;
+const freeBytesEnough = 5_000_000_000;
 
 /** One member, as far as it is known. */
 export interface SeenServer {
@@ -129,7 +134,14 @@ function stateOf({ status }: SeenServer, servers: readonly SeenServer[]) {
 }
 
 function holdingOf(server: SeenServer, servers: readonly SeenServer[]): Holding {
-  return { id: server.member.id, name: nameOf(server.member), ...describeFiles(server, servers) };
+  const { condition, keepsSite, sites = [] } = server.status?.id === server.member.id ? server.status : {};
+  return {
+    id: server.member.id,
+    name: nameOf(server.member),
+    ...describeFiles(server, servers),
+    ...(condition?.room && { freeBytes: condition.room.freeBytes }),
+    ...(keepsSite && { domains: sites.filter(({ folder }) => folder !== "") }),
+  };
 }
 
 function describeFiles(server: SeenServer, servers: readonly SeenServer[]): Pick<Holding, "has" | "text"> {
@@ -224,10 +236,10 @@ function findLacks(about: Answered, servers: readonly SeenServer[]): Found[] {
 
 /** The problems that a server reports about itself. */
 function findConditions(about: Answered, { servers, now }: HealthFacts): Found[] {
-  const { member, status: { condition, dropped, members, readOnly, id } } = about;
+  const { member, status: { condition, dropped, members, readOnly, id, bytes } } = about;
   if (id !== member.id) return [];
   const name = nameOf(member);
-  const { since = {}, lost, rebuiltAt, clock, minCopies, certificate, port, webhook } = condition ?? {};
+  const { since = {}, lost, rebuiltAt, clock, minCopies, certificate, port, webhook, room } = condition ?? {};
   const found: Found[] = [];
   if (lost !== undefined) {
     const isAnyGone = !servers.every(hasAnswered);
@@ -237,6 +249,8 @@ function findConditions(about: Answered, { servers, now }: HealthFacts): Found[]
   if (readOnly) {
     const withRoom = servers.filter(({ status }) => status !== undefined && !status.readOnly).length;
     found.push({ kind: "full", about, since: since.full, ...words.full({ name, withRoom, all: servers.length }) });
+  } else if (room !== undefined && isLittle(room, bytes)) {
+    found.push({ kind: "room", about, mark: "", ...words.littleRoom(name, room.freeBytes) });
   }
   if (clock !== undefined) {
     found.push({
@@ -284,6 +298,11 @@ function findConditions(about: Answered, { servers, now }: HealthFacts): Found[]
     found.push({ kind: "apart", about, ...words.apart(name, unreached.map(({ member }) => nameOf(member))) });
   }
   return found;
+}
+
+function isLittle({ freeBytes, bytesInAll }: NonNullable<Condition["room"]>, fileBytes: number): boolean {
+  return freeBytes < freeShare * (fileBytes + freeBytes) ||
+    freeBytes < Math.min(freeShare * bytesInAll, freeBytesEnough);
 }
 
 /** Servers that all take themselves for whole may still differ: one may have lost a record by damage. */

@@ -21,6 +21,7 @@ const lastingTimes: Readonly<Record<string, number>> = {
   apart: 10,
   certificate: 10,
   unwatched: 10,
+  room: 10,
   webhook: 20,
   mirror: 60,
   behind: 120,
@@ -28,7 +29,10 @@ const lastingTimes: Readonly<Record<string, number>> = {
 } satisfies { [Kind in ProblemKind]?: number };
 
 /** How many units a problem must be over before it counts as a new one, if that is not one. */
-const overTimes: Readonly<Record<string, number>> = { full: 120, certificate: 120, unwatched: 120 };
+const overTimes: Readonly<Record<string, number>> = { full: 120, room: 120, certificate: 120, unwatched: 120 };
+
+/** The kinds of problems whose end is news, each with the words that follow the name of the server. */
+const endings: Readonly<Record<string, string>> = { gone: "is back", left: "is back", full: "has room again" };
 
 /** How many units a message waits at most for further news. */
 const delayTimesMax = 2;
@@ -98,9 +102,9 @@ export class ProblemNews {
     }
     for (const { key, sent } of ended.filter(({ at }) => at <= now)) {
       delete next[key];
-      const server = isGone(sent) ? health.servers.find(({ id }) => id === sent.server) : undefined;
-      if (server === undefined) continue;
-      states.push({ tone: "calm", title: `${server.name} is back`, why: [`Its state: ${server.text}.`], key });
+      const [server, ending] = [health.servers.find(({ id }) => id === sent.server), endings[sent.kind]];
+      if (server === undefined || ending === undefined) continue;
+      states.push({ tone: "calm", title: `${server.name} ${ending}`, why: [`Its state: ${server.text}.`], key });
     }
     return { states, told: next };
   }

@@ -113,16 +113,26 @@ export function apart(name: string, others: readonly string[]): Words {
   };
 }
 
+const roomSteps = [
+  "Free room on that disk, or let ring use more of it: `--max-bytes 80GB`",
+  "Or delete what nobody needs: new files then take its room",
+];
+
 export function full({ name, withRoom, all }: { name: string; withRoom: number; all: number }): Words {
   return {
     title: `${name} is full, and takes no new files`,
     risk: withRoom === 0
       ? "Nothing can be uploaded until there is room."
       : `New files are on ${formatCount(withRoom, "server")} instead of ${all} until there is room.`,
-    steps: [
-      "Free room on that disk, or let ring use more of it: `--max-bytes 80GB`",
-      "Or delete what nobody needs: new files then take its room",
-    ],
+    steps: roomSteps,
+  };
+}
+
+export function littleRoom(name: string, freeBytes: number): Words {
+  return {
+    title: `${name} is almost full`,
+    risk: `It has room for ${formatSize(freeBytes)} more. New files displace older versions and deleted files.`,
+    steps: roomSteps,
   };
 }
 

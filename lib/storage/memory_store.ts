@@ -140,6 +140,10 @@ export class MemoryStore implements Store {
     return this.#quota.accepts(this.#records.totals, growth);
   }
 
+  get bytesInAll(): number {
+    return Math.min(this.#bytesMax, this.#quota.bytesMax);
+  }
+
   get bytesLeft(): number | undefined {
     const left = this.#memoryLeft() + this.#versions.bytes;
     const bytes = Math.min(left, this.#quota.bytesLeft(this.#records.totals));

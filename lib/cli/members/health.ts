@@ -8,7 +8,7 @@ import type { Health, Problem } from "../../ring/health_answer.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { healthOfOlder } from "../../status/health.ts";
 import { describeWell } from "../../status/problems.ts";
-import { formatCount, formatMoment } from "../../status/units.ts";
+import { formatCount, formatMoment, formatSize } from "../../status/units.ts";
 
 /** Why a client with a key gets no health: it would name files and machines. */
 export const needsSecretText = "Whether all is well is shown only with the ring's secret, not with a key";
@@ -38,10 +38,13 @@ export async function dismissProblem(client: RingClient, id: string): Promise<Pr
   return problem;
 }
 
-/** A line for each server that does not have everything, and one for the least safe file. */
+/** The room of each server, a line for each that does not have everything, and one for the least safe file. */
 export function holdingLines({ servers, copies }: Health): string[] {
   const count = copies === undefined ? "unknown for" : `${copies} of`;
   return [
+    ...servers.flatMap(({ name, freeBytes }) =>
+      freeBytes === undefined ? [] : `room     ${formatSize(freeBytes)} free on ${name}`
+    ),
     ...servers.filter(({ has }) => has !== "everything").map(({ name, text }) => `server   ${name}: ${text}`),
     `copies   ${count} the least safe file`,
   ];

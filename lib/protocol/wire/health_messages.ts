@@ -7,6 +7,9 @@ import { listOf, objectOf, oneOf, readCount, readDate, type Reader, readId, read
 /** The most steps of a problem. */
 const stepsMax = 16;
 
+/** The most domains of a server: more than a certificate can have names. */
+const domainsMax = 128;
+
 /** A sentence may have the names of many domains, or the answer of an authority. */
 const readSentence = textUpTo(64 * 1024);
 const readNames = listOf(textUpTo(4 * nameBytesMax), 4 * lostNamesMax);
@@ -37,6 +40,7 @@ export const readCondition: Reader<Condition> = objectOf(
     certificate: objectOf({ hosts: readSentence }, { until: readDate, failure: readSentence }),
     port: objectOf({ usual: readCount, used: readCount }),
     webhook: objectOf({ state: oneOf(webhookStates) }, { failure: readSentence }),
+    room: objectOf({ freeBytes: readCount, bytesInAll: readCount }),
   },
 );
 
@@ -57,7 +61,10 @@ export const readHealth: Reader<Health> = objectOf(
     problems: listOf(readProblem, problemsMax),
     dismissed: readCount,
     servers: listOf(
-      objectOf({ id: readId, name: readSentence, has: oneOf(["everything", "part", "unknown"]), text: readSentence }),
+      objectOf({ id: readId, name: readSentence, has: oneOf(["everything", "part", "unknown"]), text: readSentence }, {
+        freeBytes: readCount,
+        domains: listOf(objectOf({ url: readSentence, folder: readSentence }), domainsMax),
+      }),
       membersMax,
     ),
   },

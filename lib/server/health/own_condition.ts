@@ -66,7 +66,7 @@ export class OwnCondition implements Job {
 
   /** Notes the beginning of each state, also if nobody asks. */
   run(): void {
-    this.read();
+    this.#readStates();
   }
 
   /** Notes a file that no server has sent. `sha256` is that of its record, if it still has one. */
@@ -97,6 +97,14 @@ export class OwnCondition implements Job {
 
   /** The condition at this moment. */
   read(): Condition {
+    const { bytesLeft, bytesInAll } = this.#options.store;
+    // Some file systems report a size that no message can have.
+    const room = { freeBytes: Math.max(0, Math.round(bytesLeft ?? Infinity)), bytesInAll: Math.round(bytesInAll) };
+    return { ...this.#readStates(), ...(Object.values(room).every(Number.isSafeInteger) && { room }) };
+  }
+
+  /** The condition without the room: a server at rest does not measure its disk. */
+  #readStates(): Condition {
     const { driver, store, minCopies = 1 } = this.#options;
     const { isCurrent, node } = driver;
     const { since: dates, rebuiltAt } = this.#notes;

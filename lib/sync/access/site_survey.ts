@@ -24,12 +24,17 @@ import type { RingSurvey } from "./site_plan.ts";
 const connectMs = 10_000;
 
 /**
- * Asks all running servers which folders their domains show: each knows only its own flags.
+ * Finds out which folders the domains of all running servers show: each knows only its own flags. The connected server
+ * asks the others, as this machine may not reach them. Those of which it has no answer are asked directly.
  *
  * @throws {LocalError} If one of them does not answer, or does not know site folders.
  */
 export async function askDomains(remote: Remote, status: StatusAnswer): Promise<readonly SiteAddress[]> {
-  const others = status.members.filter((member) => member.id !== status.id && isLive(member));
+  const { health } = await remote.ask((client) => client.status({ withHealth: true }));
+  const known = health?.servers.filter(({ id, domains }) => id !== status.id && domains !== undefined) ?? [];
+  const others = status.members.filter((member) =>
+    isLive(member) && [status, ...known].every(({ id }) => id !== member.id)
+  );
   const standings = await compareMembers(others, { ...await remote.connectOptions(), connectMs, settleMs: 0 });
   const answers = standings.map((standing) => {
     if ("status" in standing) return standing.status;
@@ -38,10 +43,12 @@ export async function askDomains(remote: Remote, status: StatusAnswer): Promise<
         standing.reason,
     );
   });
-  return [status, ...answers].flatMap(({ address, keepsSite, sites = [] }) => {
+  const asked = [status, ...answers].flatMap(({ address, keepsSite, sites = [] }) => {
     if (!keepsSite) throw new LocalError(`${address} runs an older version, which knows no site folder: update it`);
-    return sites.filter(({ folder }) => folder !== "").map(({ url, folder }) => ({ url, folder: folder.normalize() }));
+    return sites.filter(({ folder }) => folder !== "");
   });
+  const all = [...asked, ...known.flatMap(({ domains = [] }) => domains)];
+  return all.map(({ url, folder }) => ({ url, folder: folder.normalize() }));
 }
 
 /**
