@@ -1,4 +1,5 @@
 /** Reads and changes the small files that the ring stores for itself. `lib/protocol/own_files/own_files.ts` lists them. */
+import { ownNames } from "../protocol/own_files/own_files.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { BodyReader } from "../storage/store.ts";
 import { type ClientFile, findFile, ResourceError } from "./backend.ts";
@@ -58,6 +59,12 @@ export class OwnFiles {
     if (body !== undefined && answer.stamp !== undefined) return { text: await textOf(body), stamp: answer.stamp };
     throw new ResourceError(503, answer.error ?? "The locks or properties of this file cannot be read");
   }
+}
+
+/** Whether the owner has dismissed the problem with this ID, as far as this server knows. */
+export function isDismissedAt(backend: Pick<Backend, "look">, id: string): boolean {
+  const record = backend.look(ownNames.dismissed + id);
+  return record !== undefined && !record.deleted;
 }
 
 /** Reads a small body as text, and closes it. */

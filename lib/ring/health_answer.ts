@@ -31,6 +31,18 @@ export interface WebhookState {
   readonly failure?: string;
 }
 
+/** The most lasting flags of a server (`lib/server/health/lasting_flags.ts`). */
+export const flagsMax = 64;
+
+/** The lasting flags whose loss is a problem. */
+export const watchedFlags = ["domain", "notify", "keep-versions"] as const;
+
+/** One of these, and the date of the first start without it. */
+export interface MissingFlag {
+  readonly name: string;
+  readonly since: number;
+}
+
 /** The facts that a server knows only about itself. Times are in milliseconds since 1970. */
 export interface Condition {
   /** When each of the states began that the server is in. */
@@ -59,6 +71,9 @@ export interface Condition {
   readonly port?: { readonly usual: number; readonly used: number };
   /** Its webhook. Absent if the server is of an older release, which may have one or not. */
   readonly webhook?: WebhookState;
+  /** The names of its lasting flags, and the flags of an earlier start that it lacks. */
+  readonly flags?: readonly string[];
+  readonly missingFlags?: readonly MissingFlag[];
   /** The room for more files, with that of older versions, and the size of its disk or quota. Absent if it is unknown. */
   readonly room?: { readonly freeBytes: number; readonly bytesInAll: number };
 }
@@ -79,6 +94,7 @@ export const problemKinds = [
   "rebuilt",
   "certificate",
   "port",
+  "flag",
   "webhook",
   "unwatched",
   "room",
@@ -127,6 +143,8 @@ export interface Holding {
   readonly text: string;
   /** Its room for more files, if it has reported that. */
   readonly freeBytes?: number;
+  /** The names of its lasting flags, if it has reported them. */
+  readonly flags?: readonly string[];
   /** Its domains that show one folder. Absent if it does not answer, or knows no site folders. */
   readonly domains?: readonly { readonly url: string; readonly folder: string }[];
 }

@@ -1,12 +1,14 @@
 /** The first steps of a server: opens its ports and its data, checks its settings, and finds out how others reach it. */
 import { setTimeout as delay } from "node:timers/promises";
 import { privacyQuery } from "../files/access/ring_privacy.ts";
+import { optional } from "../protocol/field.ts";
 import { privacyOf } from "../protocol/own_files/privacy.ts";
 import { type Address, formatAddress, hideAddress } from "../ring/address.ts";
 import { startDelayMs } from "../ring/stamp.ts";
 import type { Store } from "../storage/store.ts";
 import { linesOfSite } from "./access/site_setting.ts";
 import { HealthNotes } from "./health/health_notes.ts";
+import { LastingFlags } from "./health/lasting_flags.ts";
 import { probe, type Reach } from "./hidden/probe.ts";
 import { isUnused, openStore, storeAtStart } from "./open_store.ts";
 import { ServerError, type ServerOptions } from "./options.ts";
@@ -32,9 +34,11 @@ export async function openServer<Server>(
     const address = advertised(options.advertise, { host, port });
     assertCertified(address, options.credentials);
     web = await listenForWeb({ options, address, port });
+    const folder = options.dataDirectory?.(port);
+    const flags = new LastingFlags(folder, options);
+    options = { ...options, ...optional("keepVersionsMs", flags.keepVersionsMs) };
     let hasLoss = false;
     store = openStore(options, { port, isDamaged, onLoss: () => hasLoss = true });
-    const folder = options.dataDirectory?.(port);
     const notes = new HealthNotes(folder);
     if (hasLoss) notes.noteRebuilt();
     await finishChange(store);
@@ -67,7 +71,7 @@ export async function openServer<Server>(
     if (secret !== undefined && options.separatesPage?.(isNewRing)) await storeAtStart(store, [separatePageLine]);
     if (isNewRing && options.web?.site !== undefined) await storeAtStart(store, linesOfSite(options.web.site));
     const own = reach === "hidden" ? hideAddress(address, store.id) : address;
-    return await run({ listener, web, store, notes, secrets, options, reach, address: own });
+    return await run({ listener, web, store, notes, flags, secrets, options, reach, address: own });
   } catch (error) {
     // Unlike `close`, this accepts a listener that the probe has closed.
     listener[Symbol.dispose]();
@@ -83,6 +87,7 @@ export interface Opened {
   readonly web: WebFront | undefined;
   readonly store: Store;
   readonly notes: HealthNotes;
+  readonly flags: LastingFlags;
   readonly address: Address;
   readonly secrets: RingSecrets | undefined;
   readonly options: ServerOptions;

@@ -6,6 +6,7 @@ import type { Member } from "../ring/membership/member.ts";
 import type { Store } from "../storage/store.ts";
 import type { AccessLog } from "../web/http/access_log.ts";
 import type { WebOptions } from "../web/web_options.ts";
+import type { StartFlags } from "./health/lasting_flags.ts";
 import type { NotifyOptions } from "./news/notifier.ts";
 import type { AuthorityOptions } from "./sites/site_certificate.ts";
 
@@ -75,6 +76,8 @@ export interface ServerOptions {
   readonly authority?: AuthorityOptions;
   /** Where to send news of the ring, such as that a server is gone. If absent, this server sends none. */
   readonly notify?: NotifyOptions;
+  /** The lasting flags that have set these options. If present, the server compares them with those of its last start. */
+  readonly lastingFlags?: StartFlags;
   /** Called at the start, and whenever the circle changes. `members` begins with this server. */
   readonly onCircle?: (members: readonly Member[]) => void;
   /**

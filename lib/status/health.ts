@@ -15,6 +15,7 @@ import {
   type Condition,
   type Health,
   type Holding,
+  type MissingFlag,
   type Problem,
   type ProblemKind,
   problemKinds,
@@ -67,6 +68,8 @@ interface Found extends words.Words {
   readonly kind: ProblemKind;
   /** A server, or a text that tells problems of one kind apart. */
   readonly about: SeenServer | string;
+  /** Tells the problems of one kind at one server apart. */
+  readonly part?: string;
   /** Its beginning, if a server has kept that; otherwise the earliest time that is known. */
   readonly since?: number | undefined;
   readonly noticedAt?: number;
@@ -140,6 +143,7 @@ function holdingOf(server: SeenServer, servers: readonly SeenServer[]): Holding 
     name: nameOf(server.member),
     ...describeFiles(server, servers),
     ...(condition?.room && { freeBytes: condition.room.freeBytes }),
+    ...(condition?.flags && { flags: condition.flags }),
     ...(keepsSite && { domains: sites.filter(({ folder }) => folder !== "") }),
   };
 }
@@ -279,6 +283,10 @@ function findConditions(about: Answered, { servers, now }: HealthFacts): Found[]
     const { since, lastAt, count, names } = condition.dropped;
     found.push({ kind: "dropped", about, since, names, mark: lastAt, ...words.droppedFiles(name, count) });
   }
+  for (const flag of condition?.missingFlags ?? []) {
+    const facts = { about, part: flag.name, since: flag.since, mark: flag.since };
+    found.push({ kind: "flag", ...facts, ...words.missingFlag(name, flag.name) });
+  }
   if (webhook?.state === "failing") {
     found.push({ kind: "webhook", about, since: since.webhook, ...words.webhook(name, webhook) });
   }
@@ -345,11 +353,28 @@ function findStuck(mirror: ListedMirror): Found {
   };
 }
 
-function problemOf({ kind, about, since, noticedAt, mark, steps, ...rest }: Found, facts: HealthFacts): Problem {
-  const server = typeof about === "string" ? undefined : about.member.id;
+/** The ID by which the owner dismisses that a server lacks a flag. */
+export function idOfMissingFlag(server: MemberId, { name, since }: MissingFlag): string {
+  return idOf({ kind: "flag", about: server, part: name, mark: since });
+}
+
+type Identity = Pick<Found, "kind" | "about" | "part" | "mark">;
+
+function keyOf({ kind, about, part }: Identity): string {
   // A server that has left may be declared dead, too. It is the same problem.
-  const key = `${kind === "left" ? "gone" : kind} ${server ?? about}`;
-  const id = mark === undefined ? undefined : hashOf([key, mark]);
+  const key = `${kind === "left" ? "gone" : kind} ${typeof about === "string" ? about : about.member.id}`;
+  return part === undefined ? key : `${key} ${part}`;
+}
+
+function idOf(found: Identity): string {
+  return hashOf([keyOf(found), found.mark]);
+}
+
+function problemOf(found: Found, facts: HealthFacts): Problem {
+  const { kind, about, since, noticedAt, part: _, mark, steps, ...rest } = found;
+  const server = typeof about === "string" ? undefined : about.member.id;
+  const key = keyOf(found);
+  const id = mark === undefined ? undefined : idOf(found);
   return {
     key,
     kind,

@@ -4,7 +4,14 @@
  */
 import type { BackupTrouble, ListedBackup } from "../protocol/own_files/backup_states.ts";
 import type { ListedMirror } from "../protocol/own_files/mirror_list.ts";
-import { type Condition, type Holding, lostFilesMax, type Problem, type WebhookState } from "../ring/health_answer.ts";
+import {
+  type Condition,
+  type Holding,
+  lostFilesMax,
+  type Problem,
+  type watchedFlags,
+  type WebhookState,
+} from "../ring/health_answer.ts";
 import type { DroppedEarly } from "../ring/status_answer.ts";
 import { nameMirror } from "./mirrors.ts";
 import { formatCount, formatDuration, formatSize } from "./units.ts";
@@ -195,6 +202,23 @@ export function droppedFiles(name: string, count: number): Words {
     steps: [
       "A backup, or a server with more room, may still have a copy: `ring restore NAME --from BACKUP`",
       "To keep deleted files for their whole time, give it a larger disk, or a higher `--max-bytes`",
+    ],
+  };
+}
+
+const flagRisks: Readonly<Record<string, string>> = {
+  "domain": "It no longer serves HTTPS for its domain, so the site and all links at that address are dead.",
+  "notify": "It sends no alarms.",
+  "keep-versions": "Until this is dismissed, it keeps versions for its former time, or for 30 days if that is longer.",
+} satisfies Record<typeof watchedFlags[number], string>;
+
+export function missingFlag(name: string, flag: string): Words {
+  return {
+    title: `${name} was started without its --${flag}`,
+    risk: flagRisks[flag] ?? "It had that flag before.",
+    steps: [
+      "Start it again with that flag. At a terminal, `ring server` offers its former flags",
+      `If it is a service, type there: \`sudo ring service --install --${flag} …\``,
     ],
   };
 }

@@ -27,6 +27,14 @@ export function describeWell({ servers: { length }, dismissed }: Health): string
   return `All is well: every file is on ${length === 2 ? "both" : `all ${length}`} servers.`;
 }
 
+/** A sentence with the lasting flags that other servers have, and the server `self` lacks; none if there are none. */
+export function describeOthersFlags({ servers }: Health, self: string): string[] {
+  const own = servers.find(({ id }) => id === self)?.flags ?? [];
+  const lacked = [...new Set(servers.flatMap(({ flags = [] }) => flags))].filter((name) => !own.includes(name));
+  if (lacked.length === 0) return [];
+  return [`Other servers have flags that this one lacks: ${lacked.map((name) => `--${name}`).join(", ")}`];
+}
+
 function partsOf(step: string): Part[] {
   return step.split("`").map((text, index) => index % 2 === 0 ? text : { code: text }).filter((part) => part !== "");
 }

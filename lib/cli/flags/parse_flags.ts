@@ -47,6 +47,8 @@ export interface Flag<Options extends object = object> {
   readonly excludes?: readonly string[];
   /** An environment variable can set the flag, too (`variables.ts`). */
   readonly isVariable?: boolean;
+  /** A server notices if a start lacks this flag of the last one (`lib/server/health/lasting_flags.ts`). */
+  readonly isLasting?: true;
   /** Reads the value, and returns the option that it sets. */
   readonly sets?: (value: FlagValue) => Partial<Options>;
 }

@@ -26,6 +26,7 @@ import { exitCode } from "../errors.ts";
 import { describeFailure, refusedHostText } from "../failure.ts";
 import { readVariable, variableOf } from "../flags/variables.ts";
 import { OutputClosedError, type Painter, painterFor } from "../output.ts";
+import { askForFormerFlags, type TypedCommand } from "./former_flags.ts";
 import { keepRingsApart } from "./former_ring.ts";
 import { hostNameAt } from "./host_name.ts";
 import { findRingSecret, type NewSecret } from "./ring_secret.ts";
@@ -41,7 +42,7 @@ import { listVariables, warningsAbout } from "./unknown_variables.ts";
 const log = logger("server");
 
 /** `ring server`. */
-export const serverCommand: Command<ServeCommand> = {
+export const serverCommand: Command<TypedCommand> = {
   headline: "ring server: start a server, which keeps a copy of every file of its ring",
   usage: `\
   ring server                              start a ring that only this machine can reach
@@ -78,12 +79,13 @@ Exit codes
     // Before the flags: a misspelt variable may be the reason for their error.
     for (const warning of warningsAbout(listVariables())) log.warn(warning);
   },
-  read: (given, { variables }) => readServerFlags(given, variables),
+  read: (given, { args, variables }) => ({ ...readServerFlags(given, variables), args, variables }),
   async run(context, command) {
     const { verbose, logFormat: format } = command;
     configureLog({ verbose, format, quiet: context.isQuiet, isJournal: writesToJournal() });
     try {
-      await serve(context, withSavedFlags(command));
+      const canAsk = !context.json && Deno.stdin.isTerminal() && Deno.stdout.isTerminal();
+      await serve(context, withSavedFlags(canAsk ? askForFormerFlags(command) : command));
       return { json: {} };
     } catch (error) {
       throw explainForService(error);
@@ -173,6 +175,7 @@ async function startWith(
         ...optional("name", hostNameAt(ip)),
         ...serverOptions(isInvitationSpent ? uninvited : command, ip),
         ...found,
+        lastingFlags: command.lastingFlags,
         keepsPorts: systemd.isService,
         ...optional("authority", authority),
         ...optional("accessLog", accessLog),

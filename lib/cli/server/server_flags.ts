@@ -1,5 +1,6 @@
 /** The flags of `ring server`. To add one that sets an option of the server, add a row with `sets`. */
 import { isIP } from "node:net";
+import { resolve } from "node:path";
 import { optional } from "../../protocol/field.ts";
 import { isPublicAddress } from "../../protocol/public_hosts.ts";
 import { nameError } from "../../protocol/records/name.ts";
@@ -8,6 +9,7 @@ import { isServerName, serverNameRule } from "../../protocol/wire/server_name.ts
 import { formatAddress, isLoopback, isWildcard, parseAddress, portDefault } from "../../ring/address.ts";
 import { membersMax } from "../../ring/membership/member.ts";
 import { type LogFormat, logFormats } from "../../runtime/log.ts";
+import type { StartFlags } from "../../server/health/lasting_flags.ts";
 import type { ServerOptions } from "../../server/options.ts";
 import { connectionsDefault } from "../../status/traffic/admission.ts";
 import { filesMaxDefault } from "../../storage/store_rules.ts";
@@ -23,7 +25,14 @@ import {
 import { UsageError } from "../errors.ts";
 import { helpFlag, publicFlag } from "../flags/common_flags.ts";
 import { type FlagValue, listeningPorts, parseHost, remotePorts } from "../flags/flag_value.ts";
-import { type Flag, type FlagGroup, type FlagTable, type GivenFlags, parseFlags } from "../flags/parse_flags.ts";
+import {
+  type Flag,
+  type FlagGroup,
+  flagsOf,
+  type FlagTable,
+  type GivenFlags,
+  parseFlags,
+} from "../flags/parse_flags.ts";
 import { readSiteFolder } from "../flags/ring_names.ts";
 import { type Variables, withVariables } from "../flags/variables.ts";
 import { folderOf, ipDefaults } from "./server_folder.ts";
@@ -87,25 +96,35 @@ const ringFlags: readonly Flag<ServerOptions>[] = [
 const siteFlags: readonly Flag<WebOptions>[] = [
   {
     name: "http-port",
+    isLasting: true,
     value: "PORT",
     help: "HTTP port (the server's port + 4000, or the next free one)",
     sets: (value) => ({ port: value.wholeNumber(listeningPorts) }),
   },
-  { name: "http-ip", value: "IP", help: "HTTP address (same as --ip)", sets: (value) => ({ ip: value.host() }) },
+  {
+    name: "http-ip",
+    isLasting: true,
+    value: "IP",
+    help: "HTTP address (same as --ip)",
+    sets: (value) => ({ ip: value.host() }),
+  },
   {
     name: "ring-http-port",
+    isLasting: true,
     value: "PORT",
     help: "HTTP port of the page, /_ring/ (new rings: as --port; with HTTPS, 8043)",
     sets: (value) => ({ ringHttpPort: value.wholeNumber(listeningPorts) }),
   },
   {
     name: "site-url",
+    isLasting: true,
     value: "URL",
     help: "address of the site behind a proxy",
     sets: (value) => ({ siteUrl: value.folderUrl() }),
   },
   {
     name: "page-url",
+    isLasting: true,
     value: "URL",
     help: "address of the page's port behind a proxy",
     sets: (value) => ({ pageUrl: value.rootUrl() }),
@@ -119,6 +138,7 @@ const siteFlags: readonly Flag<WebOptions>[] = [
   { name: "private", help: "make the whole ring private, as `ring private /` does", sets: () => ({ isPrivate: true }) },
   {
     name: "append-only",
+    isLasting: true,
     help: "refuse to replace or delete files over HTTP, for backups",
     sets: () => ({ isAppendOnly: true }),
   },
@@ -149,21 +169,29 @@ const siteFlags: readonly Flag<WebOptions>[] = [
 const domainFlags: readonly Flag<WebOptions>[] = [
   {
     name: "domain",
+    isLasting: true,
     value: "NAME[=FOLDER/]",
     many: true,
     help: "serve HTTPS for this host name or IP, with a free certificate",
     excludes: ["tls-cert"],
     sets: (value) => ({ domains: readDomains(value) }),
   },
-  { name: "agree", help: "agree to the terms of service of the certificate authority", needs: ["domain"] },
+  {
+    name: "agree",
+    isLasting: true,
+    help: "agree to the terms of service of the certificate authority",
+    needs: ["domain"],
+  },
   {
     name: "email",
+    isLasting: true,
     value: "ADDRESS",
     help: "your address for the certificate authority; it sends no mail",
     needs: ["domain"],
   },
   {
     name: "plain-port",
+    isLasting: true,
     value: "PORT",
     help: "redirect HTTP on this port to HTTPS (80)",
     needs: ["domain"],
@@ -171,17 +199,25 @@ const domainFlags: readonly Flag<WebOptions>[] = [
   },
   {
     name: "hsts",
+    isLasting: true,
     value: "TIME",
     help: "tell browsers to use only HTTPS for this long, such as 30d",
     sets: (value) => ({ hstsSeconds: Math.floor(value.milliseconds(hstsMs) / 1000) }),
   },
   {
     name: "acme",
+    isLasting: true,
     value: "URL",
     help: "ACME directory of the certificate authority (Let's Encrypt)",
     needs: ["domain"],
   },
-  { name: "acme-ca", value: "FILE", help: "CA certificate for connections to that authority", needs: ["domain"] },
+  {
+    name: "acme-ca",
+    isLasting: true,
+    value: "FILE",
+    help: "CA certificate for connections to that authority",
+    needs: ["domain"],
+  },
 ];
 
 const httpFlags = [...siteFlags, ...domainFlags];
@@ -238,6 +274,7 @@ const networkFlags: readonly Flag<ServerOptions>[] = [
   },
   {
     name: "min-copies",
+    isLasting: true,
     value: "N",
     help: "refuse writes that fewer than N servers can store (1)",
     sets: (value) => ({ minCopies: value.wholeNumber({ min: 1, max: membersMax }) }),
@@ -247,6 +284,7 @@ const networkFlags: readonly Flag<ServerOptions>[] = [
 const limitFlags: readonly Flag<ServerOptions>[] = [
   {
     name: "max-bytes",
+    isLasting: true,
     value: "SIZE",
     help: "store at most this much, such as 500GB (what the disk holds)",
     sets: (value) => ({ bytesMax: value.bytes() }),
@@ -259,6 +297,7 @@ const limitFlags: readonly Flag<ServerOptions>[] = [
   },
   {
     name: "keep-versions",
+    isLasting: true,
     value: "TIME",
     help: "keep old versions of files for this long; 0: keep none (30d)",
     sets: (value) => ({ keepVersionsMs: value.milliseconds(keepVersionsMs) }),
@@ -279,6 +318,7 @@ const limitFlags: readonly Flag<ServerOptions>[] = [
 
 const notifyFlag: Flag<ServerOptions> = {
   name: "notify",
+  isLasting: true,
   value: "URL",
   help: "send a message to this webhook when something breaks",
   sets: (value) => ({ notify: { url: readWebhook(value) } }),
@@ -298,7 +338,7 @@ const groups: readonly FlagGroup[] = [
     title: "Logs and messages",
     flags: [
       notifyFlag,
-      { name: "notify-ca", value: "FILE", help: "CA certificate for connections to that webhook" },
+      { name: "notify-ca", isLasting: true, value: "FILE", help: "CA certificate for connections to that webhook" },
       { name: "verbose", short: "v", help: "log every message between servers" },
       { name: "log-format", value: "FORMAT", help: "write logs as text or json (text)" },
       {
@@ -330,6 +370,7 @@ export interface AuthorityFlags {
 export interface ServeCommand {
   /** The options that flags set by themselves. Without an `ip` the server uses a loopback address. */
   readonly options: Partial<ServerOptions>;
+  readonly lastingFlags: StartFlags;
   readonly invitation?: Invitation;
   readonly previousIp?: string;
   /** All addresses of `--prev-ip`, if there are several. */
@@ -391,6 +432,7 @@ export function readServerFlags(given: GivenFlags, variables: Variables): ServeC
   const previousIps = given.value("prev-ip")?.hosts() ?? [];
   return {
     options,
+    lastingFlags: lastingFlagsIn(given),
     ...optional("invitation", given.value("join")?.invitation()),
     ...optional("previousIp", previousIps[0]),
     ...(previousIps.length > 1 && { memberIps: previousIps }),
@@ -408,6 +450,22 @@ export function readServerFlags(given: GivenFlags, variables: Variables): ServeC
     verbose: given.has("verbose"),
     logFormat: logFormatOf(given),
     ...optional("accessLog", given.value("access-log")?.text),
+  };
+}
+
+/** The lasting flags of a command. A flag ends those that cannot go with it, as `--tls-cert` ends `--domain`. */
+function lastingFlagsIn(given: GivenFlags): StartFlags {
+  const all = flagsOf(serverFlags);
+  const lasting = all.filter(({ isLasting }) => isLasting);
+  const isExcluded = ({ name, excludes = [] }: Flag) =>
+    all.some((other) => given.has(other.name) && (excludes.includes(other.name) || other.excludes?.includes(name)));
+  return {
+    given: lasting.flatMap(({ name, value }) => {
+      // The next start may be in another working directory.
+      const texts = given.value(name)?.texts.map((text) => value === "FILE" ? resolve(text) : text);
+      return texts === undefined ? [] : { name, texts };
+    }),
+    ended: lasting.filter(isExcluded).map(({ name }) => name),
   };
 }
 

@@ -95,7 +95,7 @@ function warnIfDiskMayLack(command: ServeCommand): void {
 }
 
 /** Finds the home of a server; `undefined` if it is a new one. */
-function findHome(command: ServeCommand): Home | undefined {
+export function findHome(command: ServeCommand): Home | undefined {
   const { data, options: { port }, previousIp, previousPort } = command;
   if (data === "memory") return undefined;
   const folder = data?.directory ?? (port === undefined ? undefined : folderOf(port));

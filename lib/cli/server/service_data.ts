@@ -26,14 +26,12 @@ export function assertNoDataLeft(
   command: ServeCommand,
   { isStarting = false, root = serviceFolder }: DataCheck = {},
 ): void {
-  const { data, options: { port } } = command;
+  const { data } = command;
   const running = unlessUnreadable(() => readRunning(root));
   if (running === undefined) return;
   const hasData = unlessUnreadable(() => isServerFolder(running));
   if (hasData && isStarting && isInUse(running)) return;
-  const next = data === "memory"
-    ? undefined
-    : resolve(root, data?.directory ?? folderOf(port ?? portsWithData(root)[0]));
+  const next = dataFolderOf(command, root);
   if (next !== undefined && isServerFolder(next)) return;
   if (!hasData) {
     if (next === undefined || isNewcomer(command)) return;
@@ -53,6 +51,11 @@ export function assertNoDataLeft(
       `add --data ${quoteText(running)} to \`sudo ring service --install\`. ${move}` +
       `To start without them, remove ${runningFile}`,
   );
+}
+
+/** The folder in which the service keeps its data with these settings; `undefined` for `--memory`. */
+export function dataFolderOf({ data, options: { port } }: ServeCommand, root = serviceFolder): string | undefined {
+  return data === "memory" ? undefined : resolve(root, data?.directory ?? folderOf(port ?? portsWithData(root)[0]));
 }
 
 /** The result of `read`; `undefined` if it cannot read, as on a broken disk that is being replaced. */

@@ -3,12 +3,13 @@
  *
  * 1. Adds the flags to the settings in `/etc/ring.env`, and checks them all. Nothing is written if they are not valid.
  * 2. Writes the settings and the fixed unit, and makes the user.
- * 3. Restarts the service. If it does not become ready, the former files come back.
+ * 3. Ends the lasting flags that the settings lack, and restarts the service. If it does not become ready, the former files come back.
  * 4. Prints the problems of the ring. They do not change the exit code: a failure means that nothing was installed.
  */
 import { dirname } from "node:path";
-import { quoteText } from "../../protocol/records/name.ts";
+import { printable, quoteText } from "../../protocol/records/name.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
+import { describeFlags, findMissingFlags, flagsPathIn } from "../../server/health/lasting_flags.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { exists, readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
@@ -16,8 +17,9 @@ import type { CommandContext } from "../context.ts";
 import { flagsOf, parseFlags } from "../flags/parse_flags.ts";
 import { readVariable, variableOf } from "../flags/variables.ts";
 import { printLine } from "../output.ts";
-import { parseServerCommand, serverFlags } from "../server/server_flags.ts";
-import { assertNoDataLeft } from "../server/service_data.ts";
+import { isNewcomer, parseServerCommand, type ServeCommand, serverFlags } from "../server/server_flags.ts";
+import { isServerFolder } from "../server/server_folder.ts";
+import { assertNoDataLeft, dataFolderOf } from "../server/service_data.ts";
 import { checkFiles, textsOf, writtenFolders } from "./service_flags.ts";
 import { printServiceHealth } from "./service_health.ts";
 import { execute, isPackaged, packagedProgram, systemctl } from "./systemctl.ts";
@@ -64,19 +66,45 @@ export async function installServer(
   writeFiles(after);
   const hadLeft = exists(leftFile);
   if (hadLeft) Deno.removeSync(leftFile);
+  const data = dataFolderOf(command);
+  const hasJoined = isNewcomer(command) && (data === undefined || !isServerFolder(data));
+  using ended = data === undefined ? undefined : endFlags(data, command);
   if (systemctl("enable", "--quiet", "ring") && systemctl("restart", "ring")) {
     const print = (line: string) => context.printExactly(line);
     print(`the service runs with the settings in ${settingsFile}; sudo ring status shows its ring`);
-    return await printServiceHealth(print, { hasDomain: variables.has(variableOf("domain")), tls: command.tls });
+    if (ended !== undefined) print(`it no longer has ${ended.text}`);
+    return await printServiceHealth(print, {
+      hasJoined,
+      hasDomain: variables.has(variableOf("domain")),
+      tls: command.tls,
+    });
   }
   const reason = lastError(startedAt);
   systemctl(...before.get(unitFile) === undefined && !hasPackageUnit ? ["disable", "--now"] : ["stop"], "ring");
   writeFiles(before);
+  ended?.undo();
   if (hadLeft) writePrivateFile(leftFile, "");
   const outcome = wasActive && systemctl("start", "ring")
     ? "It runs with its former settings"
     : "Nothing was installed";
   throw new LocalError(`The server did not start: ${reason}. ${outcome}`);
+}
+
+/**
+ * Sets the server's note of its lasting flags aside, if the command lacks some. So it raises no alarm for them. The file is
+ * renamed, as a new one would belong to root.
+ */
+function endFlags(data: string, { lastingFlags }: ServeCommand) {
+  const flags = findMissingFlags(data, lastingFlags);
+  if (flags.length === 0) return undefined;
+  const path = flagsPathIn(data);
+  const aside = `${path}.ended`;
+  Deno.renameSync(path, aside);
+  return {
+    text: printable(describeFlags(flags)),
+    undo: () => Deno.renameSync(aside, path),
+    [Symbol.dispose]: () => ifFound(() => Deno.removeSync(aside)),
+  };
 }
 
 /** Installs the units of a backup, and starts its timer. */

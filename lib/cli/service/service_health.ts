@@ -4,6 +4,7 @@ import { Remote } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";
 import type { WebhookState } from "../../ring/health_answer.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { describeOthersFlags } from "../../status/problems.ts";
 import { readCredentials, type TlsFiles } from "../connection/credential_files.ts";
 import { findRing } from "../connection/find_ring.ts";
 import { describeFailure } from "../failure.ts";
@@ -20,6 +21,8 @@ const timeoutMs = 10_000;
 interface ServiceOptions {
   /** Whether the server gets its certificate from an authority (`--domain`). */
   readonly hasDomain: boolean;
+  /** Whether the command has told the server to join a ring. */
+  readonly hasJoined?: boolean;
   readonly tls?: TlsFiles | undefined;
   /** The folder in which the service runs, if that is not the usual one. */
   readonly root?: string;
@@ -45,7 +48,9 @@ export async function printServiceHealth(print: (line: string) => void, options:
       for (const { url } of sites) print(`the site is at ${url}`);
     }
     for (const line of testLines(condition?.webhook)) print(line);
-    for (const line of health === undefined ? [] : verdictLines(health)) print(line);
+    if (health === undefined) return;
+    const lacked = options.hasJoined ? describeOthersFlags(health, status.id) : [];
+    for (const line of [...lacked, ...verdictLines(health)]) print(line);
   } catch (error) {
     print(`cannot tell whether all is well: ${describeFailure(error).message}`);
   }

@@ -70,6 +70,7 @@ export function reachOf(
       : [],
     ...hostsOfFlags(flags),
     ...hostsOfServers(flags, machine),
+    ...command === "server" ? hostsOfFormerFlags(flags, machine) : [],
     hostsOfJoinedRings(machine),
   ];
   return {
@@ -112,6 +113,20 @@ function hostsOfFlags(flags: Flags): readonly Hosts[] {
     ...[...flags("ip"), ...previous, ...flags("http-ip"), ...webhooks].map(hostsForAddress),
     ...flags("advertise").map(hostsForAdvertised),
   ];
+}
+
+/** The hosts in the flags that a server may get again at a terminal (`lib/server/health/lasting_flags.ts`). */
+function hostsOfFormerFlags(flags: Flags, machine: Surroundings): readonly Hosts[] {
+  return foldersOf(flags, { machine, parents: ["ring-data"] }).flatMap((folder) => {
+    try {
+      const noted: { name: string; texts: unknown[] }[] =
+        JSON.parse(machine.readText(`${folder}/flags.json`) ?? "").flags;
+      return hostsOfFlags((name) => noted.find((flag) => flag.name === name)?.texts.map(String) ?? []);
+    } catch (error) {
+      if (error instanceof SyntaxError || error instanceof TypeError) return [];
+      throw error;
+    }
+  });
 }
 
 /** A name needs a permission of its own. A public IP address gets none: it needs `--public`. */

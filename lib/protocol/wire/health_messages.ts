@@ -1,6 +1,13 @@
 /** Decodes the parts of a STATUS about health (`lib/ring/health_answer.ts`). */
 import { nameBytesMax } from "../../ring/file_record.ts";
-import { type Condition, type Health, lostNamesMax, problemsMax, webhookStates } from "../../ring/health_answer.ts";
+import {
+  type Condition,
+  flagsMax,
+  type Health,
+  lostNamesMax,
+  problemsMax,
+  webhookStates,
+} from "../../ring/health_answer.ts";
 import { membersMax } from "../../ring/membership/member.ts";
 import { listOf, objectOf, oneOf, readCount, readDate, type Reader, readId, readTrue, textUpTo } from "../field.ts";
 
@@ -12,6 +19,7 @@ const domainsMax = 128;
 
 /** A sentence may have the names of many domains, or the answer of an authority. */
 const readSentence = textUpTo(64 * 1024);
+const readFlags = listOf(readSentence, flagsMax);
 const readNames = listOf(textUpTo(4 * nameBytesMax), 4 * lostNamesMax);
 
 /** Reads the files that a server has lost or dropped. */
@@ -40,6 +48,8 @@ export const readCondition: Reader<Condition> = objectOf(
     certificate: objectOf({ hosts: readSentence }, { until: readDate, failure: readSentence }),
     port: objectOf({ usual: readCount, used: readCount }),
     webhook: objectOf({ state: oneOf(webhookStates) }, { failure: readSentence }),
+    flags: readFlags,
+    missingFlags: listOf(objectOf({ name: readSentence, since: readDate }), flagsMax),
     room: objectOf({ freeBytes: readCount, bytesInAll: readCount }),
   },
 );
@@ -63,6 +73,7 @@ export const readHealth: Reader<Health> = objectOf(
     servers: listOf(
       objectOf({ id: readId, name: readSentence, has: oneOf(["everything", "part", "unknown"]), text: readSentence }, {
         freeBytes: readCount,
+        flags: readFlags,
         domains: listOf(objectOf({ url: readSentence, folder: readSentence }), domainsMax),
       }),
       membersMax,

@@ -5,7 +5,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { ResourceError } from "../../files/backend.ts";
-import { OwnFiles } from "../../files/own_files.ts";
+import { isDismissedAt, OwnFiles } from "../../files/own_files.ts";
 import { logger } from "../../runtime/log.ts";
 import { currentList, decodeMirrorList, type MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
@@ -128,10 +128,7 @@ export class HealthWatch {
       members: servers.map((one) => one.member),
       now,
     });
-    const isDismissed = (id: string) => {
-      const record = this.#backend.look(ownNames.dismissed + id);
-      return record !== undefined && !record.deleted;
-    };
+    const isDismissed = (id: string) => isDismissedAt(this.#backend, id);
     const earlier = this.#last && at - this.#last.at < earlierMsMax ? this.#last.health : undefined;
     const health = healthOf({ servers, mirrors, backups, areDifferent, isDismissed, earlier, now });
     this.#last = { health, at, version };

@@ -1,4 +1,6 @@
 /** The condition of this server: collects the facts that only it knows, and notes since when each has been so. */
+import { isDismissedAt } from "../../files/own_files.ts";
+import type { Backend } from "../../files/server_backend.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import {
   type Condition,
@@ -8,6 +10,7 @@ import {
   type WebhookState,
 } from "../../ring/health_answer.ts";
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
+import { idOfMissingFlag } from "../../status/health.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Scrub } from "../bodies/scrub.ts";
 import type { Driver } from "../driver.ts";
@@ -15,6 +18,7 @@ import type { Job } from "../jobs.ts";
 import type { SiteCertificate } from "../sites/site_certificate.ts";
 import type { WebFront } from "../web_front.ts";
 import type { HealthNotes } from "./health_notes.ts";
+import type { LastingFlags } from "./lasting_flags.ts";
 
 /**
  * A certificate should be renewed this long before its end, in milliseconds. If it is valid for a short time only, it
@@ -31,6 +35,8 @@ export interface OwnConditionOptions {
   readonly store: Store;
   readonly driver: Driver;
   readonly notes: HealthNotes;
+  readonly flags: LastingFlags;
+  readonly backend: Pick<Backend, "look">;
   readonly minCopies: number | undefined;
   readonly pauseMs?: number | undefined;
   readonly scrub: Pick<Scrub, "isRepairing">;
@@ -100,12 +106,17 @@ export class OwnCondition implements Job {
     const { bytesLeft, bytesInAll } = this.#options.store;
     // Some file systems report a size that no message can have.
     const room = { freeBytes: Math.max(0, Math.round(bytesLeft ?? Infinity)), bytesInAll: Math.round(bytesInAll) };
-    return { ...this.#readStates(), ...(Object.values(room).every(Number.isSafeInteger) && { room }) };
+    return {
+      ...this.#readStates(),
+      ...this.#options.flags.condition,
+      ...(Object.values(room).every(Number.isSafeInteger) && { room }),
+    };
   }
 
   /** The condition without the room: a server at rest does not measure its disk. */
   #readStates(): Condition {
-    const { driver, store, minCopies = 1 } = this.#options;
+    const { driver, store, flags, backend, minCopies = 1 } = this.#options;
+    flags.endDismissed((flag) => isDismissedAt(backend, idOfMissingFlag(store.id, flag)));
     const { isCurrent, node } = driver;
     const { since: dates, rebuiltAt } = this.#notes;
     const [lost, certificate, port] = [this.#readLost(), this.#readCertificate(), this.#readPort()];
