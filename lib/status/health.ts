@@ -30,6 +30,9 @@ import { formatDuration } from "./units.ts";
 /** The versions that an older release has dropped early may be deleted files. They are a problem for so many milliseconds. */
 const droppedMs = 86_400_000;
 
+/** A mirror that has been away for so many milliseconds is a problem. */
+const awayMsMax = 14 * 86_400_000;
+
 /** Files should leave this part of their room free. Of a disk that other programs fill, so many bytes are enough. */
 const freeShare = 1 / 20;
 const freeBytesEnough = 5_000_000_000;
@@ -51,6 +54,8 @@ export interface SeenServer {
 export interface HealthFacts extends Pick<MirrorList, "mirrors" | "backups"> {
   /** The server that has asked is the first. */
   readonly servers: readonly SeenServer[];
+  /** The marks of the ring's secret: a mirror with another one cannot connect. Empty or absent if any can. */
+  readonly secretMarks?: readonly string[];
   /** Whether the servers have different files, although none is storing any. */
   readonly areDifferent?: boolean;
   /** Whether the owner has dismissed the problem with this ID. */
@@ -68,7 +73,7 @@ interface Found extends words.Words {
   readonly kind: ProblemKind;
   /** A server, or a text that tells problems of one kind apart. */
   readonly about: SeenServer | string;
-  /** Tells the problems of one kind at one server apart. */
+  /** Tells the problems of one kind about one thing apart. */
   readonly part?: string;
   /** Its beginning, if a server has kept that; otherwise the earliest time that is known. */
   readonly since?: number | undefined;
@@ -80,7 +85,8 @@ interface Found extends words.Words {
 
 /** Works out the health of a ring. */
 export function healthOf(facts: HealthFacts): Health {
-  const { servers, mirrors, backups, now, isDismissed } = facts;
+  const { servers, now, isDismissed } = facts;
+  const { mirrors, backups } = withoutDismissed(facts, facts);
   const answered = servers.filter(hasAnswered);
   const found = [
     ...servers.filter((server) => !hasAnswered(server)).map((server) => findGone(server, servers)),
@@ -88,7 +94,7 @@ export function healthOf(facts: HealthFacts): Health {
     ...findDifference(facts),
     ...findUnwatched(servers),
     ...backups.flatMap((backup) => findBackup(backup, now)),
-    ...mirrors.filter(({ state }) => state === "stuck").map(findStuck),
+    ...mirrors.flatMap((mirror) => findMirror(mirror, facts)),
   ].sort((a, b) => problemKinds.indexOf(a.kind) - problemKinds.indexOf(b.kind)).map((one) => problemOf(one, facts));
   // Several servers may have one problem, as with a certificate that they share.
   const distinct = found.filter(({ key }, index) => found.findIndex((other) => other.key === key) === index);
@@ -99,6 +105,20 @@ export function healthOf(facts: HealthFacts): Health {
     dismissed: distinct.length - problems.length,
     servers: servers.map((server) => holdingOf(server, servers)),
     ...(copies !== undefined && { copies }),
+  };
+}
+
+/** A list without the absent mirrors and the late backups that the owner has dismissed. Each returns when it works again. */
+export function withoutDismissed<List extends Pick<MirrorList, "mirrors" | "backups">>(
+  list: List,
+  { isDismissed = () => false, now }: Pick<HealthFacts, "isDismissed" | "now">,
+): List {
+  const isEnded = (backup: ListedBackup) =>
+    troubleOf(backup, now) === "late" && findBackup(backup, now).map(idOf).some(isDismissed);
+  return {
+    ...list,
+    mirrors: list.mirrors.filter((mirror) => mirror.state !== "away" || !isDismissed(idOf(absenceOf(mirror)))),
+    backups: list.backups.filter((backup) => !isEnded(backup)),
   };
 }
 
@@ -339,6 +359,22 @@ function findBackup(backup: ListedBackup, now: number): Found[] {
     mark: `${trouble} ${doneAt}`,
     ...words.backup(backup, { trouble, now }),
   }];
+}
+
+function findMirror(mirror: ListedMirror, { secretMarks = [], now }: HealthFacts): Found[] {
+  const { state, path, seenAt, folderGoneAt, secretMark } = mirror;
+  const absence = { ...absenceOf(mirror), since: folderGoneAt ?? seenAt, names: [path] };
+  if (folderGoneAt !== undefined) return [{ ...absence, ...words.mirrorWithoutFolder(mirror) }];
+  if (state !== "away") return state === "stuck" ? [findStuck(mirror)] : [];
+  if (secretMark !== undefined && secretMarks.length > 0 && !secretMarks.includes(secretMark)) {
+    return [{ ...absence, ...words.mirrorWithoutSecret(mirror) }];
+  }
+  return now - seenAt > awayMsMax ? [{ ...absence, ...words.silentMirror(mirror, now) }] : [];
+}
+
+/** Identifies the problem of a mirror that transfers nothing, whatever the reason is. */
+function absenceOf({ machine, path, key, seenAt, folderGoneAt }: ListedMirror): Identity {
+  return { kind: "mirror", about: hashOf([machine, path, key]), part: "absent", mark: folderGoneAt ?? seenAt };
 }
 
 function findStuck(mirror: ListedMirror): Found {

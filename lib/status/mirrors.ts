@@ -10,7 +10,8 @@ export function nameMirror({ machine, key }: Pick<ListedMirror, "machine" | "key
 }
 
 /** For example `up to date`, or `last seen today at 07:43`. */
-export function describeMirror({ state, waiting, stuckCount, seenAt }: ListedMirror): string {
+export function describeMirror({ state, waiting, stuckCount, seenAt, folderGoneAt }: ListedMirror): string {
+  if (folderGoneAt !== undefined) return `its folder is gone, noticed ${formatPast(folderGoneAt)}`;
   const counts = [
     ...(waiting === 0 ? [] : [`${formatCount(waiting, "file")} to transfer`]),
     ...(stuckCount === 0 ? [] : [`${stuckCount.toLocaleString("en")} stuck`]),

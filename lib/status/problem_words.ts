@@ -272,3 +272,33 @@ export function stuckMirror(mirror: ListedMirror): Words {
     steps: ["The lines `stuck` of `ring status` have the names and the reasons"],
   };
 }
+
+const unmirrored = "Files that are saved there stay on that machine.";
+
+export function mirrorWithoutFolder(mirror: ListedMirror): Words {
+  return {
+    title: `The folder of the mirror on ${nameMirror(mirror)} is gone`,
+    risk: "If it was moved or replaced, files that are saved there stay on that machine.",
+    steps: ["Mount its disk, or move the folder back. Or start the mirror at its new place, and dismiss this"],
+  };
+}
+
+export function mirrorWithoutSecret(mirror: ListedMirror): Words {
+  const step = mirror.key === undefined
+    ? "Get an invitation with `ring invite`"
+    : "Add its key again with `ring key add`";
+  return {
+    title: `The mirror on ${nameMirror(mirror)} has not connected since the secret was changed`,
+    risk: unmirrored,
+    steps: [`${step}, and type \`ring join\` with it on that machine`],
+  };
+}
+
+export function silentMirror(mirror: ListedMirror, now: number): Words {
+  const days = formatCount(Math.floor((now - mirror.seenAt) / 86_400_000), "day");
+  return {
+    title: `The mirror on ${nameMirror(mirror)} has not connected for ${days}`,
+    risk: unmirrored,
+    steps: ["If that machine is in use, look at its mirror: `systemctl --user status 'ring-mirror*'`"],
+  };
+}

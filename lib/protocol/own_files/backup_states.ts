@@ -9,12 +9,12 @@ export const backupsMax = 50;
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** A backup is late after this many milliseconds, or after `lateIntervals` of its own interval if that is longer. */
+/** A backup is late after this many milliseconds, or after `lateIntervals` of its period if that is longer. */
 const lateMsMin = 2.5 * dayMs;
 const lateIntervals = 1.5;
 
-/** How long the list keeps a backup after its last try, in milliseconds. */
-const keptMs = 100 * dayMs;
+/** The usual interval of a backup is the median of so many. */
+export const intervalsMax = 5;
 
 /** The reasons why a backup needs attention. */
 export const backupTroubles = ["failed", "late"] as const;
@@ -29,17 +29,28 @@ export interface ListedBackup extends BackupReport {
   readonly doneAt?: number;
   /** The time between the last two complete backups, in milliseconds. */
   readonly intervalMs?: number;
+  /** The last few of these times, the newest first. */
+  readonly intervalsMs?: readonly number[];
   /** The trouble that a server of an older release has sent to the webhook since the last complete backup. */
   readonly told?: BackupTrouble;
 }
 
 /** Why a backup needs attention at the time `now`; `undefined` if all is well. */
-export function troubleOf(
-  { triedAt, doneAt = triedAt, intervalMs = 0, failure }: ListedBackup,
-  now: number,
-): BackupTrouble | undefined {
-  if (now - doneAt > Math.max(lateMsMin, lateIntervals * intervalMs)) return "late";
+export function troubleOf(backup: ListedBackup, now: number): BackupTrouble | undefined {
+  const { triedAt, doneAt = triedAt, failure } = backup;
+  if (now - doneAt > Math.max(lateMsMin, lateIntervals * (periodOf(backup) ?? 0))) return "late";
   return failure === undefined ? undefined : "failed";
+}
+
+/** The period of a backup's timer, or else its usual interval, which one long gap does not change. */
+function periodOf(backup: ListedBackup): number | undefined {
+  const intervals = intervalsOf(backup).toSorted((a, b) => a - b);
+  return backup.periodMs ?? intervals[Math.floor((intervals.length - 1) / 2)];
+}
+
+/** An older release keeps only the last interval. */
+function intervalsOf({ intervalMs, intervalsMs }: ListedBackup): readonly number[] {
+  return intervalsMs ?? (intervalMs === undefined ? [] : [intervalMs]);
 }
 
 /** Whether two entries are about the same folder. */
@@ -54,19 +65,21 @@ export function withReport(
 ): readonly ListedBackup[] {
   const before = backups.find((backup) => isSameBackup(backup, report));
   const { triedAt: doneAt } = report;
-  const interval = before?.doneAt === undefined ? {} : { intervalMs: Math.max(0, doneAt - before.doneAt) };
+  const intervalMs = Math.max(0, doneAt - (before?.doneAt ?? doneAt));
+  const interval = before?.doneAt !== undefined &&
+    { intervalMs, intervalsMs: [intervalMs, ...intervalsOf(before)].slice(0, intervalsMax) };
   const after = report.failure === undefined ? { ...report, doneAt, ...interval } : { ...before, ...report };
   return [after, ...backups.filter((backup) => backup !== before)];
 }
 
 /**
- * The backups that the list keeps at the time `now`. A folder that was not used twice is no habit: it is dropped when
- * it is late, if its machine goes on with another one.
+ * The backups that the list keeps at the time `now`. A folder without a timer that was not used twice is no habit: it is
+ * dropped when it is late, if its machine goes on with another one.
  */
 export function currentBackups(backups: readonly ListedBackup[], now: number): readonly ListedBackup[] {
   const active = backups.filter((backup) => troubleOf(backup, now) === undefined);
   const isReplaced = (backup: ListedBackup) =>
-    backup.intervalMs === undefined && troubleOf(backup, now) === "late" &&
+    periodOf(backup) === undefined && troubleOf(backup, now) === "late" &&
     active.some(({ machine }) => machine === backup.machine);
-  return backups.filter((backup) => now - backup.triedAt <= keptMs && !isReplaced(backup)).slice(0, backupsMax);
+  return backups.filter((backup) => !isReplaced(backup)).slice(0, backupsMax);
 }

@@ -6,14 +6,15 @@
  * 2. Its server writes the report into the list (`lib/server/news/mirror_keeper.ts`), and notes when the connection ends.
  * 3. `ring status` and the page show the list, and `--notify` sends its news.
  *
- * Backups report in the same way, once at their end (`backup_states.ts`).
+ * Backups report in the same way, once at their end (`backup_states.ts`). Both stay listed until the owner dismisses them
+ * (`withoutDismissed` in `lib/status/health.ts`).
  */
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { MirrorEvent, MirrorReport } from "../../ring/request.ts";
 import { listOf, objectOf, oneOf, readCount, readDate, readId, readLabel, readTrue, textUpTo } from "../field.ts";
 import { isLongerThan } from "../records/name.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
-import { backupsMax, backupTroubles, currentBackups, type ListedBackup } from "./backup_states.ts";
+import { backupsMax, backupTroubles, currentBackups, intervalsMax, type ListedBackup } from "./backup_states.ts";
 
 /** The most mirrors in the list. Those with a key are dropped first, and then those that were seen longest ago. */
 export const mirrorsMax = 100;
@@ -29,8 +30,11 @@ const textBytesMax = 400;
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** How long the list keeps a mirror that is away, and an event, in milliseconds. */
-const keptMs = { mirror: 30 * dayMs, event: 7 * dayMs };
+/** How long the list keeps an event, in milliseconds. */
+const eventKeptMs = 7 * dayMs;
+
+/** How long older releases keep a mirror that is away, and a backup after its last try, in milliseconds. */
+const olderKeptMs = { mirror: 30 * dayMs, backup: 100 * dayMs };
 
 /** The origin of a report. */
 interface Source {
@@ -41,7 +45,7 @@ interface Source {
 }
 
 /** A mirror with its last report. */
-export interface ListedMirror extends Source, Pick<MirrorReport, "waiting" | "stuck" | "stuckCount"> {
+export interface ListedMirror extends Source, Pick<MirrorReport, "waiting" | "stuck" | "stuckCount" | "folderGoneAt"> {
   /** The folder of the ring: empty for all files, or with a slash at its end. */
   readonly folder: string;
   readonly state: MirrorReport["state"] | "away";
@@ -49,6 +53,8 @@ export interface ListedMirror extends Source, Pick<MirrorReport, "waiting" | "st
   readonly server?: MemberId;
   /** When a server has last noted that it runs, in milliseconds since 1970. */
   readonly seenAt: number;
+  /** Stands for the secret that the ring had then (`MirrorKeeper.secretMarks`). */
+  readonly secretMark?: string;
 }
 
 /** An event of a mirror. */
@@ -64,6 +70,8 @@ export interface MirrorList {
   readonly mirrors: readonly ListedMirror[];
   readonly events: readonly ListedEvent[];
   readonly backups: readonly ListedBackup[];
+  /** Absent if an older release has written the list. It may have entries that this release had stopped showing. */
+  readonly isLasting?: true;
 }
 
 export const emptyMirrorList: MirrorList = { mirrors: [], events: [], backups: [] };
@@ -88,20 +96,31 @@ export const readMirrorReport = objectOf(
     ...reported,
     events: readReportedEvents,
   },
-  { machine: readText, laterEvents: readReportedEvents },
+  { machine: readText, laterEvents: readReportedEvents, folderGoneAt: readDate },
 );
 
 /** Decodes the report of a backup in a WATCH. */
-export const readBackupReport = objectOf({ path: readText }, { machine: readText, failure: readText });
+export const readBackupReport = objectOf({ path: readText }, {
+  machine: readText,
+  failure: readText,
+  periodMs: readCount,
+});
 
 const readBackup = objectOf(
   { ...source, triedAt: readDate },
-  { failure: readText, doneAt: readDate, intervalMs: readCount, told: oneOf(backupTroubles) },
+  {
+    failure: readText,
+    doneAt: readDate,
+    intervalMs: readCount,
+    intervalsMs: listOf(readCount, intervalsMax),
+    periodMs: readCount,
+    told: oneOf(backupTroubles),
+  },
 );
 
 const readMirror = objectOf(
   { ...source, folder: readText, state: oneOf([...states, "away"]), ...reported, seenAt: readDate },
-  { key: readText, server: readId },
+  { key: readText, server: readId, folderGoneAt: readDate, secretMark: readText },
 );
 
 const readEvent = objectOf(
@@ -111,7 +130,7 @@ const readEvent = objectOf(
 
 const readList = objectOf(
   { version: oneOf([1]), mirrors: listOf(readMirror, mirrorsMax), events: listOf(readEvent, mirrorEventsMax) },
-  { backups: listOf(readBackup, backupsMax), laterEvents: listOf(readEvent, mirrorEventsMax) },
+  { backups: listOf(readBackup, backupsMax), laterEvents: listOf(readEvent, mirrorEventsMax), isLasting: readTrue },
 );
 
 /** Shortens a text so that a report can have it. Keeps its start, which has the folders of a name, and its end. */
@@ -127,8 +146,16 @@ export function fitText(text: string): string {
 /** Decodes the file. A missing or damaged one, or one of a later release, is empty. */
 export function decodeMirrorList(text: string | undefined): MirrorList {
   try {
-    const { mirrors, events, backups = [], laterEvents = [] } = readList(JSON.parse(text ?? ""), "the list of mirrors");
-    return { mirrors, events: [...laterEvents, ...events].sort((a, b) => b.at - a.at), backups };
+    const { mirrors, events, backups = [], laterEvents = [], isLasting } = readList(
+      JSON.parse(text ?? ""),
+      "the list of mirrors",
+    );
+    return {
+      mirrors,
+      events: [...laterEvents, ...events].sort((a, b) => b.at - a.at),
+      backups,
+      ...(isLasting && { isLasting }),
+    };
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof ProtocolError)) throw error;
     return emptyMirrorList;
@@ -167,14 +194,15 @@ export function currentList(
     Number(isAway(a)) - Number(isAway(b)) || b.seenAt - a.seenAt
   ).filter((mirror) => {
     const source = JSON.stringify([mirror.machine, mirror.path, mirror.key]);
-    const isOver = seen.has(source) || now - mirror.seenAt > keptMs.mirror;
+    const isOver = seen.has(source) || (!list.isLasting && now - mirror.seenAt > olderKeptMs.mirror);
     seen.add(source);
     return !(isAway(mirror) && isOver);
   });
-  const events = list.events.filter(({ at }) => now - at <= keptMs.event);
+  const events = list.events.filter(({ at }) => now - at <= eventKeptMs);
+  const backups = list.backups.filter(({ triedAt }) => list.isLasting || now - triedAt <= olderKeptMs.backup);
   return {
     mirrors: mirrors.slice(0, mirrorsMax),
     events: events.slice(0, mirrorEventsMax),
-    backups: currentBackups(list.backups, now),
+    backups: currentBackups(backups, now),
   };
 }

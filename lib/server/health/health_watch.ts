@@ -130,7 +130,8 @@ export class HealthWatch {
     });
     const isDismissed = (id: string) => isDismissedAt(this.#backend, id);
     const earlier = this.#last && at - this.#last.at < earlierMsMax ? this.#last.health : undefined;
-    const health = healthOf({ servers, mirrors, backups, areDifferent, isDismissed, earlier, now });
+    const { secretMarks } = this.#backend.mirrors;
+    const health = healthOf({ servers, mirrors, backups, secretMarks, areDifferent, isDismissed, earlier, now });
     this.#last = { health, at, version };
     return health;
   }

@@ -4,6 +4,7 @@
  * It compares them with the list each second, and writes only if they differ. So the list becomes right again after a
  * restart, and after servers were apart.
  */
+import { isDismissedAt } from "../../files/own_files.ts";
 import { logger } from "../../runtime/log.ts";
 import { optional } from "../../protocol/field.ts";
 import { withReport } from "../../protocol/own_files/backup_states.ts";
@@ -19,9 +20,11 @@ import {
 } from "../../protocol/own_files/mirror_list.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import type { BackupReport, MirrorReport } from "../../ring/request.ts";
+import { withoutDismissed } from "../../status/health.ts";
 import { MirrorFile } from "../../web/status/mirror_file.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { Job, Jobs } from "../jobs.ts";
+import type { RingSecrets } from "../ring_secrets.ts";
 
 /** The most writes in a second: mirrors cannot keep the ring busy. */
 const writesMax = 3;
@@ -50,6 +53,7 @@ export class MirrorKeeper implements Job {
   readonly #jobs: Jobs;
   readonly #self: MemberId;
   readonly #file: MirrorFile;
+  readonly #secrets: RingSecrets | undefined;
   readonly #connected = new Map<object, ListedMirror>();
   /** The mirrors that have left, and the events, until they are stored. The newest are the first. */
   #left: readonly ListedMirror[] = [];
@@ -59,11 +63,29 @@ export class MirrorKeeper implements Job {
   /** The count of changes of the ring's own files when the list had no mirror of this server. */
   #cleanAt: number | undefined;
 
-  constructor(backend: ServerBackend, { self, jobs }: { readonly self: MemberId; readonly jobs: Jobs }) {
+  constructor(
+    backend: ServerBackend,
+    { self, jobs, secrets }: {
+      readonly self: MemberId;
+      readonly jobs: Jobs;
+      readonly secrets: RingSecrets | undefined;
+    },
+  ) {
+    this.#secrets = secrets;
     this.#backend = backend;
     this.#self = self;
     this.#jobs = jobs;
     this.#file = new MirrorFile(backend);
+  }
+
+  /** Marks of the secrets that this server admits. They are so short that nobody can check a guess of a secret. */
+  get secretMarks(): readonly string[] {
+    return this.#secrets?.admitted.all.map((secret) => secret.prove("ring mirror", []).slice(0, 4)) ?? [];
+  }
+
+  /** The field for a mirror that has the present secret. It is empty in a ring without one. */
+  get #secretMark(): { readonly secretMark: string } {
+    return { secretMark: this.secretMarks[0] ?? "" };
   }
 
   /** Whether a connection is that of a mirror. */
@@ -77,7 +99,7 @@ export class MirrorKeeper implements Job {
   ): void {
     const now = Date.now();
     const source = { machine: report.machine ?? client, path: report.path, ...optional("key", key) };
-    const mirror = { ...report, ...source, folder: fitText(folder), seenAt: now };
+    const mirror = { ...report, ...source, ...this.#secretMark, folder: fitText(folder), seenAt: now };
     this.#connected.set(session, { ...mirror, server: this.#self });
     const fresh = [...events, ...laterEvents].map((event) => ({ ...event, ...source, at: now })).reverse();
     this.#events = withEvents(this.#events, fresh).slice(0, mirrorEventsMax);
@@ -94,8 +116,14 @@ export class MirrorKeeper implements Job {
     }
   }
 
+  /** The list to store. Takes over the entries that an older release still shows. */
   #current(list: MirrorList): MirrorList {
-    return currentList(list, { members: this.#backend.status().members, now: Date.now() });
+    const now = Date.now();
+    const current = currentList(list, { members: this.#backend.status().members, now });
+    // A dismissed backup stays in the file: if it runs again, its intervals count.
+    const { mirrors } = withoutDismissed(current, { now, isDismissed: (id) => isDismissedAt(this.#backend, id) });
+    const mark = this.#secretMark;
+    return { ...current, mirrors: mirrors.map((mirror) => ({ ...mark, ...mirror })), isLasting: true };
   }
 
   /** Handles the end of a connection. */
@@ -120,10 +148,12 @@ export class MirrorKeeper implements Job {
     }
     const isOwn = ({ server }: ListedMirror) => server === this.#self;
     const { ownFiles } = this.#backend.activity;
-    const listed = (await this.#file.read()).mirrors.filter(isOwn);
-    this.#cleanAt = listed.length === 0 ? ownFiles : undefined;
+    const stored = await this.#file.read();
+    const listed = stored.mirrors.filter(isOwn);
+    const isOlder = !stored.isLasting && stored.mirrors.length + stored.backups.length > 0;
+    this.#cleanAt = listed.length === 0 && !isOlder ? ownFiles : undefined;
     const [connected, left, events] = [[...this.#connected.values()], this.#left, this.#events];
-    if (left.length + events.length === 0 && summaryOf(listed) === summaryOf(connected)) return;
+    if (!isOlder && left.length + events.length === 0 && summaryOf(listed) === summaryOf(connected)) return;
     this.#writtenAt = [performance.now(), ...this.#writtenAt].slice(0, writesMax);
     await this.#file.change((list) => {
       const others = list.mirrors.map((mirror) => isOwn(mirror) ? asAway(mirror) : mirror);

@@ -1,8 +1,8 @@
 /** Reads and changes the list of mirrors (`lib/protocol/own_files/mirror_list.ts`) at a server. */
 import { ResourceError } from "../../files/backend.ts";
-import { OwnFiles } from "../../files/own_files.ts";
+import { isDismissedAt, OwnFiles } from "../../files/own_files.ts";
 import type { Backend } from "../../files/server_backend.ts";
-import { healthOf } from "../../status/health.ts";
+import { healthOf, withoutDismissed } from "../../status/health.ts";
 import { stateOfProblem } from "../../status/problems.ts";
 import {
   currentList,
@@ -53,9 +53,8 @@ export class MirrorFile {
  */
 export async function listMirrors(backend: Backend, isClosed: (name: string) => boolean): Promise<Reply> {
   try {
-    const list = await new MirrorFile(backend).read();
     const now = Date.now();
-    const { mirrors, events, backups } = currentList(list, { members: backend.status().members, now });
+    const { mirrors, events, backups } = await readShownList(backend);
     return jsonReply({
       mirrors: mirrors.filter(({ folder }) => !isClosed(folder)).map((mirror) => ({
         ...mirror,
@@ -74,9 +73,15 @@ export async function listMirrors(backend: Backend, isClosed: (name: string) => 
 /** The mirrors and backups as they are now; `undefined` if the list cannot be read. */
 export async function readCurrentList(backend: Backend): Promise<MirrorList | undefined> {
   try {
-    return currentList(await new MirrorFile(backend).read(), { members: backend.status().members, now: Date.now() });
+    return await readShownList(backend);
   } catch (error) {
     if (error instanceof ResourceError) return undefined;
     throw error;
   }
+}
+
+async function readShownList(backend: Backend): Promise<MirrorList> {
+  const now = Date.now();
+  const list = currentList(await new MirrorFile(backend).read(), { members: backend.status().members, now });
+  return withoutDismissed(list, { now, isDismissed: (id) => isDismissedAt(backend, id) });
 }
