@@ -158,8 +158,8 @@ export async function mirrorFolder(
       noteClosed(folder, MirroredFolder.statePath(folder));
       break;
     }
-    const { place, ring: { servers }, selection: { ignored } } = opened;
-    await regainState(opened, { place, servers, ignored, folderId, signal: end });
+    const { place, tree: { root }, ring: { servers }, selection: { ignored } } = opened;
+    await regainState(opened, { place, root, servers, ignored, folderId, signal: end });
     if (end.aborted) break;
     makeOwnFolder(folder);
     opened = await openMirror(
@@ -414,7 +414,7 @@ async function openAtStart(
       return await openMirror(context, flags, opening);
     } catch (error) {
       if (!(error instanceof LostStateError)) throw error;
-      await regainState({ ...opening, report: context, path }, { ...error.belonging, signal });
+      await regainState({ ...opening, remote: context, report: context, path }, { ...error.belonging, signal });
       signal.throwIfAborted();
       makeOwnFolder(path);
     }

@@ -1,7 +1,8 @@
 /**
  * Lets a mirror go on whose state was replaced or deleted while it ran:
  *
- * 1. If the folder itself is gone, perhaps with its disk, the mirror waits until it is back with its state.
+ * 1. If the folder itself is gone, perhaps with its disk, the mirror tells the ring, and waits until it is back with
+ *    its state.
  * 2. Otherwise a backup was restored, or `.ring` was deleted. The mirror begins a new state, for the same place and ring.
  *    Without the old one, all files are doubted (`evidence.ts`).
  */
@@ -15,11 +16,18 @@ import type { MirrorParts } from "./bookkeeping.ts";
 import { makeOwnFolder } from "./folder_writer.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import { type MirroredPlace, notePlace, placeIn } from "./mirrored_place.ts";
+import { reportFolderGone } from "./reporter.ts";
 import { dropForeignLog, Seal } from "./seal.ts";
 import { firstMerge, MirrorState } from "./state.ts";
 
 /** How often to look whether the folder is back, in milliseconds. */
 const returnMs = 1000;
+
+/**
+ * The pauses before a report that the folder is gone, in milliseconds: the first one, one after a failure, and a repeated
+ * one. A server of an older release removes that fact from the list.
+ */
+const reportMs = { first: 2000, retry: 30_000, again: 3_600_000 };
 
 /** A restore is complete after `restMs` without a change, or after `restingMsMax`. In milliseconds. */
 const restMs = 2000;
@@ -29,6 +37,7 @@ const restingMsMax = 120_000;
 export interface Belonging {
   readonly place: MirroredPlace;
   /** The facts of the state with these names: see `state.ts`. */
+  readonly root: string;
   readonly servers: string;
   readonly ignored: string;
   /** The result of {@linkcode identifyFolder}. */
@@ -48,7 +57,7 @@ export function guardState(
   { state, place }: { readonly state: MirrorState; readonly place: MirroredPlace },
 ): () => void {
   const [servers, ignored] = [state.fact("servers"), state.fact("ignored")];
-  const belonging = { place, servers, ignored, folderId: identifyFolder(folder) };
+  const belonging = { place, root: state.fact("root"), servers, ignored, folderId: identifyFolder(folder) };
   const seal = new Seal(folder, MirroredFolder.statePath(folder));
   return () => {
     if (!seal.isIntact) throw new LostStateError(belonging);
@@ -71,7 +80,7 @@ export function identifyFolder(path: string): string | undefined {
  * @throws {LocalError} if a folder comes back with a damaged state that does not name the same place.
  */
 export async function regainState(
-  parts: Pick<MirrorParts, "report" | "path" | "clock" | "watchFs">,
+  parts: Pick<MirrorParts, "remote" | "report" | "path" | "clock" | "watchFs">,
   { signal, ...belonging }: Belonging & { readonly signal: AbortSignal },
 ): Promise<void> {
   const { report, path, clock } = parts;
@@ -85,7 +94,13 @@ export async function regainState(
     return beginState(path, belonging);
   }
   report.note(`${path} is gone, perhaps with its disk: nothing changes until it is back`);
+  const gone = { root: belonging.root, prefix: belonging.place.prefix, since: clock.date(), signal };
+  let reportAt = clock.now() + reportMs.first;
   while (!signal.aborted && !exists(MirroredFolder.statePath(path))) {
+    if (clock.now() >= reportAt) {
+      const isReported = await reportFolderGone(parts, gone);
+      reportAt = clock.now() + (isReported ? reportMs.again : reportMs.retry);
+    }
     await clock.sleep(returnMs, signal);
   }
   // It may be a copy that is still being made.

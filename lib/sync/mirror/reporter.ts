@@ -4,6 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import type { RingClient } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { fitText, mirrorEventsMax, splitEvents, stuckNamedMax } from "../../protocol/own_files/mirror_list.ts";
 import type { MirrorEvent, MirrorReport } from "../../ring/request.ts";
@@ -103,6 +104,35 @@ export class Reporter {
       stuckCount: this.#stuck.size,
       events: this.#events,
     };
+  }
+}
+
+/** Reports since when the folder `root` is gone. Returns whether a server has answered before `signal` aborted. */
+export async function reportFolderGone(
+  { remote }: Pick<MirrorParts, "remote">,
+  { root, prefix, since, signal }: { root: string; prefix: string; since: number; signal: AbortSignal },
+): Promise<boolean> {
+  const mirror: MirrorReport = {
+    ...optional("machine", hostName()),
+    path: fitText(root),
+    state: "stuck",
+    folderGoneAt: Math.round(since),
+    waiting: 0,
+    stuck: [{ name: "", reason: "The folder is gone, perhaps with its disk" }],
+    stuckCount: 1,
+    events: [],
+  };
+  const aborted = Promise.withResolvers<boolean>();
+  const onAbort = () => aborted.resolve(false);
+  signal.addEventListener("abort", onAbort);
+  try {
+    const sent = remote.ask((client) => client.watch(prefix, "", { mirror }));
+    return await Promise.race([sent.then(() => true), aborted.promise]);
+  } catch (error) {
+    if (error instanceof RingError) return false;
+    throw error;
+  } finally {
+    signal.removeEventListener("abort", onAbort);
   }
 }
 
