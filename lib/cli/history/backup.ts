@@ -39,6 +39,13 @@ permissions and dates. If the command is interrupted, run it again: it goes on.
       value: "NUMBER",
       help: "keep the last backup of each of this many months, also with --keep",
     },
+    { name: "nightly", help: "tell the ring that a timer runs this backup every night" },
+    {
+      name: "report-failure",
+      value: "REASON",
+      help: "make no backup, and tell the ring why: for example, a failed mount",
+      excludes: ["dry-run"],
+    },
     dryRunFlag,
     yesFlag,
   ],
@@ -55,6 +62,8 @@ function readBackup(given: GivenFlags) {
     folder: given.argument.path,
     keep: count("keep"),
     keepMonthly: count("keep-monthly"),
+    isNightly: given.has("nightly"),
+    obstacle: given.value("report-failure")?.text,
     yes: given.has("yes"),
     dryRun: given.has("dry-run"),
   };
@@ -63,7 +72,7 @@ function readBackup(given: GivenFlags) {
 /** Makes a backup, and prints its last line. */
 async function backUp(
   context: CommandContext,
-  { folder, keep, keepMonthly, yes, dryRun }: BackupOptions,
+  { folder, keep, keepMonthly, yes, dryRun, isNightly, obstacle }: BackupOptions,
 ): Promise<Outcome> {
   const { secret } = await context.connectOptions();
   if (secret?.user !== undefined) {
@@ -71,6 +80,10 @@ async function backUp(
       "A backup needs the ring's secret, as a key does not see everything. To download what it " +
         "sees: ring get FOLDER/ -o PATH",
     );
+  }
+  if (obstacle !== undefined) {
+    await reportBackup(context, { folder, failure: obstacle, isNightly });
+    throw new LocalError(`No backup was made: ${obstacle}`);
   }
   if (dryRun) {
     const { next, wanted, deleted } = await planBackup(context, {
@@ -88,7 +101,7 @@ async function backUp(
   // A user at a terminal sees a failure there, and its cause may be a typing error.
   const report = async (failure?: string) => {
     if (failure === undefined || !Deno.stderr.isTerminal()) {
-      await reportBackup(context, { folder, failure });
+      await reportBackup(context, { folder, failure, isNightly });
     }
   };
   const backup = await makeBackup(context, { folder, keep, keepMonthly, yes, tally }).catch(async (error) => {

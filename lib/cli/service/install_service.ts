@@ -11,8 +11,10 @@ import { printable, quoteText } from "../../protocol/records/name.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { describeFlags, findMissingFlags, flagsPathIn } from "../../server/health/lasting_flags.ts";
 import { ifFound } from "../../storage/data_directory.ts";
+import { assertDiskMounted } from "../../sync/folder/known_disks.ts";
 import { exists, readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
+import type { Report } from "../../sync/report.ts";
 import type { CommandContext } from "../context.ts";
 import { flagsOf, parseFlags } from "../flags/parse_flags.ts";
 import { readVariable, variableOf } from "../flags/variables.ts";
@@ -108,13 +110,20 @@ function endFlags(data: string, { lastingFlags }: ServeCommand) {
 }
 
 /** Installs the units of a backup, and starts its timer. */
-export function installBackup(units: Files): void {
+export function installBackup(units: Files, { folder, report }: { folder: string; report: Report }): void {
   assertSystemd();
+  try {
+    // Notes the disk for the first night: after a reboot, systemd does not know one that was mounted by hand.
+    assertDiskMounted(folder);
+  } catch (error) {
+    if (!(error instanceof LocalError)) throw error;
+    report.note(error.message);
+  }
   writeFiles(new Map([...units].map(([name, text]) => [`${unitFolder}/${name}`, text])));
   if (!systemctl("enable", "--now", "--quiet", "ring-backup.timer")) {
     throw new LocalError("Cannot start the timer: `systemctl status ring-backup.timer` says why");
   }
-  printLine("a backup runs every night at 2:00; to make one now: sudo systemctl start ring-backup");
+  printLine("a backup runs every night at 4:00; to make one now: sudo systemctl start ring-backup");
 }
 
 /**
@@ -167,7 +176,8 @@ function parseSettings(text: string): ReadonlyMap<string, string> {
         );
       }
       const [, name = "", value = ""] = settingPattern.exec(line) ?? [];
-      const plain = /^'(.*)'$/.exec(value)?.[1] ?? (/^"(.*)"$/.exec(value)?.[1] ?? value).replace(/\\(["\\$`])/g, "$1");
+      const inDoubleQuotes = /^"(.*)"$/.exec(value)?.[1]?.replace(/\\(["\\$`])/g, "$1");
+      const plain = /^'(.*)'$/.exec(value)?.[1] ?? inDoubleQuotes ?? value.replace(/\\(.)/g, "$1");
       return [[name, plain] as const];
     }),
   );

@@ -2,6 +2,8 @@
  * `ring service mirror FOLDER`: prints the file with which the system runs `ring mirror` for one person: a unit of systemd
  * for that user, on macOS a property list of launchd, and on Windows a task for the Task Scheduler.
  */
+import { hash } from "node:crypto";
+import { basename, dirname } from "node:path";
 import { escapeXml } from "../../protocol/xml.ts";
 import { MirroredFolder } from "../../sync/mirror/mirrored_folder.ts";
 import { shellWord } from "../../sync/words.ts";
@@ -31,22 +33,33 @@ export function mirrorUnit(
   // The first start has to be by hand. Later, a missing state means that the disk is not mounted, or that a
   // private mirror could start as a public one.
   const state = MirroredFolder.statePath(path);
+  const name = unitNameOf(path, variables?.(os === "windows" ? "USERPROFILE" : "HOME"));
   if (os === "windows") {
-    return windowsTask({ name: "ring-mirror", words, folder, needs: state }, variables);
+    return windowsTask({ name, words, folder, needs: state }, variables);
   }
-  if (os !== "darwin") return systemdUnit(words, { state, folder });
-  const log = `${variables?.("HOME") ?? folder}/Library/Logs/ring-mirror.log`;
+  if (os !== "darwin") return systemdUnit(words, { name, state, folder });
+  const log = `${variables?.("HOME") ?? folder}/Library/Logs/${name}.log`;
   const checked = ["/bin/sh", "-c", 'test -e "$0" && exec "$@"', state, ...words];
-  return launchdList(checked, { folder, log });
+  return launchdList(checked, { name, folder, log });
 }
 
-function systemdUnit(words: readonly string[], { state, folder }: { state: string; folder: string }): string {
+/** A name that differs for each folder: `ring-mirror-Documents` for one in the user's home, and with a hash for others. */
+function unitNameOf(path: string, home: string | undefined): string {
+  const word = basename(path).replace(/\W+/g, "-").slice(0, 64).replace(/^-|-$/g, "");
+  const isPlain = dirname(path) === home && word === basename(path);
+  return ["ring-mirror", word, isPlain ? "" : hash("sha256", path, "hex").slice(0, 6)].filter(Boolean).join("-");
+}
+
+function systemdUnit(
+  words: readonly string[],
+  { name, state, folder }: { name: string; state: string; folder: string },
+): string {
   return `\
-# ~/.config/systemd/user/ring-mirror.service, made by \`ring service mirror\`. To start it:
+# ~/.config/systemd/user/${name}.service, made by \`ring service mirror\`. To start it:
 #   ring ${
     words.slice(1).map(shellWord).join(" ").replaceAll("\n", " ")
   }      the first time, to see what it does; end it with Ctrl-C
-#   systemctl --user enable --now ring-mirror
+#   systemctl --user enable --now ${name}
 # To keep it running while you are logged out: loginctl enable-linger
 ` + mirrorUserUnit({
     state: quoteWord(state),
@@ -55,16 +68,19 @@ function systemdUnit(words: readonly string[], { state, folder }: { state: strin
   });
 }
 
-function launchdList(words: readonly string[], { folder, log }: { folder: string; log: string }): string {
+function launchdList(
+  words: readonly string[],
+  { name, folder, log }: { name: string; folder: string; log: string },
+): string {
   return `\
 <?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
-<!-- ~/Library/LaunchAgents/ring.mirror.plist, made by \`ring service mirror\`. Run the mirror once by hand, then:
-  launchctl load ~/Library/LaunchAgents/ring.mirror.plist
+<!-- ~/Library/LaunchAgents/${name}.plist, made by \`ring service mirror\`. Run the mirror once by hand, then:
+  launchctl load ~/Library/LaunchAgents/${name}.plist
 -->
 <plist version="1.0">
 <dict>
-  <key>Label</key><string>ring.mirror</string>
+  <key>Label</key><string>${name}</string>
   <key>ProgramArguments</key>
   <array>
 ${words.map((word) => `    <string>${escapeXml(word)}</string>\n`).join("")}  </array>

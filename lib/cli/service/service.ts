@@ -52,10 +52,10 @@ On macOS it prints a property list for launchd:
   ring service --join INVITATION | sudo tee /Library/LaunchDaemons/ring.plist
 
 To keep a folder equal with the ring while you are logged in, with flags of \`ring mirror\`:
-  ring service mirror ~/shared > ~/.config/systemd/user/ring-mirror.service
+  ring service mirror ~/shared > ~/.config/systemd/user/ring-mirror-shared.service
 
 On Windows it prints a task for the Task Scheduler:
-  ring service mirror Documents > ring-mirror.xml
+  ring service mirror Documents > ring-mirror-Documents.xml
 `,
   ring: "none",
   // A backup and a mirror get `--json` and `--quiet` themselves.
@@ -90,11 +90,15 @@ async function runService(context: CommandContext, words: readonly string[]): Pr
     await printText((await import("./mirror_service.ts")).mirrorUnit(words.slice(1), host));
   } else if (kind === "backup") {
     const { path, flags } = readFolderCommand(args.slice(1), { ...host, name: "backup", command: backupCommand });
-    const units = backupUnits(
-      [host.program, "backup", path, ...flags.filter((word) => word !== "--quiet"), "--quiet"],
+    const added = ["--nightly", "--quiet"];
+    const units = backupUnits([
+      host.program,
+      "backup",
       path,
-    );
-    if (installs) installBackup(units);
+      ...flags.filter((word) => !added.includes(word)),
+      ...added,
+    ], path);
+    if (installs) installBackup(units, { folder: path, report: context });
     else await printText([...units.values()].join("\n"));
   } else {
     const flags = args.filter((word) => !ownFlag.test(word));

@@ -149,7 +149,7 @@ function folderLines({ dataFolder, logFolder }: WrittenFolders): Sections {
   };
 }
 
-/** The two units of a nightly backup, by the names of their files. `words` are the command with its arguments. */
+/** The units of a nightly backup, by the names of their files. `words` are the command with its arguments. */
 export function backupUnits(words: readonly string[], folder: string): ReadonlyMap<string, string> {
   const service = `\
 # ${unitFolder}/ring-backup.service, made by \`ring service backup\`.
@@ -158,6 +158,7 @@ Description=ring backup
 After=ring.service network-online.target
 Wants=network-online.target
 RequiresMountsFor=${quotePath(folder)}
+OnFailure=ring-backup-unmounted.service
 
 [Service]
 Type=oneshot
@@ -165,20 +166,37 @@ Type=oneshot
 User=root
 ExecStart=${words.map(quoteWord).join(" ")}
 `;
+  const unmounted = `\
+# ${unitFolder}/ring-backup-unmounted.service: tells the ring if systemd has skipped the backup.
+[Unit]
+Description=ring backup: report a disk that cannot be mounted
+After=ring.service network-online.target
+
+[Service]
+Type=oneshot
+User=root
+# A backup that has run, and failed, has reported its own reason.
+ExecCondition=/bin/sh -c "! systemctl is-failed --quiet ring-backup.service"
+ExecStart=-${[...words, "--report-failure", "its disk cannot be mounted"].map(quoteWord).join(" ")}
+`;
   const timer = `\
 # ${unitFolder}/ring-backup.timer. To start it: systemctl enable --now ring-backup.timer
 [Unit]
 Description=ring backup, every night
 
 [Timer]
-OnCalendar=02:00
+# Summer time skips an hour before this one. For longer intervals, remove --nightly from the services.
+OnCalendar=04:00
 # A backup that was missed runs at the next boot.
 Persistent=true
 
 [Install]
 WantedBy=timers.target
 `;
-  return new Map([["ring-backup.service", service], ["ring-backup.timer", timer]]);
+  return new Map([["ring-backup.service", service], ["ring-backup-unmounted.service", unmounted], [
+    "ring-backup.timer",
+    timer,
+  ]]);
 }
 
 /** A script that waits until a test succeeds, and says so meanwhile: in the journal, and in `systemctl status`. */

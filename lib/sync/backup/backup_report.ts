@@ -6,15 +6,22 @@ import { optional } from "../../protocol/field.ts";
 import { fitText } from "../../protocol/own_files/mirror_list.ts";
 import { hostName } from "../host_name.ts";
 
+const dayMs = 86_400_000;
+
 /** Reports a backup to a folder. Without a `failure`, it is complete. */
 export async function reportBackup(
   remote: Remote,
-  { folder, failure }: { readonly folder: string; readonly failure?: string | undefined },
+  { folder, failure, isNightly }: {
+    readonly folder: string;
+    readonly failure?: string | undefined;
+    readonly isNightly: boolean;
+  },
 ): Promise<void> {
   const backup = {
     ...optional("machine", hostName()),
     path: fitText(resolve(folder)),
     ...optional("failure", failure && fitText(failure)),
+    ...(isNightly && { periodMs: dayMs }),
   };
   try {
     await remote.ask((client) => client.watch("", "", { backup }));

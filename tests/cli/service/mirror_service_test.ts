@@ -1,4 +1,4 @@
-import { assertStringIncludes, assertThrows } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import { UsageError } from "../../../lib/cli/errors.ts";
 import { mirrorUnit } from "../../../lib/cli/service/mirror_service.ts";
 import { needs } from "../../permission.ts";
@@ -24,4 +24,15 @@ Deno.test({
     assertStringIncludes(list, "<string>/home/ada/a&amp;b/.ring/mirror.db</string>");
     assertThrows(() => mirrorUnit(["a", "--privat"], place), UsageError, "--private");
   },
+});
+
+Deno.test("the service of each folder has a name of its own", needs("env"), () => {
+  const variables = (name: string) => name === "HOME" ? "/home/ada" : undefined;
+  for (const os of ["linux", "darwin"] as const) {
+    const names = ["Documents", "work/Documents", "my files", "my-files", "文書", "写真"].map((path) =>
+      /(?:--now |Label<\/key><string>)([^<\n]+)/.exec(mirrorUnit([path], { ...place, os, variables }))?.[1] ?? ""
+    );
+    assertEquals([names[0], new Set(names).size], ["ring-mirror-Documents", names.length]);
+    for (const name of names) assertMatch(name, /^ring-mirror(-\w+)+$/);
+  }
 });

@@ -126,7 +126,7 @@ Deno.test("a mirror as a service waits for its state, and on macOS has a log", n
   const place = { program: "/ring", folder: "/ada", variables: variablesOf({ HOME: "/home" }) };
   const list = mirrorUnit(["a"], { ...place, os: "darwin" });
   assertStringIncludes(list, "<key>WorkingDirectory</key><string>/ada</string>");
-  assertStringIncludes(list, "<string>/home/Library/Logs/ring-mirror.log</string>");
+  assertStringIncludes(list, "<string>/home/Library/Logs/ring-mirror-a-");
   const onWindows = { ...place, os: "windows" } as const;
   assertStringIncludes(mirrorUnit(["a"], onWindows), "if exist \\ada\\a\\.ring\\mirror.db ");
   assertThrows(() => mirrorUnit(["100%"], onWindows), Error, "use another name");
