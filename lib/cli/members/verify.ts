@@ -1,5 +1,6 @@
 /** `ring verify`: lets every server check its files, and compares the servers. */
 import type { ConnectOptions } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
 import {
   areEqual,
   compareMembers,
@@ -9,6 +10,7 @@ import {
   verifyMember,
 } from "../../client/verification.ts";
 import { reachableAddresses } from "../../protocol/wire/entrances.ts";
+import type { Health } from "../../ring/health_answer.ts";
 import type { Member } from "../../ring/membership/member.ts";
 import type { DamagedVersions, StatusAnswer } from "../../ring/request.ts";
 import type { Progress, Report } from "../../sync/report.ts";
@@ -18,6 +20,7 @@ import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
 import { failureJson } from "../failure.ts";
 import { widthOf } from "../output.ts";
+import { verdictLines } from "./health.ts";
 
 const olderVersions = ["older version", "older versions"] as const;
 
@@ -27,7 +30,8 @@ export const verifyCommand: Command = {
   ring verify
 
 This reads all files on all servers, and may take long. The exit code is 0 if all servers
-are alive, no file is lost, and all servers have the same files.
+are alive, no file is lost, and all servers have the same files. The other problems of
+\`ring status\` are printed, too.
 `,
   ring: "reads",
   run: verifyRing,
@@ -45,15 +49,39 @@ async function verifyRing(context: CommandContext): Promise<Outcome> {
     equal: verified.length === members.length && areEqual(standings),
     servers: verdicts.map(verdictJson),
   };
-  if (problems.length === 0) {
-    const count = members.length;
-    context.print(count === 1 ? "This is the only server of its ring." : `All ${count} servers have the same files.`);
-    return { json };
+  const health = await askHealth(context);
+  for (const line of closingLines(health, { count: members.length, hasPassed: problems.length === 0 })) {
+    context.print(line);
   }
+  if (problems.length === 0) return { json };
   for (const problem of problems) context.note(problem);
   const message = problems.join("; ");
   const error = failureJson({ kind: "failed", message, exitCode: exitCode.failed });
   return { exitCode: exitCode.failed, json: { ...json, error } };
+}
+
+/** The health after the check; `undefined` if the server is of an older release, or has gone meanwhile. */
+async function askHealth(context: CommandContext): Promise<Health | undefined> {
+  try {
+    return (await context.ask((client) => client.status({ withHealth: true }))).health;
+  } catch (error) {
+    if (!(error instanceof RingError)) throw error;
+    context.print(`Cannot tell whether all is well: ${error.message}`);
+    return undefined;
+  }
+}
+
+/** The last lines for a ring of `count` servers. They have good news only if neither the check nor the health has bad ones. */
+function closingLines(
+  health: Health | undefined,
+  { count, hasPassed }: { count: number; hasPassed: boolean },
+): string[] {
+  // The check has found out what a server of an older release does not report.
+  const problems = health?.problems.filter(({ kind }) => kind !== "unknown") ?? [];
+  if (health !== undefined && problems.length > 0) return ["", ...verdictLines({ ...health, problems })];
+  if (!hasPassed) return [];
+  const equal = count === 1 ? "This is the only server of its ring." : `All ${count} servers have the same files.`;
+  return [...health?.problems.length === 0 ? verdictLines(health) : [], equal];
 }
 
 /** Verifies all servers at the same time, and prints the results in the order of the ring. */
