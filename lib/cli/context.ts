@@ -249,7 +249,7 @@ async function readConnectOptions(
 }
 
 /** The advice for the user if none of so many servers has answered. */
-function hintFor(serverCount: number, { joined, unnamed, isServiceClosed }: FoundRing): string | undefined {
+function hintFor(serverCount: number, { joined, unnamed, isService, isServiceClosed }: FoundRing): string | undefined {
   if (unnamed !== undefined) {
     const own = isServiceClosed ? "For the service of this machine, use sudo. " : "";
     return `nothing was stopped. ${own}To stop a server of the ring that you have joined, name it with --ip: ` +
@@ -261,6 +261,10 @@ function hintFor(serverCount: number, { joined, unnamed, isServiceClosed }: Foun
       : `none of the ${serverCount} servers of the ring that you have joined answers: are they running, ` +
         "and is this machine online?";
     return `${missing} If a server has a new address, add --ip ADDRESS. To use a server on this machine, add --port ${portDefault}`;
+  }
+  if (isService) {
+    const log = Deno.build.os === "linux" ? "`sudo journalctl -u ring`" : "its log";
+    return `the service of this machine does not answer: ${log} says why`;
   }
   // Without a joined ring, several addresses are the default ones: the user has named no server.
   if (serverCount < 2) return undefined;

@@ -3,10 +3,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { privacyQuery } from "../files/access/ring_privacy.ts";
 import { optional } from "../protocol/field.ts";
 import { privacyOf } from "../protocol/own_files/privacy.ts";
+import type { Secret } from "../protocol/wire/secret.ts";
 import { type Address, formatAddress, hideAddress } from "../ring/address.ts";
 import { startDelayMs } from "../ring/stamp.ts";
+import { logger } from "../runtime/log.ts";
 import type { Store } from "../storage/store.ts";
-import { linesOfSite } from "./access/site_setting.ts";
+import { findFlagObstacle, linesOfSite } from "./access/site_setting.ts";
 import { HealthNotes } from "./health/health_notes.ts";
 import { LastingFlags } from "./health/lasting_flags.ts";
 import { probe, type Reach } from "./hidden/probe.ts";
@@ -20,6 +22,11 @@ import { RingSecrets } from "./ring_secrets.ts";
 import { finishChange } from "./sites/change_lists.ts";
 import { separatePageLine } from "./sites/page_origin.ts";
 import { hasDomains, listenForWeb, type WebFront } from "./web_front.ts";
+
+/** How long a ring may take to name its site folder, in milliseconds. */
+const siteAnswerMs = 3000;
+
+const log = logger("server");
 
 /** Opens all that a server needs, and passes it to `run`. Closes it again if either of the two fails. */
 export async function openServer<Server>(
@@ -45,7 +52,7 @@ export async function openServer<Server>(
     assertReachable(address, store);
     // A server whose first join has failed must not start a ring of its own.
     if (options.follow?.via !== undefined && isUnused(store)) options = { previous: options.follow.via, ...options };
-    const given = options.secret ?? options.secretIn?.(folder, othersIn(store));
+    const given = options.secret ?? options.secretIn?.(folder, othersIn(store), findOwnObstacle(options, store));
     const secrets = given && new RingSecrets(given, folder);
     const secret = secrets?.known;
     if (secret === undefined) assertNeedsNoSecret(options, store);
@@ -57,6 +64,7 @@ export async function openServer<Server>(
       const own = [address, formatAddress({ host, port })];
       options = { ...options, ...await choosePrevious(options.members, { own, store, dialler }) };
     }
+    if (secret !== undefined && isUnused(store)) await assertSiteFits(options, secret);
     const hidden = decideHidden(options, { address, store, secret });
     let reach: Reach = hidden === true ? "hidden" : "unknown";
     if (hidden === "ask" && secret !== undefined && options.previous !== undefined) {
@@ -92,6 +100,27 @@ export interface Opened {
   readonly secrets: RingSecrets | undefined;
   readonly options: ServerOptions;
   readonly reach: Reach;
+}
+
+/** Why `--site` does not go with the files in this store. */
+function findOwnObstacle({ web }: ServerOptions, store: Store): string | undefined {
+  if (web?.site === undefined) return undefined;
+  return findFlagObstacle(web.site, { ...privacyOf(store.scan(privacyQuery)), files: store.summary().files });
+}
+
+/** Throws if a new server's `--site` does not go with the ring that it is to join. Afterwards it would stay in the list. */
+async function assertSiteFits({ web, previous, credentials }: ServerOptions, secret: Secret): Promise<void> {
+  if (web?.site === undefined || previous === undefined) return;
+  const dialler = new Dialler({ party: { secret, id: "" }, credentials: () => credentials });
+  const answer = await dialler.ask(previous, { type: "STATUS" }, { stallMs: siteAnswerMs }).catch((error) => {
+    // The join waits for that server, and the flag is checked again after it.
+    log.debug(() => `Cannot ask ${previous} for its site: ${String(error)}`);
+    return undefined;
+  });
+  // A server that catches up may lack the setting.
+  if (answer?.type !== "STATUS" || answer.deployed === undefined) return;
+  const obstacle = findFlagObstacle(web.site, answer);
+  if (obstacle !== undefined) throw new ServerError("usage", obstacle);
 }
 
 /** Throws if a setting or the ring needs a secret. */

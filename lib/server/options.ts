@@ -63,9 +63,9 @@ export interface ServerOptions {
   readonly secret?: Secret;
   /**
    * Finds the secret if `secret` is absent. It is called when the data directory is open. `others` are the addresses of
-   * the other servers in the ring.
+   * the other servers in the ring. With an `obstacle`, the server would stop for that reason, so it must get no new secret.
    */
-  readonly secretIn?: (folder: string | undefined, others: readonly Address[]) => Secret | undefined;
+  readonly secretIn?: (folder: string | undefined, others: readonly Address[], obstacle?: string) => Secret | undefined;
   /** The certificate for the ring's port and for HTTPS; without it, the secret encrypts the ring's port. */
   readonly credentials?: Credentials;
   /** How to serve files over HTTP. If absent, they are not served over HTTP. */

@@ -14,7 +14,8 @@ testOnRing("--verify reports each server of an undamaged ring: exit code 0", asy
   await putSamples(machine, first);
   const { code, stdout, stderr } = await machine.runClient(["--verify"]);
   const lines = servers.map(({ address }) => `${address}   3 records checked, no damage\n`);
-  assertEquals([code, stdout, stderr], [0, `${lines.join("")}All 3 servers have the same files.\n`, ""]);
+  const well = "All is well: every file is on all 3 servers.\n";
+  assertEquals([code, stdout, stderr], [0, `${lines.join("")}${well}All 3 servers have the same files.\n`, ""]);
 });
 
 testOnMachine("--verify on a single server does not mention other servers", async (machine) => {
@@ -23,7 +24,9 @@ testOnMachine("--verify on a single server does not mention other servers", asyn
   assertEquals(code, 0);
   assertEquals(
     stdout,
-    `${server?.address}   3 records checked, no damage\n` + "This is the only server of its ring.\n",
+    `${server?.address}   3 records checked, no damage\n` +
+      "All is well, but this is the only server: no file has a second copy.\n" +
+      "This is the only server of its ring.\n",
   );
 });
 

@@ -12,10 +12,11 @@ import {
 } from "../../protocol/own_files/access_key.ts";
 import { decodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, quoteText } from "../../protocol/records/name.ts";
 import { entranceOf } from "../../protocol/wire/entrances.ts";
 import { isHidden } from "../../ring/address.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
+import { findMeantAmong, sampleNames } from "../../sync/access/meant_place.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { findPublic } from "../../sync/public_places.ts";
 import { findRecord, readText } from "../../sync/ring_files.ts";
@@ -25,7 +26,7 @@ import { assertNoKey } from "../connection/credential_files.ts";
 import type { CommandContext, JsonFields } from "../context.ts";
 import { UsageError } from "../errors.ts";
 import { flagsWithDefaults } from "../flags/common_flags.ts";
-import { type Flag, type GivenFlags, nearestFlag } from "../flags/parse_flags.ts";
+import { type Flag, type GivenFlags, nearest, nearestFlag } from "../flags/parse_flags.ts";
 import { readRingFolders } from "../flags/ring_names.ts";
 import { addLink, describePublic, linkIn, readLastNote } from "./links.ts";
 import { warnIfPlain } from "./plain_http.ts";
@@ -170,6 +171,7 @@ async function addKey(client: RingClient, context: CommandContext, given: GivenF
   for (const folder of await findPublic(client, key.read)) {
     context.note(describePublic(folder, { ...status, kind: "key" }));
   }
+  for (const folder of [...key.write, ...key.read]) await noteIfMistyped(client, { context, folder });
   const urls = (status.outerSites ?? status.sites ?? []).map(({ url }) => url);
   warnIfPlain(context, { what: "From a browser or over WebDAV, this password", urls });
   if (!context.json && Deno.stdout.isTerminal()) {
@@ -178,6 +180,25 @@ async function addKey(client: RingClient, context: CommandContext, given: GivenF
     context.remark(`For commands such as ring sync, type on another machine: ring join ${address}/${password}`);
   }
   return { name: key.name, password };
+}
+
+/** Names a similar folder for one that does not exist. The key is made even so: a new folder may be meant. */
+async function noteIfMistyped(
+  client: RingClient,
+  { context, folder }: { context: CommandContext; folder: string },
+): Promise<void> {
+  if (folder === "" || await findRecord(client, ownNames.markers + folder.slice(0, -1))) return;
+  const { mounts = [] } = await client.status();
+  if (mounts.some((mount) => folder.startsWith(mount))) return;
+  for await (const _ of client.list(folder)) return;
+  const folders = [...new Set((await sampleNames(client)).flatMap((name) => [...foldersAbove(name)]))].filter((other) =>
+    !folder.startsWith(other)
+  );
+  const similar = nearest(folder, folders.map((other) => other.toLowerCase()));
+  const meant = findMeantAmong(folder, folders) ?? folders.find((other) => other.toLowerCase() === similar);
+  const text = `There is no folder ${quoteText(folder)} yet`;
+  if (meant !== undefined) context.remark(`${text}. If you meant ${quoteText(meant)}, add the key again`);
+  else if (Deno.stdout.isTerminal()) context.remark(text);
 }
 
 async function listKeys(client: RingClient, context: CommandContext): Promise<JsonFields> {

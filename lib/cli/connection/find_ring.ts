@@ -60,6 +60,8 @@ export interface FoundRing {
   readonly secret?: Secret;
   /** Set if the user has joined this ring. */
   readonly joined?: JoinedRing;
+  /** Set if the server is the service of this machine. */
+  readonly isService?: true;
   /** Set if a server runs as a service on this machine, and the user may not read its address and secret. */
   readonly isServiceClosed?: true;
   /** Set if the user has joined this ring, and the command may not choose one of its servers. */
@@ -70,7 +72,8 @@ const nothing: KnownRings = { settingsIn: () => undefined, joined: () => [] };
 
 /** Looks in the current folder, and in the user's configuration. */
 export const thisMachine: KnownRings = {
-  settingsIn: (folder) => isServerFolder(folder) ? readSettings(folder) : undefined,
+  settingsIn: (folder) =>
+    isServerFolder(folder) ? ifReadable(() => readWithSecret(folder)) ?? readSettings(folder) : undefined,
   joined: () => JoinedRings.ofUser().read(),
   service: readServiceSettings,
   successorIn: (folder, former) =>
@@ -105,6 +108,7 @@ export function findRing(
   return {
     addresses,
     ...optional("secret", secret === undefined ? given : new Secret(secret.reveal(), more)),
+    ...(own !== undefined && own === settings && { isService: true }),
     ...(service === "closed" && ip === undefined && { isServiceClosed: true }),
     ...optional("unnamed", last),
   };

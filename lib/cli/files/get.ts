@@ -3,7 +3,7 @@ import { basename, dirname, join } from "node:path";
 import type { Download, GetOptions, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
-import { isFolderName, quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, nameError, quoteText } from "../../protocol/records/name.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
 import { keptPathIn, partPathBeside, placePart, removeAtInterrupt, saveFile } from "../../sync/folder/part_files.ts";
 import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
@@ -14,7 +14,7 @@ import { isProtected } from "../../sync/public_places.ts";
 import { currentVersion, receive } from "../../sync/receive.ts";
 import { type Bases, contentOf, prepareBases } from "../../sync/receive_pieces.ts";
 import { counted } from "../../sync/report.ts";
-import { countLegacyObjects } from "../../sync/ring_files.ts";
+import { countLegacyObjects, findRecord } from "../../sync/ring_files.ts";
 import { countText, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -121,7 +121,7 @@ function getOnce(
         const text = `Cannot get ${quoteText(name)}: it is a folder; use ring get ${name}/ -o FOLDER`;
         throw new RingError("notFound", text, { cause: error });
       }
-      throw error;
+      throw await withSiteHint(client, { name, error });
     });
     if (dryRun) {
       // Ends the download.
@@ -296,6 +296,16 @@ export async function isFolder(
   if (!(error instanceof RingError && error.kind === "notFound")) return false;
   for await (const _ of client.list(`${name}/`)) return true;
   return false;
+}
+
+/** Adds a hint to the error for a missing name, if the site's folder has that file. */
+async function withSiteHint(client: RingClient, { name, error }: { name: string; error: unknown }): Promise<unknown> {
+  if (!(error instanceof RingError && error.kind === "notFound")) return error;
+  const { site } = await client.status();
+  if (site === undefined || nameError(site + name) !== undefined || !await findRecord(client, site + name)) {
+    return error;
+  }
+  return new RingError("notFound", `${error.message}; did you mean ${quoteText(site + name)}?`, { cause: error });
 }
 
 /** Writes a file to stdout. */

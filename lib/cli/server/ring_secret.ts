@@ -148,10 +148,13 @@ export async function findRingSecret(
           wasReachable: [saved.ip, saved.advertise].some((host) => host && !isLoopback(host)),
         },
       }),
-    secretIn: (folder, others) => {
+    secretIn: (folder, others, obstacle) => {
       const { secret: kept, ...before } = folder === undefined ? {} : readSettings(folder);
       // A server calls this again when it starts again, as after damage.
       const known = inFile ?? (proven === undefined || isOpened ? kept : undefined);
+      if ((known ?? chosen) === undefined && obstacle !== undefined) {
+        throw new ServerError("usage", `${obstacle}. For a new ring, start the server in an empty folder`);
+      }
       const secret = known ?? chosen ?? makeSecret(command, { folder, others });
       if (!isOpened) {
         trial.useFolder(folder);

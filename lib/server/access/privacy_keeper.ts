@@ -31,7 +31,7 @@ import type { ListedFile, StatusAnswer } from "../../ring/request.ts";
 import type { ServerBackendOptions } from "../backend.ts";
 import type { Job } from "../jobs.ts";
 import { ServerError } from "../options.ts";
-import { findSiteRefusal, linesOfSite } from "./site_setting.ts";
+import { findFlagObstacle, findSiteRefusal, linesOfSite } from "./site_setting.ts";
 
 /** How long to wait for the answer of another server, in milliseconds. */
 const answerMsMax = 3000;
@@ -210,14 +210,8 @@ export class PrivacyKeeper implements Job {
     const backend = this.#backend;
     const { site: stored } = backend.privacy.stored;
     if (stored === site) return undefined;
-    if (stored !== undefined) {
-      return `The site of this ring is ${stored}, and not ${site}: correct --site, or leave it out`;
-    }
-    const { files, mounts = [] } = backend.status();
-    if (files + mounts.length > 0) {
-      return `--site is for new rings, and this one has files. Start without it, and type \`ring site ${site}\`, ` +
-        "which lists what would change";
-    }
+    const obstacle = findFlagObstacle(site, { ...backend.status(), site: stored });
+    if (obstacle !== undefined) return obstacle;
     this.#isStoringSite = true;
     const changed = backend.changeFiles(linesOfSite(site), { areKeys: true });
     const [refusal] = (await changed.finally(() => this.#isStoringSite = false)).refused.values();

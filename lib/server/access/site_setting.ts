@@ -19,6 +19,18 @@ export function linesOfSite(site: string): readonly ListedFile[] {
   return [...linesOfPrivacy({ isPrivate: true, site }), markerLine(site, "public-read")];
 }
 
+/** Why a ring with this site folder, or with none, cannot have a server with `--site`. */
+export function findFlagObstacle(
+  flag: string,
+  { site, files, mounts = [] }: { site?: string | undefined; files: number; mounts?: readonly string[] },
+): string | undefined {
+  if (site === flag) return undefined;
+  if (site !== undefined) return `The site of this ring is ${site}, and not ${flag}: correct --site, or leave it out`;
+  if (files + mounts.length === 0) return undefined;
+  return `--site is for new rings, and this one has files. Start without it, and type \`ring site ${flag}\`, ` +
+    "which lists what would change";
+}
+
 /** Why these lines of the privacy are refused in a ring that has a site folder, or gets one by them. */
 export function findSiteRefusal(before: Privacy, lines: readonly ListedFile[]): Refused | undefined {
   const { site } = privacyAfter(before, lines);

@@ -23,6 +23,11 @@ export function findMeantAmong(given: string, names: Iterable<string>): string |
 
 /** As {@linkcode findMeantAmong}, among the files of the ring. */
 export async function findMeant(client: RingClient, given: string): Promise<string | undefined> {
+  return findMeantAmong(given, await sampleNames(client));
+}
+
+/** The names of the first files in each folder at the top of the ring. */
+export async function sampleNames(client: RingClient): Promise<readonly string[]> {
   const names: string[] = [];
   for (let after: string | undefined = ""; after !== undefined;) {
     const files = client.list("", { after });
@@ -37,7 +42,7 @@ export async function findMeant(client: RingClient, given: string): Promise<stri
       break;
     }
   }
-  return findMeantAmong(given, names);
+  return names;
 }
 
 /** The parts of a name, without capitals, accents and spaces at their ends. */

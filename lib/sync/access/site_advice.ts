@@ -30,6 +30,9 @@ export function* describeNeeds(
   yield `WebDAV, restic, Terraform and uploads over HTTP need the page's address${
     status.page === undefined ? "" : `, ${new URL(status.page).origin}`
   }; S3 keeps its address`;
+  if (survey.keys.some(({ isLink }) => !isLink)) {
+    yield "People with a key need the page's address, too: their bookmarks of private files at the site's address get 404";
+  }
   if (data.length > 0) yield `restic or Terraform use these${namesText(data)}`;
   for (const { address } of status.members.filter(({ status }) => status === "dead")) {
     yield `${address} is not running: update it before it starts. The folders of its domains are not known here`;
