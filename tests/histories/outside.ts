@@ -24,6 +24,8 @@ export class Webhook {
   onMessage: (message: Message) => void = () => {};
   /** Whether it answers with 503. */
   isDown = false;
+  /** When it has refused the last message of each server, unless it has accepted one since. */
+  readonly refusedAt = new Map<string, number>();
 
   /** Takes the place of the last history's webhook. */
   static open(): Webhook {
@@ -36,10 +38,15 @@ export class Webhook {
   }
 
   answer(url: URL, body: string): Response {
-    if (this.isDown) return new Response(null, { status: 503 });
+    const sender = url.searchParams.get("sender") ?? "";
+    if (this.isDown) {
+      this.refusedAt.set(sender, Date.now());
+      return new Response(null, { status: 503 });
+    }
+    this.refusedAt.delete(sender);
     const { text, events }: Message = JSON.parse(body);
     if (!text.startsWith("This is a test")) {
-      this.onMessage({ sender: url.searchParams.get("sender") ?? "", text, events });
+      this.onMessage({ sender, text, events });
     }
     return new Response();
   }

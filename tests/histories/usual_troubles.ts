@@ -22,7 +22,7 @@ export function truthAfter(
   }));
   const troubles: Trouble[] = findAway(ring);
   const mayHave = (text: string, ...kinds: ProblemKind[]) => troubles.push({ text, kinds, isSure: false });
-  if (setup.hasLittleRoom) mayHave("the ring has little room", "full", "dropped");
+  if (setup.hasLittleRoom) mayHave("the ring has little room", "full", "room", "dropped");
   if (setup.mirrors) mayHave("a mirror is stuck", "mirror");
   const isLate = isBackupLate(model);
   // A full ring cannot store a report.

@@ -32,6 +32,19 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
     "The clock of b:4043 is 2 h 0 min behind the others",
     2,
   ],
+  [
+    { condition: { since, webhook: { state: "failing" } } },
+    "webhook",
+    "The webhook of b:4043 does not accept messages",
+    2,
+  ],
+  [
+    { condition: { since, missingFlags: [{ name: "domain", since: 1 }] } },
+    "flag",
+    "b:4043 was started without its --domain",
+    2,
+  ],
+  [{ condition: { since, room: { freeBytes: 4, bytesInAll: 100 } } }, "room", "b:4043 is almost full", 2],
   [{ condition: { since, minCopies: 3 } }, "copies", "Fewer than 3 servers are live", 2],
   [{ without: "a" }, "apart", "b:4043 cannot reach a:4043", 2],
   [
@@ -75,7 +88,7 @@ Deno.test("each fact of a server is one problem, with a risk and something to do
     assertEquals([health.problems.map((one) => [one.kind, one.title]), health.copies], [[[kind, title]], copies]);
     assert(health.problems.every(({ risk, steps }) => risk.endsWith(".") && steps.length > 0), title);
   }
-  const played = new Set([...cases.map(([, kind]) => kind), "backup", "mirror"]);
+  const played = new Set([...cases.map(([, kind]) => kind), "backup", "mirror", "unwatched"]);
   assertEquals(played, new Set(problemKinds));
 });
 
@@ -145,4 +158,43 @@ Deno.test("a server that went while this one was off may be rebooting, but is go
   const kindWith = (lacking: number) =>
     healthWith({ a: { completeness: lacks("b", lacking) }, b: { status: "dead", isUnmet: true } }).problems[0]?.kind;
   assertEquals([kindWith(0), kindWith(207)], ["left", "gone"]);
+});
+
+Deno.test("the only server with --notify is a problem, unless it is alone, or another one may have that flag", () => {
+  const on: Difference = { condition: { since, webhook: { state: "working" } } };
+  const off: Difference = { condition: { since, webhook: { state: "none" } } };
+  const unwatchedIn = (ring: Record<string, Difference>) =>
+    healthWith(ring).problems.filter(({ kind }) => kind === "unwatched").map(({ server }) => server);
+  assertEquals(unwatchedIn({ a: off, b: on, c: off }), ["b"]);
+  assertEquals(unwatchedIn({ a: on }), []);
+  for (const c of [on, {}, { status: "dead" }] as const) assertEquals(unwatchedIn({ a: on, b: off, c }), []);
+  for (const b of [off, {}]) assertEquals(unwatchedIn({ a: off, b }), []);
+});
+
+Deno.test("a disk is almost full if files leave less than a twentieth, or other programs also less than 5 GB", () => {
+  const gigabytes = [[940, 60, 1000, 0], [960, 40, 1000, 1], [10, 40, 1000, 0], [10, 4, 1000, 1], [
+    1,
+    4,
+    16,
+    0,
+  ]] as const;
+  for (const [files, free, all, count] of gigabytes) {
+    const room = { freeBytes: free * 1e9, bytesInAll: all * 1e9 };
+    assertEquals(healthWith({ a: { bytes: files * 1e9, condition: { since, room } } }).problems.length, count);
+  }
+});
+
+Deno.test("a mirror that is away is a problem after two weeks, or with a former secret, or without its folder", () => {
+  const away = { machine: "pc", path: "/a", folder: "", state: "away", waiting: 0, stuck: [], stuckCount: 0 } as const;
+  const mirrors = [
+    [{ seenAt: now - 13 * dayMs, secretMark: "new" }, undefined],
+    [{ seenAt: now }, undefined],
+    [{ seenAt: now - 15 * dayMs }, "The mirror on pc has not connected for 15 days"],
+    [{ seenAt: now, secretMark: "old" }, "The mirror on pc has not connected since the secret was changed"],
+    [{ seenAt: now, folderGoneAt: now }, "The folder of the mirror on pc is gone"],
+  ] as const;
+  for (const [fields, title] of mirrors) {
+    const { problems } = healthWith({ a: {} }, { now, secretMarks: ["new"], mirrors: [{ ...away, ...fields }] });
+    assertEquals(problems[0]?.title, title);
+  }
 });

@@ -1,6 +1,9 @@
 /** When problems are sent. */
 import { assertEquals } from "@std/assert";
+import { problemKinds } from "../../lib/ring/health_answer.ts";
 import { ProblemNews, type Told } from "../../lib/status/news.ts";
+import { readPage } from "../manual_pages.ts";
+import { needs } from "../permission.ts";
 import { type Difference, healthWith } from "./seen_servers.ts";
 
 type Ring = Readonly<Record<string, Difference>>;
@@ -55,15 +58,28 @@ Deno.test("a problem is not sent again after a reboot of its server, but a day l
   assertEquals(play([lostAt(1), 60], [well, 60], [lostAt(2), 60]), [`30: ${title}`, `150: ${title}`]);
 });
 
-Deno.test("a disk that is full again within an hour is not sent again", () => {
+Deno.test("a disk that is full again within an hour is not sent again, and one that stays mended is", () => {
   const full = withB({ readOnly: true });
-  assertEquals(play([full, 60], [well, 3000], [full, 60], [well, 4000], [full, 60]).map((text) => parseInt(text)), [
-    30,
-    7150,
+  assertEquals(play([full, 60], [well, 3000], [full, 60], [well, 4000], [full, 60]), [
+    "30: b:4043 is full, and takes no new files",
+    "6720: b:4043 has room again",
+    "7150: b:4043 is full, and takes no new files",
   ]);
 });
 
 Deno.test("a server that catches up is sent only if that takes an hour", () => {
   const behind = withB({ condition: { since: { behind: 1 } } });
   assertEquals(play([behind, 3500], [well, 5], [behind, 3700]), ["7105: b:4043 is catching up"]);
+});
+
+Deno.test("the manual has each kind of problem, with the time after which it is sent", needs("read"), () => {
+  const unitMs: Record<string, number> = { s: 1000, min: 60_000, hour: 3_600_000, day: 86_400_000 };
+  const rows = [...readPage("docs/reference/monitoring.md").matchAll(/^\| `(\w+)` +\|.*\| (\d+) (\w+) +\|/gm)];
+  assertEquals(rows.map(([, kind]) => kind), [...problemKinds]);
+  for (const [, kind = "", count, unit = ""] of rows) {
+    const news = new ProblemNews();
+    const problems = [{ kind, key: kind, since: 0, title: "", risk: "", steps: [] }];
+    news.look({ problems, dismissed: 0, servers: [] }, {}, { now: 0, date: 0 });
+    assertEquals(news.dueAt, Number(count) * (unitMs[unit] ?? 0), kind);
+  }
 });

@@ -7,7 +7,8 @@ import { stampZero } from "../../lib/ring/stamp.ts";
 import type { ListedMember, StatusAnswer } from "../../lib/ring/status_answer.ts";
 
 /** The differences of a server from one that is alive, and has all 600 files. */
-export interface Difference extends Partial<Pick<StatusAnswer, "files" | "readOnly" | "condition" | "dropped">> {
+export interface Difference
+  extends Partial<Pick<StatusAnswer, "files" | "bytes" | "readOnly" | "condition" | "dropped">> {
   readonly status?: ListedMember["status"];
   readonly completeness?: Partial<CompletenessReport>;
   readonly isOlder?: true;

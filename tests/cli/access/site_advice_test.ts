@@ -1,5 +1,5 @@
 /** The commands for a site say what will not work, and what to do about it. */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { testAsOwner } from "../owner.ts";
 
 testAsOwner("a preview warns of a service worker, in its files or in the live site", async (owner) => {
@@ -51,3 +51,20 @@ for (const hasSecret of [true, false]) {
     await owner.assertFiles(hasSecret ? { private: ["a"] } : {});
   }, { hasSecret });
 }
+
+testAsOwner("`ring get` and `ring key add` suggest the name that was meant", async (owner) => {
+  owner.save({ "site/index.html": "home", "Photos/a.jpg": "a" });
+  await owner.run("sync ~/site/");
+  await owner.run("put ~/Photos");
+  await assertRejects(() => owner.run("get index.html"), Error, 'did you mean "www/index.html"?');
+  for (
+    const [folder, meant] of [["Fotos/", "Photos/"], ["photos/", "Photos/"], ["Photos/"], ["Photos/new/"], ["backups/"]]
+  ) {
+    assertEquals(/you meant "(.*)"/.exec((await owner.run(`key add ada --read ${folder}`)).output)?.[1], meant);
+  }
+}, { web: { site: "www/" } });
+
+testAsOwner("the plan of `ring site` says that people with a key need another address", async (owner) => {
+  await owner.addKey({ name: "ada", read: ["album/"], write: [] });
+  assertMatch((await owner.run("site www/ --dry-run")).output, /People with a key need the page's address/);
+});

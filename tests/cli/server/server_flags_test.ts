@@ -59,7 +59,7 @@ const commands: [string[], Record<string, unknown>][] = [
 ];
 for (const [args, expected] of commands) {
   Deno.test(`ring server ${args.join(" ")} is accepted`, () => {
-    const { options, ...settings } = parseServeCommand(args);
+    const { options, lastingFlags: _, ...settings } = parseServeCommand(args);
     const insecure = args.includes("--insecure") && { isInsecure: true };
     assertEquals<unknown>({ ...options, ...settings }, { ...defaults, ...insecure, ...expected });
   });

@@ -9,6 +9,7 @@ import { FakeAuthority } from "../../certificates/acme/fake_authority.ts";
 import { needsPebble, Pebble, pollMs } from "../../certificates/acme/pebble.ts";
 import { freePort } from "../../free_port.ts";
 import { needs } from "../../permission.ts";
+import { FakeWebhook } from "../../server/fake_webhook.ts";
 import { TempDirectory } from "../../temp_directory.ts";
 
 const ip = "127.0.0.1";
@@ -16,8 +17,9 @@ const needed = needs("read", "write", "net");
 
 /** Starts a server, with a domain if there is an `authority`, and returns the end of the command. */
 async function install(
-  { authority, plainPort = 0, waitMsMax = 60_000, isStopped = false }: {
+  { authority, notify, plainPort = 0, waitMsMax = 60_000, isStopped = false }: {
     authority?: AuthorityOptions;
+    notify?: { url: string };
     plainPort?: number;
     waitMsMax?: number;
     isStopped?: boolean;
@@ -27,7 +29,14 @@ async function install(
   const [port, secret] = [freePort(ip), new Secret(Secret.generate())];
   const data = `${root.path}/${folderOf(port)}`;
   const web = { ip, port: 0, plainPort, domains: [{ name: "example.org", folder: "" }] };
-  const server = await startServer({ ip, port, secret, dataDirectory: () => data, ...authority && { web, authority } });
+  const server = await startServer({
+    ip,
+    port,
+    secret,
+    dataDirectory: () => data,
+    ...notify && { notify },
+    ...authority && { web, authority },
+  });
   try {
     saveSettings(data, { secret, ip });
     if (isStopped) await server.stop();
@@ -64,4 +73,12 @@ Deno.test("--install prints the address of the site when it has its certificate"
 Deno.test("--install without a domain ends with the verdict, or says why there is none", needed, async () => {
   assertMatch(await install({}), /^All is well, but this is the only server/);
   assertMatch(await install({ isStopped: true }), /^cannot tell whether all is well: Cannot reach a server/);
+});
+
+Deno.test("--install prints the result of the test message", needed, async () => {
+  await using webhook = new FakeWebhook();
+  const notify = { url: webhook.url };
+  assertMatch(await install({ notify }), /^the webhook has accepted the test message\nAll is well/);
+  webhook.refusesTests = true;
+  assertMatch(await install({ notify }), /^the test message has failed: it answered with status 400\n1 problem/);
 });

@@ -99,6 +99,7 @@ const merges: readonly (readonly [saved: string, args: readonly string[], merged
   ["", ["--data", "d", "--private"], 'RING_DATA="/home/d"\nRING_PRIVATE="true"\n'],
   ["# mine\nTZ=UTC\nRING_DATA='/a b'\n", ["--ip", "10.0.0.2"], '# mine\nTZ=UTC\nRING_IP="10.0.0.2"\nRING_DATA="/a b"\n'],
   ["\uFEFFRING_IP = 10.0.0.1\r\nRING_DATA=/d\r\n", ["--ip", "10.0.0.2"], 'RING_IP="10.0.0.2"\nRING_DATA="/d"\n'],
+  ["RING_DATA=/mnt/My\\ Disk\n", [], 'RING_DATA="/mnt/My Disk"\n'],
   ["RING_DATA=/d\n", ["--memory"], 'RING_MEMORY="true"\n'],
   ["", ["--cache-control", '"$a\\'], 'RING_CACHE_CONTROL="\\"\\$a\\\\"\n'],
 ];

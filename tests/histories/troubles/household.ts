@@ -147,6 +147,12 @@ export class Household implements Disposable {
     for (const server of this.rebuilt) {
       troubles.push({ text: texts.rebuilt(server), kinds: ["rebuilt"], server, isSure: server.isRunning });
     }
+    for (const server of this.ring.servers) {
+      const refusedAt = this.ring.webhook?.refusedAt.get(server.name);
+      if (refusedAt === undefined) continue;
+      const isSure = server.isRunning && refusedAt >= server.startedAt && this.ring.webhook?.isDown === true;
+      troubles.push({ text: `the webhook refuses ${server.name}`, kinds: ["webhook"], server, isSure });
+    }
     if (missing) troubles.push({ text: texts.missing, kinds: ["missing"], isSure: missing.isSure });
     if (this.setup.lacksCertificate) {
       troubles.push({ text: "the certificate is missing", kinds: ["certificate"], isSure: true });

@@ -2,12 +2,15 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { createHash } from "node:crypto";
 import { globSync } from "node:fs";
+import { RingClient } from "../../../lib/client/client.ts";
 import type { Problem } from "../../../lib/ring/health_answer.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
+import { askDomains } from "../../../lib/sync/access/site_survey.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { eventually } from "../../eventually.ts";
 import { freePort } from "../../free_port.ts";
+import { replaceMethod } from "../double.ts";
 import { FakeWebhook } from "../fake_webhook.ts";
 import { ip, untilAlive } from "../ring.ts";
 
@@ -119,20 +122,21 @@ testWithServers("the problem of a server without --notify is sent, and can be di
   await eventually(() => /database of b \S+ was damaged/.test(servers.webhook.texts.join()), { what: "a message" });
   await servers.stop("b");
   await servers.start("b");
-  const [problem] = await servers.until("rebuilt");
+  const [problem, unwatched] = await servers.until("rebuilt", "unwatched");
+  await owner.run(`status --dismiss ${unwatched?.id}`);
   await assertRejects(() => owner.run("status --dismiss 00000000"), Error, "No problem has the ID");
   const { output } = await owner.run(`status --dismiss ${problem?.id}`);
-  assertMatch(output, /^Dismissed: The database of b[^]*All is well, apart from 1 problem/);
+  assertMatch(output, /^Dismissed: The database of b[^]*All is well, apart from 2 problems/);
 });
 
 testWithServers("a server that was stopped is a problem until it is forgotten", async (owner, servers) => {
   await servers.start("a", { notify: servers.notify });
   await servers.start("b");
-  await servers.until();
+  await servers.until("unwatched");
   await servers.stop("b");
   const [problem] = await servers.until("left");
   assertMatch(problem?.risk ?? "", /^a \S+ has every file, and is the only full copy/);
-  await eventually(() => /^b \S+ was stopped/.test(servers.webhook.texts.join()), { what: "a message" });
+  await eventually(() => /^b \S+ was stopped/m.test(servers.webhook.texts.join("\n")), { what: "a message" });
   await servers.stop("a");
   await servers.start("a");
   assertEquals((await servers.until("left"))[0]?.since, problem?.since);
@@ -204,3 +208,50 @@ testWithServers(
     await pass;
   },
 );
+
+testWithServers(
+  "a failing webhook is a problem that another server sends, until it accepts a test",
+  async (owner, servers) => {
+    await using broken = new FakeWebhook();
+    broken.refusesTests = true;
+    const notify = { ...servers.notify, settleMs: 20, pausesMs: [] };
+    await servers.start("a", { notify: { ...notify, url: broken.url } });
+    await servers.start("b", { notify });
+    const [problem] = await servers.until("webhook");
+    assertMatch(problem?.risk ?? "", /answered with status 400/);
+    assert(!JSON.stringify(problem).includes("/hook"));
+    await eventually(() => /The webhook of a/.test(servers.webhook.texts.join()), { what: "a message" });
+    const { exitCode, output } = await owner.run("verify");
+    assertEquals([exitCode, /The webhook of a/.test(output), /well|same files/.test(output)], [0, true, false]);
+    broken.refusesTests = false;
+    await servers.until();
+    assertEquals(broken.tests.length, 1);
+  },
+);
+
+testWithServers("the status shows the room of each server, and warns before one is full", async (owner, servers) => {
+  await servers.start("a", { bytesMax: 1_160_000 });
+  await servers.start("b", { bytesMax: 165_000 });
+  await owner.run("put ~/wedding.jpg");
+  assertMatch((await servers.until("room"))[0]?.title ?? "", /^b \S+ is almost full/);
+  assertMatch((await owner.run("status")).output, /^room +1\.0 MB free on a .*\nroom +5\.0 kB free on b /m);
+  await owner.run("delete wedding.jpg");
+  await servers.until();
+});
+
+testWithServers("`ring site` gets the domains of the other servers from the connected one", async (owner, servers) => {
+  const { address } = await servers.start("a");
+  await servers.start("b", { web: { ip, port: 0, plainPort: 0, domains: [{ name: "b.example", folder: "b/" }] } });
+  using _ = replaceMethod(RingClient, "connect", (connect) => (other, options) => {
+    assertEquals(other, address);
+    return connect(other, options);
+  });
+  const domains = await askDomains(owner.context(), await owner.context().status());
+  assertEquals(domains.map(({ folder }) => folder), ["b/"]);
+});
+
+testWithServers("a server with a wrong --site does not get into the list", async (owner, servers) => {
+  await servers.start("a", { web: { ip, port: 0, site: "www/" } });
+  await assertRejects(() => servers.start("b", { web: { ip, port: 0, site: "ww/" } }), ServerError, "correct --site");
+  assertEquals((await owner.context().status()).members.length, 1);
+});

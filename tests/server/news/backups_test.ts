@@ -1,5 +1,6 @@
 /** Backups that fail or stop running are told: in the status, on the page, and to a webhook. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { existsSync } from "node:fs";
 import {
   backupsMax,
   currentBackups,
@@ -9,6 +10,7 @@ import {
 } from "../../../lib/protocol/own_files/backup_states.ts";
 import { Jobs } from "../../../lib/server/jobs.ts";
 import { Notifier } from "../../../lib/server/news/notifier.ts";
+import { readMirrorList } from "../../../lib/sync/mirror/listed_mirrors.ts";
 import { MirrorFile } from "../../../lib/web/status/mirror_file.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 import { eventually } from "../../eventually.ts";
@@ -28,7 +30,7 @@ function afterDays(days: readonly number[], path = "/a"): readonly ListedBackup[
   );
 }
 
-Deno.test("a backup is late after days, or after more than its own interval", () => {
+Deno.test("a backup is late after days, or after more than its usual interval", () => {
   const cases = [
     [[0], 2, undefined],
     [[0], 3, "late"],
@@ -36,6 +38,8 @@ Deno.test("a backup is late after days, or after more than its own interval", ()
     [[0, 7], 15, undefined],
     [[0, 7], 18, "late"],
     [[0, 30, 31], 34, "late"],
+    [[0, 1, 2, 40], 43, "late"],
+    [[0, 7, 14, 15], 21, undefined],
   ] as const;
   for (const [days, today, expected] of cases) {
     const troubles = afterDays(days).map((backup) => troubleOf(backup, today * dayMs));
@@ -43,14 +47,27 @@ Deno.test("a backup is late after days, or after more than its own interval", ()
   }
 });
 
-Deno.test("the list drops a single backup that another folder has followed, and very old ones", () => {
+Deno.test("the list drops a single backup that another folder has followed, but no old one", () => {
   const pathsOn = (today: number, ...lists: (readonly ListedBackup[])[]) =>
     currentBackups(lists.flat(), today * dayMs).map(({ path }) => path);
   assertEquals(pathsOn(5, afterDays([0]), afterDays([5], "/b")), ["/b"]);
   assertEquals(pathsOn(5, afterDays([0, 1]), afterDays([5], "/b")), ["/a", "/b"]);
   const many = Array.from({ length: backupsMax + 1 }, (_, index) => afterDays([0], `/${index}`));
   assertEquals(pathsOn(0, ...many).length, backupsMax);
-  assertEquals(pathsOn(102, afterDays([0, 1])), []);
+  assertEquals(pathsOn(102, afterDays([0, 1])), ["/a"]);
+});
+
+testAsOwner("a nightly backup without its disk is a failed one, writes nothing, and stays expected", async (owner) => {
+  await assertRejects(
+    () => owner.run("backup ~/disk --nightly --report-failure unmounted"),
+    Error,
+    "No backup was made",
+  );
+  assertMatch((await owner.run("status")).output, /^backup .*disk: never complete; failed .*: unmounted$/m);
+  assert(!existsSync(owner.path("disk")));
+  const { backups } = await owner.context().ask(async (client) => readMirrorList(client, await client.status()));
+  const afterGap = backups.map((backup) => ({ ...backup, triedAt: 0, intervalMs: 30 * dayMs }));
+  assertEquals(afterGap.map((backup) => troubleOf(backup, 3 * dayMs)), ["late"]);
 });
 
 testAsOwner("the status and the page show a backup, and why it has failed", async (owner) => {

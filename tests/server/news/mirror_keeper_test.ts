@@ -3,6 +3,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import {
   currentList,
+  decodeMirrorList,
   fitText,
   type ListedMirror,
   mirrorsMax,
@@ -10,6 +11,7 @@ import {
 } from "../../../lib/protocol/own_files/mirror_list.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import type { MirrorReport } from "../../../lib/ring/request.ts";
+import { readText } from "../../../lib/sync/ring_files.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
@@ -109,7 +111,7 @@ Deno.test("an event at one server reaches the webhook of another once, without n
   assert(others.length === 0 && !/salary|docs|conflict/.test(second) && !/salary|docs/.test(first));
 });
 
-Deno.test("the list drops mirrors that are gone for good, and those with keys first", () => {
+Deno.test("the list drops mirrors that an older release has given up, and those with keys first", () => {
   const [day, now] = [24 * 3_600_000, Date.UTC(2026, 0)];
   const members = (["alive", "dead"] as const).map((status) => ({
     id: status,
@@ -149,4 +151,30 @@ Deno.test("any text fits into a report", () => {
     const path = fitText(text);
     assertEquals(readMirrorReport({ ...report, path }, "report").path, path);
   }
+});
+
+testAsOwner("the entries that an older release still shows stay listed until they are dismissed", async (owner) => {
+  const ago = (days: number) => Date.now() - days * 86_400_000;
+  const mirrors = [20, 31].map((days) => ({
+    ...current,
+    path: `/${days}`,
+    folder: "",
+    state: "away",
+    seenAt: ago(days),
+  }));
+  const backups = [90, 101].map((days) => ({ machine: "nas", path: `/${days}`, triedAt: ago(days) }));
+  const body = new TextEncoder().encode(JSON.stringify({ version: 1, mirrors, events: [], backups }));
+  await owner.context().ask((client) => client.put(ownNames.mirrors, { size: body.length, body }));
+  const stored = await eventually(async () => {
+    const list = decodeMirrorList(await owner.context().ask((client) => readText(client, ownNames.mirrors)));
+    return list.isLasting && list;
+  });
+  const inAYear = currentList(stored, { members: [], now: ago(-365) });
+  assertEquals([...inAYear.mirrors, ...inAYear.backups].map(({ path }) => path), ["/20", "/90"]);
+  const dismissals = (await owner.run("status")).output.match(/status --dismiss \w+/g) ?? [];
+  assertEquals(dismissals.length, 2);
+  for (const command of dismissals) await owner.run(command);
+  const { exitCode, json } = await owner.run("status --check");
+  assertEquals([exitCode, json.mirroredFolders, json.backups], [0, [], []]);
+  assert(!/laptop|nas/.test((await getList(owner, owner.secret?.reveal())).text));
 });
