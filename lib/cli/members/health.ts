@@ -6,12 +6,30 @@ import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { Health, Problem } from "../../ring/health_answer.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
-import { healthOfOlder } from "../../status/health.ts";
+import { healthOfOlder, withoutDismissed } from "../../status/health.ts";
 import { describeWell } from "../../status/problems.ts";
 import { formatCount, formatMoment, formatSize } from "../../status/units.ts";
+import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 
 /** Why a client with a key gets no health: it would name files and machines. */
 export const needsSecretText = "Whether all is well is shown only with the ring's secret, not with a key";
+
+/** Reads the mirrors and the backups that the owner has not dismissed. */
+export async function readShownList(client: RingClient, status: StatusAnswer): Promise<MirrorList> {
+  const list = await readMirrorList(client, status);
+  if (list.mirrors.length + list.backups.length === 0) return list;
+  try {
+    const dismissed = await Array.fromAsync(client.list(ownNames.dismissed), ({ name }) => name);
+    return withoutDismissed(list, {
+      now: Date.now(),
+      isDismissed: (id) => dismissed.includes(ownNames.dismissed + id),
+    });
+  } catch (error) {
+    // The status matters most when the servers cannot list files.
+    if (error instanceof RingError) return list;
+    throw error;
+  }
+}
 
 /** Reads the health from a status that was requested `withHealth`; `undefined` for a client with a key. */
 export function healthIn(

@@ -11,14 +11,13 @@ import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
 import type { DroppedEarly } from "../../ring/status_answer.ts";
 import { describeBackup, describeEvent, describeMirror, describeStuck, nameMirror } from "../../status/mirrors.ts";
 import { newestVersion, oldServers } from "../../status/releases.ts";
-import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { countText, dateText, shellWord, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
 import { failureJson } from "../failure.ts";
 import { widthOf } from "../output.ts";
-import { dismissProblem, healthIn, holdingLines, needsSecretText, verdictLines } from "./health.ts";
+import { dismissProblem, healthIn, holdingLines, needsSecretText, readShownList, verdictLines } from "./health.ts";
 
 /** How many digits of an ID are shown. They are enough for `ring forget`. */
 const idDigits = 8;
@@ -62,7 +61,7 @@ async function showStatus(
   }
   return await context.ask(async (client) => {
     const answer = await client.status({ withHealth: true });
-    const list = await readMirrorList(client, answer);
+    const list = await readShownList(client, answer);
     const health = healthIn(answer, { client, list });
     if (check && health === undefined) throw new RingError("forbidden", needsSecretText);
     const lines = [...statusLines(answer), ...health ? holdingLines(health) : [], ...mirrorLines(list)];

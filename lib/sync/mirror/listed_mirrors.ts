@@ -9,7 +9,6 @@ import {
 } from "../../protocol/own_files/mirror_list.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
-import { withoutDismissed } from "../../status/health.ts";
 import { readText } from "../ring_files.ts";
 
 /** The list is empty for a client with a key, and at a server that lacks files: that would wait for the others. */
@@ -18,11 +17,7 @@ export async function readMirrorList(client: RingClient, { id, members }: Status
   if (!hasAllFiles || client.secret?.user !== undefined) return emptyMirrorList;
   try {
     const text = await readText(client, ownNames.mirrors);
-    const now = Date.now();
-    const list = currentList(decodeMirrorList(text), { members, now });
-    if (list.mirrors.length + list.backups.length === 0) return list;
-    const dismissed = await Array.fromAsync(client.list(ownNames.dismissed), ({ name }) => name);
-    return withoutDismissed(list, { now, isDismissed: (id) => dismissed.includes(ownNames.dismissed + id) });
+    return currentList(decodeMirrorList(text), { members, now: Date.now() });
   } catch (error) {
     // The status of the servers matters most when they cannot serve files.
     if (error instanceof RingError) return emptyMirrorList;
