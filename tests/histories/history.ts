@@ -446,6 +446,7 @@ class History implements AsyncDisposable {
         earlier: { files: filesBefore, rules: rulesBefore, privacy: privacyBefore },
         view: before,
         kind: step.do,
+        writes,
       }),
       givenUp: this.#kept.follow({
         model,

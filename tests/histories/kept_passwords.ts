@@ -43,28 +43,24 @@ class PublicFiles {
     return [...this.files].filter(([name]) => !this.hasPassword(name) && !isDeclared(name))
       .map(([name, { content }]) => [name, content]);
   }
-
-  /** The names that have a content. */
-  namesWith(content: Content): string[] {
-    return [...this.files].flatMap(([name, file]) => file.content === content ? name : []);
-  }
 }
 
 /** The model before a step. */
 type Earlier = Pick<Model, "files" | "rules" | "privacy">;
 
-/** A step of this kind, with the model and the view before it. */
+/** A step of this kind, with its writes, and the model and the view before it. */
 interface Played {
   readonly kind: string;
+  readonly writes: readonly Write[];
   readonly earlier: Earlier;
   readonly view: View;
 }
 
-/** Follows the contents that have had a password, and those that were public. */
+/** Follows the versions that have had a password, and those that were public. */
 export class KeptPasswords {
   /** Each as `NAME CONTENT`. */
   readonly #werePublic = new Set<string>();
-  readonly #hadPassword = new Set<Content>();
+  readonly #hadPassword = new Set<string>();
   /** The versions of the site's folder that have ended with a password, each as `NAME STAMP`. */
   readonly #endedWithPassword = new Set<string>();
 
@@ -82,25 +78,16 @@ export class KeptPasswords {
       else files.set(name, { content });
     }
     const [before, after] = [new PublicFiles(model.files, model), new PublicFiles(files, model)];
-    const isPublic = (name: string) => !before.hasPassword(name) && !name.startsWith(mountedFolder);
-    const hasRenamed = this.#findEmptied(before, after) !== undefined;
     const open = [...after.files.keys()].filter((name) => !after.hasPassword(name));
     // The consent has to be for the folder of the password.
     const isConsent = ({ name, content = "" }: Write) =>
       openedBy(content) !== undefined && openedBy(content) === passwordIn(model.files.get(name)?.content ?? "")?.folder;
     const hasConsent = writes.every((write) => leafOf(write.name) !== "_headers" || isConsent(write));
     if (!hasConsent && open.some((name) => leafOf(name) !== "_headers" && before.hasPassword(name))) return true;
-    if (hasRenamed && open.some((name) => !before.files.has(name))) return true;
-    return after.undeclared.some(([name, content]) =>
-      writes.some((write) => write.name === name) && this.#hadPassword.has(content) &&
-      !before.namesWith(content).some(isPublic)
-    );
-  }
-
-  /** A folder that has lost all its files, and keeps its password. */
-  #findEmptied(before: PublicFiles, after: PublicFiles): string | undefined {
-    const deleted = [...before.files.keys()].filter((name) => !after.files.has(name) && after.hasPassword(name));
-    return deleted.map(parentOf).find((folder) => !after.files.keys().some((name) => isWithin(name, folder)));
+    const hadPassword = ({ source }: Write) =>
+      source !== undefined &&
+      (before.hasPassword(source.name) || this.#hadPassword.has(`${source.name} ${source.content}`));
+    return after.undeclared.some(([name]) => writes.some((write) => write.name === name && hadPassword(write)));
   }
 
   /** Follows a step. Returns the files that it has opened without consent. */
@@ -114,7 +101,7 @@ export class KeptPasswords {
       const { name, content } = file;
       if (model.readersOf(file).has("stranger")) this.#werePublic.add(`${name} ${content}`);
       const hasPassword = !model.rules.byPassword(name, model.privacy.site ?? "").has("stranger");
-      if (hasPassword || passwordIn(content)) this.#hadPassword.add(content);
+      if (hasPassword || passwordIn(content)) this.#hadPassword.add(`${name} ${content}`);
     }
     return found;
   }
@@ -126,16 +113,14 @@ export class KeptPasswords {
     }
   }
 
-  *#findOpened(model: Model, { earlier, view, kind }: Played) {
+  *#findOpened(model: Model, { earlier, view, kind, writes }: Played) {
     const [before, after] = [new PublicFiles(earlier.files, earlier), new PublicFiles(model.files, model)];
-    // A `_headers` that is uploaded by itself is accepted if it gives a new folder a password.
+    // A `_headers` that is uploaded by itself is accepted if it gives a public file a password.
     const addsPassword = !["sync", "publish", "undo", "restore"].includes(kind) &&
-      model.files.values().some(({ name, content }) => {
-        const { folder } = (model.rules.hasPasswords(name) ? passwordIn(content) : undefined) ?? {};
-        return folder !== undefined && earlier.files.get(name)?.content !== content &&
-          !before.hasPassword(`${parentOf(name)}${folder}x`);
-      });
-    // A bucket stores no hashes.
+      after.files.keys().some((name) =>
+        leafOf(name) !== "_headers" && !before.hasPassword(name) && after.hasPassword(name)
+      );
+    // A bucket keeps no versions.
     for (const [name, content] of after.undeclared.filter(([name]) => !name.startsWith(mountedFolder))) {
       const wasPublic = this.#werePublic.has(`${name} ${content}`);
       const mayOpen = leafOf(name) === "_headers" || addsPassword || (kind === "undo" && wasPublic);
@@ -144,12 +129,14 @@ export class KeptPasswords {
       const isLater = file?.isFromBucket && file !== earlier.files.get(name);
       if (before.hasPassword(name) && !isLater && !mayOpen) yield `${name} has lost its password`;
       if (before.files.get(name)?.content === content) continue;
-      const holders = before.namesWith(content);
-      if (wasPublic || holders.some((holder) => !before.hasPassword(holder))) continue;
-      const isKept = ({ name, stamp, content: stored }: View["stored"][number]) =>
-        stored === content && this.#endedWithPassword.has(`${name} ${stamp}`);
-      const holder = holders.find((one) => !one.startsWith(mountedFolder)) ?? view.stored.find(isKept)?.name;
-      if (holder !== undefined) yield `everybody reads ${content} at ${name}, which had a password at ${holder}`;
+      const { source, isUploaded } = writes.findLast((write) => write.name === name && write.content === content) ?? {};
+      if (source === undefined || isUploaded) continue;
+      const isSource = ({ name, stamp }: { name: string; stamp: string }) =>
+        name === source.name && stamp === source.stamp;
+      const hadPassword = earlier.files.values().some(isSource)
+        ? before.files.has(source.name) && before.hasPassword(source.name)
+        : view.stored.some(isSource) && this.#endedWithPassword.has(`${source.name} ${source.stamp}`);
+      if (hadPassword) yield `everybody reads ${content} at ${name}, which had a password at ${source.name}`;
     }
   }
 }

@@ -14,7 +14,7 @@ import type { NameOptions } from "../backend.ts";
 import type { FileChange, Refused } from "../change.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
-import { mayLosePassword } from "./kept_passwords.ts";
+import { likeHeaders } from "../site/site_headers.ts";
 import { type KeptChange, planMarkedChange } from "./marks/marked_change.ts";
 import { hasPermission } from "./permission.ts";
 import { aclOf, deletedFoldersOf, withPrivate } from "./private_folders.ts";
@@ -90,7 +90,7 @@ export class KeptPermissions {
     if (placeOf(item) !== item || !backend.isCurrent || hasPermission(more)) return false;
     const here = backend.look(item);
     if (type === "PUT" && putByOfName(backend, here) !== undefined) return false;
-    if (ask.type === "PUT" && mayLosePassword(backend, { ...ask, name: item })) return false;
+    if (type === "PUT" && backend.privacy.now.site !== undefined && likeHeaders.test(item)) return false;
     return aclOf(here) === undefined &&
       deletedFoldersOf(backend, item).length === 0 && this.readers.findEnd(here) === undefined;
   }

@@ -11,7 +11,7 @@
  */
 import { isClosing, isMade, markerNameOf } from "../../protocol/own_files/marker.ts";
 import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
-import { isPublished, onlyTopFolders, publishedPlaceOf } from "../../protocol/own_files/privacy.ts";
+import { isPublished, onlyTopFolders, publicationOf, publishedPlaceOf } from "../../protocol/own_files/privacy.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
@@ -22,7 +22,7 @@ import type { ClientFile, NameOptions } from "../backend.ts";
 import type { FileChange, Refused } from "../change.ts";
 import type { Backend } from "../server_backend.ts";
 import { findProtection } from "./listed_readers.ts";
-import { findLostPassword, isBeforePublication } from "./kept_passwords.ts";
+import { findLostPassword } from "./kept_passwords.ts";
 import { findNewest, listAll, unlisted } from "./newest_records.ts";
 import { withPermission } from "./permission.ts";
 import { aclOf } from "./private_folders.ts";
@@ -121,7 +121,9 @@ function endedBeforePublication(backend: Backend, line: ListedFile): boolean {
   const { stamp } = factOf(line, "restores") ?? {};
   if (stamp === undefined) return false;
   const end = backend.past.versions(line.name).findLast((record) => record.stamp > stamp);
-  return end !== undefined && isBeforePublication(backend, end);
+  const folder = line.name.slice(0, line.name.indexOf("/") + 1).normalize();
+  if (end === undefined || folder === backend.privacy.now.site) return false;
+  return end.stamp < (backend.look(publicationOf(folder))?.stamp ?? "");
 }
 
 function refuseUnpublishedVersion(name: string): Refused {

@@ -160,6 +160,19 @@ export class SiteRules {
     return (await this.#searchPublished(name, find))?.place;
   }
 
+  /** The folders in which the `_headers` of a folder may protect files. That of the site counts for other public ones. */
+  async foldersRuledBy(top: string): Promise<readonly string[]> {
+    const { site, published = [] } = this.#backend.privacy.now;
+    if (site === undefined || (top !== site && top !== "")) return [top];
+    const headers = await this.#newestHeaders(top);
+    const protectedPaths = headers instanceof SiteHeaders ? headers.protectedPaths : [];
+    // Another folder may be a bucket with millions of files.
+    const starts = protectedPaths.map((path) => decodeURI(path).normalize().slice(1).replace(/[*:].*/, ""));
+    return published.filter((folder) =>
+      folder === site || starts.some((start) => start.startsWith(folder) || folder.startsWith(start))
+    );
+  }
+
   /** Searches the folders above a file, and then the site's folder if the file is in another public one. */
   #searchPublished(name: string, find: (place: Place) => FoundProtection | Promise<FoundProtection>): FoundGuard {
     const privacy = this.#backend.privacy.now;

@@ -22,14 +22,11 @@ function undoOf(output: string): string {
 
 /** The slips of a build, each with a text of its refusal. */
 const slips: readonly (readonly [string, Record<string, string | undefined>, string])[] = [
-  ["lacks _headers", { "site/_headers": undefined }, "keep the rule for /members/* in _headers"],
+  ["lacks _headers", { "site/_headers": undefined }, "keep the rule for /members/* in www/_headers"],
   ["has an empty _headers", { "site/_headers": "" }, lost],
   ["has a mistyped path", { "site/_headers": rulesFor("/member/*") }, lost],
   ["lacks _headers, and has new pages", { "site/_headers": undefined, "site/members/a.txt": "new" }, lost],
   ["has only the consent of its launch", { "site/_headers": consentFor("/*") }, lost],
-  ["has a copy of the folder", { "site/club/a.txt": "a" }, "first add its path to _headers"],
-  ["has renamed the folder", { "site/members": undefined, "site/club/a.txt": "a" }, lost],
-  ["has renamed the folder in its pages", { "site/members": undefined, "site/club/a.txt": "club" }, "correct its path"],
 ];
 
 for (const [slip, texts, refusal] of slips) {
@@ -59,29 +56,27 @@ testAsOwner(
   withSite,
 );
 
-testAsOwner("a content that is public already, or empty, needs no consent", async (owner) => {
-  await deploy(owner, { ...site, "site/logo.svg": "logo", "site/members/logo.svg": "logo", "site/members/none": "" });
-  await deploy(owner, { "site/blog/logo.svg": "logo", "site/none": "" });
-  assertEquals(await statusesOf(owner, "/blog/logo.svg", "/none"), [200, 200]);
-  await owner.run(undoOf((await owner.run("delete www/logo.svg www/blog/logo.svg")).output));
-  assertEquals(await statusesOf(owner, "/logo.svg", "/members/logo.svg"), [200, 401]);
-}, withSite);
-
 testAsOwner(
-  "a backup brings a file back that was public, although its content has a password elsewhere",
+  "a _headers inside its folder follows a rename, a copy and a move, and stays until consent",
   async (owner) => {
-    await deploy(owner, { ...site, "site/a.txt": "a" });
-    await owner.run("backup ~/backup/");
-    await owner.run("purge www/a.txt --yes");
-    await owner.run("restore www/a.txt --from ~/backup/ --yes");
-    assertEquals(await statusesOf(owner, "/a.txt", "/members/a.txt"), [200, 401]);
+    const inner = (folder: string) => ({ [`site/${folder}/_headers`]: rulesFor("/*"), [`site/${folder}/a.txt`]: "a" });
+    await deploy(owner, { "site/index.html": "start", ...inner("members") });
+    await deploy(owner, { "site/members": undefined, ...inner("club"), ...inner("de/club") });
+    assertStringIncludes(await deploy(owner, { "site/club/_headers": undefined }), "rule for /* in www/club/_headers");
+    await owner.run("move www/club/ www/board/");
+    assertEquals((await atPage(owner, "COPY /www/board/", { headers: { Destination: "/www/staff/" } })).status, 201);
+    assertEquals(await statusesOf(owner, "/de/club/a.txt", "/board/a.txt", "/staff/a.txt"), [401, 401, 401]);
+    const earlier = new Date().toISOString();
+    await owner.run("delete www/board/");
+    assertStringIncludes((await owner.run(`restore www/board/a.txt --at ${earlier}`)).output, lost);
+    assertEquals(await statusesOf(owner, "/board/a.txt"), [404]);
   },
   withSite,
 );
 
 testAsOwner("a preview and a move are refused for the same reason", async (owner) => {
   await deploy(owner, site);
-  owner.save({ "site/members": undefined, "site/club/a.txt": "a" });
+  owner.save({ "site/_headers": undefined });
   for (const line of ["sync ~/site/ --preview", "move www/_headers www/_headers.old", "move www/members/ www/club/"]) {
     const { output } = await owner.run(line).catch((error) => ({ output: `${error}` }));
     assertStringIncludes(output, lost);
@@ -89,12 +84,18 @@ testAsOwner("a preview and a move are refused for the same reason", async (owner
   assertEquals(await owner.names(), ["www/_headers", "www/index.html", "www/members/a.txt"]);
 }, withSite);
 
-testAsOwner("a _headers that gives a new path a password is stored, as its files arrive one by one", async (owner) => {
-  await fill(owner, { "www/_headers": rules, "www/members/a.txt": "a", "www/board/b.txt": "b" });
-  assertEquals((await atPage(owner, "PUT /www/_headers", { body: rulesFor("/members/inner/*") })).status, 409);
-  await fill(owner, { "www/_headers": rulesFor("/board/*") });
-  assertEquals(await statusesOf(owner, "/board/b.txt"), [401]);
-}, withSite);
+testAsOwner(
+  "a _headers that gives public files a password is stored, but not one with a mistyped path",
+  async (owner) => {
+    await fill(owner, { "www/_headers": rules, "www/members/a.txt": "a", "www/board/b.txt": "b" });
+    for (const path of ["/members/inner/*", "/member/*", "/Members/*", "/members", "/www/members/*"]) {
+      assertEquals((await atPage(owner, "PUT /www/_headers", { body: rulesFor(path) })).status, 409, path);
+    }
+    await fill(owner, { "www/_headers": rulesFor("/board/*") });
+    assertEquals(await statusesOf(owner, "/board/b.txt"), [401]);
+  },
+  withSite,
+);
 
 testAsOwner("single requests open nothing, as programs send them over HTTP, WebDAV and S3", async (owner) => {
   const files = { "www/_headers": rules, "www/members/a.txt": "a", "www/members/large.bin": "b".repeat(100_000) };
@@ -107,9 +108,6 @@ testAsOwner("single requests open nothing, as programs send them over HTTP, WebD
     ["MOVE /www/_headers", to("/notes/_headers")],
     ["MOVE /www/members/", to("/www/club/")],
     ["COPY /www/members/a.txt", to("/www/a.txt")],
-    ["PUT /www/club/a.txt", { body: "a" }],
-    ["PUT /www/club/large.bin", { body: files["www/members/large.bin"] }],
-    ["PUT /www/.goutputstream-X1", { body: rules }],
     ["PUT /www/headers.txt", { body: rulesFor("/staff/*") }],
   ] as const;
   for (const [line, request] of requests) assertEquals((await atPage(owner, line, request)).status, 409, line);
@@ -133,7 +131,6 @@ testAsOwner("a deleted file does not come back without its password", async (own
   for (const place of ["www/members/", "www/members/a.txt"]) {
     assertStringIncludes((await owner.run(`restore ${place} --at ${earlier}`)).output, lost);
   }
-  assertEquals((await atPage(owner, "PUT /www/club/a.txt", { body: "a" })).status, 409);
   assertEquals(await owner.names(), ["www/index.html"]);
   await owner.run(`restore www/ --at ${earlier}`);
   assertEquals(await statusesOf(owner, "/members/a.txt"), [401]);
