@@ -151,7 +151,7 @@ async function readList(path: string): Promise<PrivateList> {
     throw error;
   }
   const text = await readTextFile(path, "private list");
-  if (text.includes("\ufffd")) {
+  if (text.includes("\ufffd") || text.includes("\0")) {
     throw new LocalError(`Cannot read the private list in ${quoteText(path)}: save it as UTF-8`);
   }
   const lines = text.normalize().split(/\r\n?|\n/);

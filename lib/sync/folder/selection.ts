@@ -206,8 +206,8 @@ export async function readIgnoreFile(folder: string): Promise<readonly string[]>
   const path = `${folder.replace(/\/+$/, "")}/${ignoreFileName}`;
   if (ifFound(() => Deno.lstatSync(path)) === undefined) return [];
   const text = await readTextFile(path, "rules");
-  // With a damaged rule, files that should be ignored would be uploaded.
-  if (text.includes("\ufffd")) {
+  // With a damaged rule, files that should be ignored would be uploaded. PowerShell appends lines in UTF-16.
+  if (text.includes("\ufffd") || text.includes("\0")) {
     throw new LocalError(`Cannot read the rules in ${JSON.stringify(path)}: save them as UTF-8`);
   }
   return text.normalize().split(/\r\n?|\n/);

@@ -1,4 +1,5 @@
 /** Each rule of the selection holds for each command that uploads a folder. */
+import { assertEquals, assertRejects } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 
@@ -115,4 +116,13 @@ testAsOwner("a rule keeps files in the ring, however its accents are encoded", a
   await owner.run("put ~/a/");
   await owner.run("sync ~/b/");
   await owner.assertFiles({ public: ["B\u00fcro/a.txt", "b.txt"] });
+});
+
+testAsOwner("a list with a line in UTF-16, as PowerShell appends it, stops the upload", async (owner) => {
+  const text = `old/\r\n${"drafts/\r\n".replace(/./gs, "$&\0")}`;
+  for (const list of ["ignore", "private"]) {
+    owner.save({ [`${list}/.ring${list}`]: text, [`${list}/drafts/a.txt`]: "a" });
+    await assertRejects(() => owner.run(`sync ~/${list}/`), Error, "as UTF-8");
+  }
+  assertEquals(await owner.names(), []);
 });
