@@ -79,7 +79,7 @@ export interface WebListenOptions extends Partial<IdleLimits> {
   readonly credentials?: Credentials;
   /** Header fields of every reply, also of those to requests that cannot be parsed. */
   readonly fields?: ReplyFields;
-  /** The value of `Strict-Transport-Security` over HTTPS; not sent if absent. */
+  /** The value of `Strict-Transport-Security` over HTTPS. It replaces that of a reply. */
   readonly hsts?: string | undefined;
   /** Limits the number of connections. */
   readonly admission?: Admission;
@@ -123,7 +123,9 @@ export class WebServer {
     this.#stallMs = stallMs;
     this.#admission = admission;
     this.#secureContext = credentials && contextOf(credentials);
-    const fields = credentials === undefined ? plainFields : { ...plainFields, "Strict-Transport-Security": hsts };
+    const fields = credentials === undefined || hsts === undefined
+      ? plainFields
+      : { ...plainFields, "Strict-Transport-Security": hsts };
     const parsers = server.listeners("connection").map((listener) => listener as SocketListener);
     this.#context = {
       service: undefined,

@@ -225,3 +225,18 @@ Deno.test({
     assertEquals([plain.header("strict-transport-security"), plain.header("x-robots-tag")], [undefined, "noindex"]);
   },
 });
+
+Deno.test({
+  name: "the HSTS of a reply, as from _headers, is sent over TLS unless the server has its own",
+  ...needsOpenssl,
+  fn: async () => {
+    const reply = () => ({ status: 200, headers: { "Strict-Transport-Security": "max-age=1" } });
+    for (const hsts of [undefined, "max-age=60"]) {
+      const options = { isEncrypted: true, hsts };
+      await using fixture = await Fixture.open(reply, options);
+      using connection = await fixture.connect();
+      await connection.send(encodeRequest({ target: "/" }));
+      assertEquals((await connection.receive()).header("strict-transport-security"), hsts ?? "max-age=1");
+    }
+  },
+});
