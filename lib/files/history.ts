@@ -47,7 +47,7 @@ type MountedFiles = Parameters<typeof findRecord>[0] & Partial<Pick<Backend, "pr
 /** The methods of a store that are about the past. */
 export type HistoryStore = Pick<
   Store,
-  | ("look" | "scan" | "versions" | "recordsOf" | "history" | "endOf" | "mayLack" | "namesWith")
+  | ("look" | "scan" | "versions" | "recordsOf" | "history" | "endOf" | "mayLack")
   | ("versionsFrom" | "versionGaps" | "versionsExpired" | "keepsVersions" | "droppedStamp")
 >;
 
@@ -197,11 +197,6 @@ export class History {
   versions(name: string): readonly FileRecord[] {
     const found = this.#read((store) => store.recordsOf(nameForms(name)));
     return [...found.values()].flat().sort(compareStamps);
-  }
-
-  /** The names that have this content, or had it in a version; of very many, only some. */
-  namesWith(sha256: string): readonly string[] {
-    return this.#read((store) => store.namesWith(sha256));
   }
 
   /** When a version ended, in milliseconds since 1970; `undefined` if this server does not have it. */

@@ -12,9 +12,11 @@ import type {
   PlanAnswer,
   Readers,
   StatusAnswer,
+  Verdict,
 } from "../ring/request.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { BodyReader, ScanOptions, SearchOptions, SearchPage } from "../storage/store.ts";
+import type { Key } from "./access/key.ts";
 import type { RingPrivacy } from "./access/ring_privacy.ts";
 import type { ClientFile, FileBackend } from "./backend.ts";
 import type { ChangeOptions, ChangeResult, FileChange, Refused } from "./change.ts";
@@ -168,6 +170,8 @@ export interface Backend extends FileBackend {
    * client has changed since the list was made stays as it is, and is named in the result.
    */
   changeFiles(files: readonly FileChange[], options?: ChangeOptions): Promise<ChangeResult>;
+  /** Checks a change without making it. With a `key`, the verdict names only files that the key may read. */
+  judge(files: readonly FileChange[], key?: Key): Promise<Verdict>;
   /** Why a copy may not go into a mounted folder: more people could read it than its source. */
   refusalInBucket(copy: FileChange): Promise<Refused | undefined>;
   /** Opens the preview whose list has this hash, or returns why it cannot be opened. */

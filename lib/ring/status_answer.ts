@@ -87,6 +87,8 @@ export interface StatusAnswer extends Privacy {
   readonly keepsPrivate?: true;
   /** Present, and true, if the server knows rings with a site folder. */
   readonly keepsSite?: true;
+  /** Present, and true, if the server knows JUDGE. */
+  readonly judges?: true;
   /** Present, and true, if `files` and `bytes` are 0 because they would include files that the client may not read. */
   readonly hidesTotals?: true;
   /**

@@ -171,6 +171,7 @@ function encode(message: Message): Uint8Array {
     case "BODIES":
     case "PACK":
     case "CHANGE":
+    case "JUDGE":
     case "PUBLISH":
     case "RESTORE":
     case "PURGE":

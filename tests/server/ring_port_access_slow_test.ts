@@ -57,6 +57,11 @@ function change(...files: readonly ListedFile[]): readonly [object, Uint8Array] 
   return [{ type: "CHANGE", size: list.length }, list];
 }
 
+function judge(file: ListedFile): readonly [object, Uint8Array] {
+  const list = encodeList([file]);
+  return [{ type: "JUDGE", size: list.length, contents: [] }, list];
+}
+
 function pack(...names: readonly string[]): readonly [object, Uint8Array] {
   const files = names.map((item) => ({ item, size }));
   return [{ type: "PACK", size: names.length * size, files }, Buffer.concat(names.map(() => content))];
@@ -142,6 +147,10 @@ function rowsFor(
         "- ---- r",
         ...change({ name: "team/new", sha256: sha256Of(encoder.encode("open/hello")), size: 10, contentType: "" }),
       ],
+    ],
+    JUDGE: [
+      ["- A--- r", ...judge({ name: "open/judged", sha256, size }), "added"],
+      ["- AW-- r", { type: "JUDGE", size: 0, contents: [], preview }, undefined, "Somebody else"],
     ],
     PUBLISH: [["- AW-- r", { type: "PUBLISH", list: preview }]],
     DELETE: [

@@ -32,6 +32,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   keepsPrivate: true,
   site: true,
   keepsSite: true,
+  judges: true,
   hidesTotals: true,
   namesObjects: true,
   page: true,

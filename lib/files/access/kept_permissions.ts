@@ -113,6 +113,11 @@ export class KeptPermissions {
     return await planMarkedChange(backend, { files, single, finder });
   }
 
+  /** The same rules for another view of the files. */
+  over(backend: Backend): KeptPermissions {
+    return new KeptPermissions(backend, { hasSecret: this.#hasSecret });
+  }
+
   /** Why copies may not go into a bucket: more people could read one of them than its source. Changes nothing. */
   async refusalInBucket(files: readonly FileChange[]): Promise<Refused | undefined> {
     const isInBucket = ({ name }: FileChange) => !folderOf(this.#backend, name).hasRecords;

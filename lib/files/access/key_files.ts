@@ -67,6 +67,10 @@ export function keyFiles(backend: Backend, key: Key): Backend {
         ...options,
         refusalOf: (name) => mayWrite(key, name) ? undefined : refuse("write this"),
       }),
+    judge: (files) =>
+      files.every(({ name }) => mayWrite(key, name))
+        ? backend.judge(files, key)
+        : Promise.resolve({ refusal: refuse("write this").error }),
     list: (query) => listFiles(backend, key, query),
     search: () => undefined,
     past: pastOf(backend.past, key),

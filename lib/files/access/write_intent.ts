@@ -58,7 +58,7 @@ function decodeIntent({ line, here, sources }: Omit<Write, "intent">, { setsAcl 
 }
 
 /** The file that a line of a change copies. Clients move a file with two lines, of which the second one deletes it. */
-function sourcesOf(files: readonly FileChange[], index: number): readonly Source[] {
+export function sourcesOf(files: readonly FileChange[], index: number): readonly Source[] {
   const { name = "", sha256, source } = files[index] ?? {};
   if (source !== undefined) return [source];
   // The line that deletes the same name in another form of Unicode may come in between.

@@ -70,6 +70,7 @@ import { quoteText } from "../records/name.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
 import { readCondition, readHealth } from "./health_messages.ts";
 import { answerReaders as historyAnswers, inCommand, requestReaders as historyRequests } from "./history_messages.ts";
+import { readJudgeAnswer, readJudgeRequest } from "./judge_messages.ts";
 import { pieceAnswers, pieceRequests, readPatch } from "./piece_messages.ts";
 import { ProtocolError } from "./protocol_error.ts";
 import { isServerName, serverNameRule } from "./server_name.ts";
@@ -366,6 +367,7 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
     ),
   ],
   ["PACK", readPack],
+  ["JUDGE", readJudgeRequest],
   [
     "CHANGE",
     objectOf(
@@ -480,6 +482,7 @@ const readFetchAnswer: Reader<FetchAnswer> = (value, at) =>
 const answerReaders = new Map<string, Reader<ClientAnswer>>([
   ...historyAnswers,
   ...pieceAnswers,
+  ["JUDGE", readJudgeAnswer],
   ["GET", (value, at) => readGetStatus(value, at).status === 200 ? readFound(value, at) : readNotFound(value, at)],
   ["PUT", objectOf({ type: oneOf(["PUT"]), ...fileFields }, fileOptions)],
   [
@@ -559,6 +562,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         keepsPrivate: readTrue,
         site: textUpTo(nameBytesMax),
         keepsSite: readTrue,
+        judges: readTrue,
         hidesTotals: readTrue,
         pastBytes: objectOf({ versions: readCount, log: readCount }),
         dropped: objectOf({ versions: readCount, bytes: readCount, lastAt: readCount }, { namesDeleted: readTrue }),
@@ -693,6 +697,7 @@ function checkBody(message: Incoming | Reply | ClientAnswer, size: number): void
     case "PUT":
     case "PACK":
     case "CHANGE":
+    case "JUDGE":
       // The answer has the same type, and no body.
       if (!("status" in message)) return;
       break;

@@ -65,6 +65,7 @@ function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {
     case "LIST":
     case "WATCH":
     case "CHANGE":
+    case "JUDGE":
     case "PUBLISH":
       return undefined;
     case "GET":

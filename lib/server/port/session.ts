@@ -306,6 +306,15 @@ export class Session {
       }
       case "CHANGE":
         return await this.#change(message);
+      case "JUDGE": {
+        const bytes = await this.#receiving(() => connection.readBody(listBytesMax));
+        // Waits for the verdict, so that one connection holds one list at a time.
+        const verdict = await this.#handle(
+          message,
+          () => backend.siteChanges.judgeRequest(message, { ...this.#access, bytes }),
+        );
+        return await this.#answers.add({ answer: { type: "JUDGE", status: 200, ...verdict } });
+      }
       case "KEEP":
         return await this.#answers.add(
           answerOf(this.#handle(message, () => backend.siteChanges.keep(message, refusalToWrite))),

@@ -29,6 +29,7 @@ export function stoppingAnswer(message: Incoming): ClientAnswer | undefined {
     case "OFFER":
     case "PACK":
     case "CHANGE":
+    case "JUDGE":
     case "PUBLISH":
       return { type: "ERROR", ...stoppingRefusal };
     default:

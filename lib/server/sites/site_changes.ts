@@ -1,18 +1,21 @@
 /**
- * Site changes: answers clients that change many files. A change is made at once, or kept as a preview
- * (`stored_previews.ts`).
+ * Site changes: answers clients that change many files. A change is made at once, kept as a preview
+ * (`stored_previews.ts`), or only judged. A verdict comes from the same checks as the change.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { findUnmarked, type MarkingBackend, withGuestMarks } from "../../files/access/guest_marks.ts";
+import { findUnmarked, withGuestMarks } from "../../files/access/guest_marks.ts";
 import type { KeptPermissions } from "../../files/access/kept_permissions.ts";
+import type { Key } from "../../files/access/key.ts";
+import type { KeptChange } from "../../files/access/marks/marked_change.ts";
 import { permittedFolder, withPrivate } from "../../files/access/private_folders.ts";
+import { findReaderEffects } from "../../files/access/reader_effects.ts";
 import { refuseHeaders } from "../../files/access/site_rules.ts";
+import { withMembers } from "../../files/access/visible_files.ts";
 import {
   bucketRefusal,
   changeFiles,
   type ChangeOptions,
   type ChangeResult,
-  type ChangingBackend,
   type FileChange,
   findConflicts,
   findRefused,
@@ -25,7 +28,10 @@ import {
 } from "../../files/change.ts";
 import { isFile, receiveFile, sourceOf } from "../../files/file_request.ts";
 import { type ChangeCounter, currentRequester } from "../../files/client_changes.ts";
-import { listedFilesMax, type PreviewFacts, previewIn } from "../../protocol/change_list.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { ruleBytesMax } from "../../files/site/path_table.ts";
+import { likeHeaders } from "../../files/site/site_headers.ts";
+import { hasChanged, listedFilesMax, type PreviewFacts, previewIn } from "../../protocol/change_list.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { isPrivacyLine } from "../../protocol/own_files/privacy.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
@@ -37,13 +43,16 @@ import { encodePack, type PackedFile } from "../../ring/pack.ts";
 import type {
   Deploy,
   FileAnswer,
+  JudgeRequest,
   ListedFile,
   PackAnswer,
   PackedFacts,
   PackRequest,
   RefusedFile,
+  Verdict,
 } from "../../ring/request.ts";
-import { sha256Of } from "../../storage/body.ts";
+import type { BodyName } from "../../ring/step.ts";
+import { BytesReader, sha256Of } from "../../storage/body.ts";
 import { randomId } from "../../storage/store.ts";
 import { stagedMs } from "../../storage/version_rules.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
@@ -52,9 +61,9 @@ import type { PrivacyKeeper } from "../access/privacy_keeper.ts";
 import type { ObjectIndex } from "../buckets/object_index.ts";
 import type { Driver } from "../driver.ts";
 import type { Dialler } from "../peers/dialler.ts";
-import type { RefusalToWrite } from "../port/client_access.ts";
+import type { ClientAccess, RefusalToWrite } from "../port/client_access.ts";
 import type { ChangeLists } from "./change_lists.ts";
-import { LastDeploys } from "./deploys.ts";
+import { addDeploy, LastDeploys } from "./deploys.ts";
 import { StagedFiles } from "./staged_files.ts";
 import { StoredPreviews } from "./stored_previews.ts";
 
@@ -77,7 +86,7 @@ const onlyOwner = {
 
 /** Dependencies of {@linkcode SiteChanges}. */
 export interface SiteChangesOptions {
-  readonly backend: ChangingBackend & MarkingBackend;
+  readonly backend: Backend;
   readonly permissions: KeptPermissions;
   readonly driver: Driver;
   readonly lists: ChangeLists;
@@ -95,6 +104,15 @@ interface ListOptions {
   readonly isPreview?: boolean;
   readonly deploy?: Deploy | undefined;
   readonly refusalToWrite?: RefusalToWrite | undefined;
+}
+
+/** How to judge a change. */
+interface JudgeOptions {
+  readonly key: Key | undefined;
+  /** Contents that are not stored, by their hashes. */
+  readonly contents?: ReadonlyMap<string, Uint8Array>;
+  /** Whether the files would be written one by one. */
+  readonly isSingle?: boolean | undefined;
 }
 
 /** The list that a client has sent. */
@@ -152,12 +170,12 @@ export class SiteChanges {
     { files, preview }: ClientList,
     { isPreview = false, deploy, refusalToWrite }: ListOptions,
   ): Promise<FileAnswer> {
-    const refusal = await this.#refusalOf(files, refusalToWrite, { isUploaded: true });
+    const refusal = await this.#refusalOf(files, refusalToWrite, { mustUpload: () => true });
     if (refusal !== undefined) return refusal;
     if (!isPreview) return await this.#changeTogether(files, deploy);
     const ofRing = this.#refuseWholeDeploy(preview?.folder ?? "");
     if (ofRing !== undefined) return ofRing;
-    const unsafe = await this.#refuseHeaders(files);
+    const unsafe = await findUnusableHeaders(this.#options.backend, files);
     if (unsafe !== undefined) return unsafe;
     const client = currentRequester()?.by;
     const facts = {
@@ -173,6 +191,85 @@ export class SiteChanges {
     if (published !== undefined && "status" in published) return { ...changeAnswer, ...published };
     const lines = await permissions.readers.addToPreview(marked);
     return { ...changeAnswer, status: 200, ...await putList(backend, lines, facts) };
+  }
+
+  /** Answers a JUDGE, whose body is `bytes`. */
+  judgeRequest(request: JudgeRequest, options: ClientAccess & { readonly bytes: Uint8Array }): Promise<Verdict> {
+    const verdict = request.preview === undefined
+      ? this.#judgeList(request, options)
+      : this.#judgePreview(request.preview, options);
+    if (request.size > shortListBytesMax) this.#lastLong = Promise.allSettled([verdict]);
+    return verdict;
+  }
+
+  async #judgeList(
+    { contents: sizes, alone }: JudgeRequest,
+    { bytes, key, refusalToWrite }: ClientAccess & { readonly bytes: Uint8Array },
+  ): Promise<Verdict> {
+    let at = 0;
+    const bodies = sizes.map((size) => bytes.subarray(at, at += size));
+    const list = await this.#decode(bytes.subarray(at), {});
+    if ("status" in list) return verdictOf(list);
+    const contents = new Map<string, Uint8Array>();
+    await forEachInTurns(bodies, (body) => void contents.set(sha256Of(body), body));
+    // The checks read only these files. A key must not make them read another one by naming its hash.
+    const mustUpload = ({ name, size = 0, sha256 = "" }: ListedFile) =>
+      likeHeaders.test(name) && size <= ruleBytesMax && !contents.has(sha256);
+    // Files in buckets change one by one, so they need only pass the checks of a key.
+    const listed = list.files.filter((file) =>
+      bucketRefusal(this.#options.backend, file.name) === undefined ||
+      (refusalToWrite !== undefined && (refusalToWrite(file.name) || (file.sha256 && mustUpload(file))))
+    );
+    const refusal = await this.#refusalOf(listed, refusalToWrite, { mustUpload });
+    return refusal ? verdictOf(refusal) : await this.judge(list.files, { key, contents, isSingle: alone });
+  }
+
+  async #judgePreview(start: string, { key, refusalToWrite }: ClientAccess): Promise<Verdict> {
+    const preview = await this.#readPublishable(start, refusalToWrite);
+    if ("status" in preview) return verdictOf(preview);
+    const noted = addDeploy(await this.deploys.read(), preview.deploy, "");
+    return typeof noted === "string" ? await this.judge(preview.files, { key }) : verdictOf(noted);
+  }
+
+  /** Checks a change that the client has the right to make, and stores nothing. It does not check for room. */
+  async judge(files: readonly FileChange[], { key, contents, isSingle }: JudgeOptions): Promise<Verdict> {
+    const { backend: real, permissions } = this.#options;
+    const backend = withMembers(real, {
+      openBody: (sha256 = "") => {
+        const body = contents?.get(sha256);
+        return body === undefined ? real.openBody(sha256) : new BytesReader(body);
+      },
+      // A ring without a site folder stores some markers ahead of their change.
+      changeFiles: () => Promise.resolve({ refused: new Map(), stamps: new Map(), gone: new Set() }),
+    });
+    const kept = await this.#admit(files, { backend, permissions: permissions.over(backend), isSingle });
+    if ("status" in kept) return verdictOf(kept);
+    const [outdated] = (await findRefused(files, (file) => this.#refuseOutdated(file))).values();
+    const effects = outdated ?? await findReaderEffects(backend, { files, stored: kept.files, key });
+    return "status" in effects ? verdictOf(effects) : effects;
+  }
+
+  /** Checks the condition of a line, as the core does when it makes a change. */
+  #refuseOutdated(file: ListedFile): Refused | undefined {
+    const [{ backend }, { name, replaces }] = [this.#options, file];
+    if (!backend.isCurrent || bucketRefusal(backend, name) || !hasChanged(this.#names.look(name), { file })) {
+      return undefined;
+    }
+    const reason = replaces === "" ? "There is another file" : "Somebody else has changed";
+    return { status: 412, error: `${reason} ${quoteText(name)}` };
+  }
+
+  /** The lines of a change as the ring stores them, or why it is refused. */
+  async #admit(
+    changes: readonly ListedFile[],
+    { backend, permissions, isSingle }:
+      & Pick<SiteChangesOptions, "backend" | "permissions">
+      & Pick<JudgeOptions, "isSingle">,
+  ): Promise<KeptChange | Refused> {
+    const refusal = await findUnusableHeaders(backend, changes);
+    if (refusal !== undefined) return refusal;
+    const lines = await this.#options.privacyKeeper.complete(await withGuestMarks(backend, changes));
+    return "status" in lines ? lines : await permissions.ofChange(lines, isSingle ? {} : undefined);
   }
 
   /** Changes files for programs that use HTTP. The ring's own files are allowed, too. */
@@ -194,13 +291,13 @@ export class SiteChanges {
 
   /**
    * The answer to a change that has files which cannot change with the others; `undefined` if there are none. With
-   * `isUploaded`, the contents must be in the staging area (`stagingFolder`), unless the client has the ring's secret,
+   * `mustUpload`, its contents must be in the staging area (`stagingFolder`), unless the client has the ring's secret,
    * or moves a file that it may write: otherwise it could read any file whose hash it knows.
    */
   async #refusalOf(
     files: readonly ListedFile[],
     refusalToWrite: RefusalToWrite | undefined,
-    { isUploaded = false } = {},
+    { mustUpload }: { readonly mustUpload?: (file: ListedFile) => boolean } = {},
   ): Promise<FileAnswer | undefined> {
     const { backend } = this.#options;
     const findStaged = this.staged.finderFor(files, refusalToWrite);
@@ -220,7 +317,7 @@ export class SiteChanges {
       const { stamp, undoes } = (refusalToWrite && factOf(file, "restores")) ?? {};
       // An undo may change who reads other folders.
       if (stamp ?? undoes) return { status: 403, error: "An undo needs the ring's secret" };
-      const needsUpload = refusalToWrite && isUploaded && sha256 !== undefined && !this.#hasContent(file) &&
+      const needsUpload = refusalToWrite && mustUpload?.(file) && sha256 !== undefined && !this.#hasContent(file) &&
         !moves.has(file);
       if (needsUpload && findStaged(sha256) === undefined) {
         return { status: 409, error: `Upload the content of ${quoteText(name)} first` };
@@ -261,12 +358,9 @@ export class SiteChanges {
 
   async #changeHeld(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
     const isDeploy = deploy !== undefined && commandKindOf(currentRequester() ?? {}).type === "deploy";
-    const refusal = (isDeploy ? this.#refuseWholeDeploy(deploy.folder) : undefined) ??
-      await this.#refuseHeaders(changes);
+    const refusal = isDeploy ? this.#refuseWholeDeploy(deploy.folder) : undefined;
     if (refusal !== undefined) return refusal;
-    const marked = await withGuestMarks(this.#options.backend, changes);
-    const lines = await this.#options.privacyKeeper.complete(marked);
-    const kept = "status" in lines ? lines : await this.#options.permissions.ofChange(lines);
+    const kept = await this.#admit(changes, this.#options);
     if ("status" in kept) return { ...changeAnswer, ...kept };
     const { files, madePrivate, closed } = kept;
     // The list had only markers of folders that are private already.
@@ -302,19 +396,6 @@ export class SiteChanges {
     if (site === undefined || folder !== "") return undefined;
     const error = `A deploy may not change the whole ring. Its site is the folder ${site}: add --to ${site}`;
     return { ...changeAnswer, status: 409, error };
-  }
-
-  async #refuseHeaders(files: readonly ListedFile[]): Promise<FileAnswer | undefined> {
-    const turns = new Turns();
-    for (const file of files) {
-      if (turns.isOver) await turns.share();
-      const found = file.sha256 === undefined ? undefined : refuseHeaders(this.#options.backend, file);
-      const refusal = found && await found;
-      if (refusal === undefined) continue;
-      const refused = namedRefusals(new Map([[file.name, refusal]]));
-      return { ...changeAnswer, ...refusal, refused };
-    }
-    return undefined;
   }
 
   /** Whether the file of a line has its content already, so that only its facts change. */
@@ -383,15 +464,22 @@ export class SiteChanges {
    * `refusalToWrite`, the client must be allowed to change each file.
    */
   async publish(start: string, refusalToWrite?: RefusalToWrite): Promise<FileAnswer> {
+    const preview = await this.#readPublishable(start, refusalToWrite);
+    if ("status" in preview) return preview;
+    const answer = await this.#changeTogether(preview.files, preview.deploy);
+    if (answer.status === 200) await this.previews.notePublished(preview.list);
+    return answer;
+  }
+
+  async #readPublishable(
+    start: string,
+    refusalToWrite: RefusalToWrite | undefined,
+  ): Promise<{ list: BodyName; files: readonly ListedFile[]; deploy: Deploy } | FileAnswer> {
     const preview = await this.previews.readToPublish(start);
     if ("status" in preview) return { ...changeAnswer, ...preview };
     const { list, files, facts: { folder = "", since } } = preview;
     const refusal = this.#refuseWholeDeploy(folder) ?? await this.#refusalOf(files, refusalToWrite);
-    if (refusal !== undefined) return refusal;
-    const deploy = { folder, ...(since !== undefined && { since }) };
-    const answer = await this.#changeTogether(files, deploy);
-    if (answer.status === 200) await this.previews.notePublished(list);
-    return answer;
+    return refusal ?? { list, files, deploy: { folder, ...(since !== undefined && { since }) } };
   }
 
   /** Notes for the server's log how many files a change replaces and deletes. */
@@ -417,6 +505,25 @@ export class SiteChanges {
       ...(gone.size > 0 && { refused: namedRefusals(gone) }),
     };
   }
+}
+
+async function findUnusableHeaders(backend: Backend, files: readonly ListedFile[]): Promise<FileAnswer | undefined> {
+  const turns = new Turns();
+  for (const file of files) {
+    if (turns.isOver) await turns.share();
+    const found = file.sha256 === undefined || bucketRefusal(backend, file.name)
+      ? undefined
+      : refuseHeaders(backend, file);
+    const refusal = found && await found;
+    if (refusal === undefined) continue;
+    const refused = namedRefusals(new Map([[file.name, refusal]]));
+    return { ...changeAnswer, ...refusal, refused };
+  }
+  return undefined;
+}
+
+function verdictOf({ status, error = `The server would answer ${status}` }: Refused): Verdict {
+  return { refusal: error };
 }
 
 /** The files that an answer names as refused, with advice for the user: as many as fit in a frame. */

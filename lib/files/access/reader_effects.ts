@@ -1,0 +1,133 @@
+/** Finds the files that a change would open and close. It asks the rules that the web front enforces, before and after. */
+import { Buffer } from "node:buffer";
+import { hash } from "node:crypto";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { privacyAfter, privateRingName, publishedPlaceOf } from "../../protocol/own_files/privacy.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { folderAbove, isHeadersFile, isOwnFile } from "../../protocol/records/name.ts";
+import type { CountedFiles, ListedFile, ReaderEffects } from "../../ring/request.ts";
+import { forEachInTurns, Turns } from "../../runtime/turn.ts";
+import type { FileChange, Refused } from "../change.ts";
+import { folderOf } from "../folder.ts";
+import type { Backend } from "../server_backend.ts";
+import type { Key } from "./key.ts";
+import { findProtection } from "./listed_readers.ts";
+import { listAll, unlisted } from "./newest_records.ts";
+import { rulesAfter } from "./readers.ts";
+import { type FoundProtection, SiteRules } from "./site_rules.ts";
+import { withMembers } from "./visible_files.ts";
+import { sourcesOf } from "./write_intent.ts";
+
+/** The most bytes of the names of one effect: those of all four fit in a frame. */
+const effectBytesMax = 200_000;
+
+/** A file that exists after the change. */
+interface Subject {
+  /** The name whose readers it has now; `undefined` if it is new. */
+  readonly former: string | undefined;
+  readonly isRestored?: boolean;
+}
+
+/** A change that the server would accept. */
+interface AcceptedChange {
+  /** The lines of the client. */
+  readonly files: readonly FileChange[];
+  /** The lines as the ring would store them. */
+  readonly stored: readonly ListedFile[];
+  /** The client's key. It learns only about the files that it may read. */
+  readonly key: Key | undefined;
+}
+
+/** The effects of a change on readers, or why this server cannot find them now. */
+export async function findReaderEffects(backend: Backend, change: AcceptedChange): Promise<ReaderEffects | Refused> {
+  const { stored, key } = change;
+  const privacy = withMembers(backend.privacy, { now: privacyAfter(backend.privacy.now, stored) });
+  const changed = withMembers(backend, { privacy });
+  const records = stored.filter(({ name }) => folderOf(backend, name).hasRecords);
+  const before = { backend, rules: new SiteRules(backend) };
+  const after = { backend: changed, rules: await rulesAfter(changed, records) };
+  const subjects = await findSubjects(backend, { ...change, rules: [before.rules, after.rules] });
+  if (subjects === undefined) return unlisted;
+  const found = new Map<keyof ReaderEffects, string[]>();
+  const turns = new Turns();
+  for (const [name, subject] of subjects) {
+    if (turns.isOver) await turns.share();
+    if (isOwnFile(name) || isHeadersFile(name) || key?.mayRead(name) === false) continue;
+    const [was, now] = [await findProtection(subject.former ?? name, before), await findProtection(name, after)];
+    const effect = effectOn(subject, { was: usersIn(was), now: usersIn(now) });
+    if (effect === undefined || (effect === "otherPasswords" && key !== undefined)) continue;
+    found.getOrInsertComputed(effect, () => []).push(name);
+  }
+  return Object.fromEntries(found.entries().map(([effect, names]) => [effect, counted(names.sort())]));
+}
+
+/** The files that a change stores, and those in the folders whose rules it changes; `undefined` without a list. */
+async function findSubjects(
+  backend: Backend,
+  { files, stored, rules }: AcceptedChange & { readonly rules: readonly SiteRules[] },
+): Promise<ReadonlyMap<string, Subject> | undefined> {
+  const folders = new Set<string>();
+  for (const { name } of stored) {
+    const place = name === privateRingName ? "" : publishedPlaceOf(name) ?? placeOf(name);
+    if (place === "" || place?.endsWith("/")) folders.add(place);
+    for (const side of isHeadersFile(name) ? rules : []) {
+      if (await side.passwordOf(name) === undefined) continue;
+      for (const folder of await side.foldersRuledBy(folderAbove(name))) folders.add(folder);
+    }
+  }
+  // The list of the whole ring lacks the files of mounted folders.
+  for (const mount of folders.has("") ? backend.status().mounts ?? [] : []) folders.add(mount);
+  const subjects = new Map<string, Subject>();
+  for (const prefix of folders) {
+    const listed = await listAll(backend, { prefix }, () => true);
+    if (listed === undefined) return undefined;
+    await forEachInTurns(listed, ({ name }) => void subjects.set(name, { former: name }));
+  }
+  await forEachInTurns([...files.entries()], ([index, line]) => {
+    const { name, sha256, replaces } = line;
+    if (sha256 === undefined) return void subjects.delete(name);
+    const here = backend.look(name);
+    const exists = subjects.has(name) || (here === undefined ? Boolean(replaces) : !here.deleted);
+    const former = sourcesOf(files, index)[0]?.name ?? (exists ? name : undefined);
+    subjects.set(name, { former, isRestored: factOf(line, "restores") !== undefined });
+  });
+  return subjects;
+}
+
+/** The visitors of a file: everybody, or the users with a password. */
+type Users = "everybody" | readonly string[];
+
+function usersIn(protection: FoundProtection): Users {
+  if (protection === undefined) return "everybody";
+  return "detail" in protection ? [] : protection.users;
+}
+
+function effectOn(
+  { former, isRestored }: Subject,
+  { was, now }: { was: Users; now: Users },
+): keyof ReaderEffects | undefined {
+  if (former === undefined) {
+    if (now === "everybody") return "added";
+    return isRestored && now.length > 0 && (was === "everybody" || !areSame(was, now)) ? "otherPasswords" : undefined;
+  }
+  if (now === "everybody") return was === now ? undefined : "opened";
+  if (was === "everybody") return "closed";
+  if (areSame(was, now)) return undefined;
+  return now.length === 0 ? "closed" : "otherPasswords";
+}
+
+/** A cache: all files of a folder have the same list of users, and it may be long. */
+const userHashes = new WeakMap<readonly string[], string>();
+
+function areSame(one: readonly string[], other: readonly string[]): boolean {
+  for (const users of [one, other]) {
+    if (!userHashes.has(users)) userHashes.set(users, hash("sha256", users.toSorted().join()));
+  }
+  return userHashes.get(one) === userHashes.get(other);
+}
+
+function counted(names: readonly string[]): CountedFiles {
+  let bytes = 0;
+  const end = names.findIndex((name) => (bytes += Buffer.byteLength(JSON.stringify(name)) + 1) > effectBytesMax);
+  return { count: names.length, names: end === -1 ? names : names.slice(0, end) };
+}
