@@ -2,6 +2,8 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { useTerminal } from "../../cli/terminal.ts";
+import { s3Client } from "../../web/s3/s3_client.ts";
+import { portOf, textsIn } from "../../web/s3/s3_ring.ts";
 import { atPage, fill, statusesOf, withSite } from "./site_ring.ts";
 
 const rulesFor = (...paths: string[]) => paths.map((path) => `${path}\n  Basic-Auth: ada:secret\n`).join("");
@@ -168,3 +170,25 @@ testAsOwner("a mirror of the site does not publish a renamed folder, and says wh
   await mirror.says(/would lose its password/);
   assertEquals(await statusesOf(owner, "/club/a.txt"), [404]);
 }, withSite);
+
+testAsOwner(
+  "S3 refuses for good to copy a file away from its password, or to delete a public bucket",
+  async (owner) => {
+    await fill(owner, { "www/_headers": rules, "www/members/a.txt": "a" });
+    const s3 = s3Client(portOf(owner.ring), { secretKey: owner.secret?.reveal() ?? "" });
+    const headers = { "x-amz-copy-source": "/www/members/a.txt" };
+    for (
+      const [path, code] of [["/www/club/a.txt", "InvalidBucketState"], ["/www/members/b.txt", undefined]] as const
+    ) {
+      const [id] = textsIn(await s3({ method: "POST", target: `${path}?uploads` }), "UploadId");
+      for (const target of [path, `${path}?partNumber=1&uploadId=${id}`]) {
+        assertEquals(textsIn(await s3({ method: "PUT", target, headers }), "Code")[0], code, target);
+      }
+    }
+    await owner.set("public media/");
+    assertStringIncludes((await s3({ method: "DELETE", target: "/media" })).text, "ring private media/");
+    await owner.set("private media/");
+    assertEquals((await s3({ method: "DELETE", target: "/media" })).status, 204);
+  },
+  withSite,
+);

@@ -182,3 +182,16 @@ testWithNet("the checksum of the parts' checksums may lack the number of parts",
     assertEquals(done.status, status, sum);
   }
 });
+
+testWithNet("a list of uploads groups their keys by a delimiter, page by page", async () => {
+  await using ring = await startS3Ring();
+  const s3 = clientOf(ring);
+  await s3({ method: "PUT", target: "/b01" });
+  for (const key of ["a/1", "a/2", "b"]) await s3({ method: "POST", target: `/b01/${key}?uploads` });
+  const list = async (query: string) => {
+    const answer = await s3(`/b01?uploads&delimiter=%2F&max-uploads=1${query}`);
+    return ["Prefix", "Key", "NextKeyMarker"].map((name) => textsIn(answer, name).join(""));
+  };
+  assertEquals(await list(""), ["a/", "", "a/"]);
+  assertEquals(await list("&key-marker=a%2F"), ["", "b", ""]);
+});
