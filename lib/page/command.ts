@@ -28,7 +28,15 @@ export function beginCommand(what: string): { id: string; headers: { "Ring-Comma
   return { id, headers: { "Ring-Command": `${id} ${text}` } };
 }
 
-type Undone = { restored: number; deleted: number; kept: number; names: string[] };
+/** The result of an undo or a restore, with the server's verdict (`lib/web/status/verdicts.ts`). */
+export type Undone = {
+  restored: number;
+  deleted: number;
+  kept: number;
+  names: string[];
+  opened?: number;
+  otherPasswords?: number;
+};
 
 /**
  * Undoes a command. Returns the ID of the undo, which can be undone itself, and the number of files; or an error.
@@ -69,6 +77,12 @@ async function changeBack(
     const answer = await send(ringUrl(home, `${action}?${query}`), { method: "POST", headers });
     if ("error" in answer) return answer;
     const part = await answer.reply.json();
+    if (part.refusal !== undefined && ("dry-run" in parameters || part.restored + part.deleted === 0)) {
+      return { error: part.refusal };
+    }
+    for (const effect of ["opened", "otherPasswords"] as const) {
+      done[effect] = (done[effect] ?? 0) + (part[effect] ?? 0);
+    }
     done.restored += part.restored;
     done.deleted += part.deleted;
     done.kept += part.kept;

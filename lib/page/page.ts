@@ -484,7 +484,7 @@ function showElsewhere(): void {
 /** @param names of files and folders to delete */
 async function remove(names: readonly string[]): Promise<void> {
   const hasRules = names.some((name) => lastPart(name) === "_headers");
-  if (hasRules && !await (await loadParts())?.confirmLostPasswords(names, "Delete")) return;
+  if (hasRules && !await (await loadParts())?.confirmLostPasswords(names, { verb: "Delete", ring })) return;
   const { undoBytes, mounts = [] } = ring.status ?? {};
   const inBucket = overlap(names, mounts) ? "The ring keeps no older versions of files in a bucket" : "";
   const done = await deleteFiles(names, {

@@ -12,6 +12,7 @@ import * as actions from "./status/actions.ts";
 import type { Control } from "./status/control.ts";
 import { atFolder, type PastHandler, replyAtTime, replyWithLog, replyWithVersions } from "./status/past.ts";
 import { extend, setAccess, share, showLink, unshare } from "./status/shares.ts";
+import { judgeTransfer } from "./status/verdicts.ts";
 import { additionsPath, tusPath } from "./tus.ts";
 import type { Side } from "./web_options.ts";
 
@@ -173,6 +174,7 @@ export const routes: readonly Route[] = [
     ...action(actions.restore),
     forKeys: (_, { url }) => !new URLSearchParams(queryOf(url)).has("at"),
   },
+  { path: "_ring/judge", ...action(judgeTransfer), needsSecret: true, forKeys: (key) => !key.isLink },
   { path: "_ring/publish", ...action(actions.publish) },
   { path: "_ring/forget", ...action(actions.forget) },
   { path: "_ring/leave", ...action(actions.leave) },

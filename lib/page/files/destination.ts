@@ -1,16 +1,19 @@
 /**
  * Decides who will read the files that the page is about to write, and tells the user.
  *
- * - In a ring with a site folder, the name of a file decides. The page asks before private files go to a public folder.
+ * - In a ring with a site folder, the name of a file decides. The page asks if the server says that a move would open
+ *   files, and before an upload goes to a public folder that the user has not opened.
  * - In other rings, a new folder would be public. So the page first makes it private if it is a top folder and no site,
  *   or if it is made for private files. Private files stay private there by themselves.
  *
  * In a ring without a secret, everybody can use all files, and nothing is asked or said.
  */
-import { fileUrl, home, ringUrl } from "../addresses.ts";
+import { forEachAtOnce } from "../../runtime/pool.ts";
+import { fileUrl, home, isOutsideSite, ringUrl } from "../addresses.ts";
 import { send } from "../command.ts";
 import { ask, whenFree } from "../controls/question.ts";
 import { lastPart, overlap, parentOf, topOf } from "./names.ts";
+import { parallelMax } from "../parallel.ts";
 import { readJson } from "../read_json.ts";
 import { nameAll } from "../../status/state.ts";
 import type { Ring } from "../servers/ring.ts";
@@ -31,6 +34,12 @@ interface Options {
 const cannotClose = {
   text: "It cannot be made private from here. Everybody who knows the address of a new file there can read it.",
   confirm: "Go on anyway",
+};
+
+/** The question about a local folder with the name of a public one. */
+const publishingUpload = {
+  text: "Your upload has a folder of this name. Everybody who knows the addresses of its files can then read them.",
+  confirm: "Upload and publish",
 };
 
 /**
@@ -89,8 +98,11 @@ export async function prepareUpload(
   const folders = new Set(folder === "" ? names.map(topOf) : [folder]);
   const sites = new Set(names.filter(isStartPage).map(parentOf));
   const closes = (made: string) => isTop(made) && !sites.has(folder) && !sites.has(made);
+  const isUnnamed = ring.status?.site !== undefined && folder === "" &&
+    names.some((name) => !isOutsideSite(name, ring.status));
+  const asks = isUnnamed ? publishingUpload : undefined;
   while (true) {
-    const prepared = await prepareFolders(folders, { ring, closes });
+    const prepared = await prepareFolders(folders, { ring, closes, asks });
     if (prepared === undefined) return undefined;
     const { site } = ring.status ?? {};
     if ("note" in prepared) {
@@ -115,15 +127,23 @@ export async function prepareMoves(
   const { ring } = options;
   if (!knowsReaders(ring)) return { note: "" };
   const sources = moves.map(({ from }) => from);
-  const hasPrivate = sources.some(isPrivate) || await hasPrivateFolder(sources);
   if (ring.status?.site !== undefined) {
+    let opens = false;
+    await forEachAtOnce(moves.filter(({ to }) => !isOutsideSite(to, ring.status)), {
+      atOnce: parallelMax,
+      async act({ from, to }) {
+        if (!opens && await wouldOpen({ from, to, ...(verb === "Copy" && { copy: "" }) })) opens = true;
+      },
+    });
     const text = "This publishes private files: everybody who knows their addresses can then read them.";
     const folders = new Set(moves.map(({ to }) => isTop(to) ? to : parentOf(to)));
-    const asks = hasPrivate ? { text, confirm: `${verb} and publish` } : undefined;
+    const asks = opens ? { text, confirm: `${verb} and publish` } : undefined;
     const prepared = await prepareFolders(folders, { ...options, asks });
     const isPublic = prepared !== undefined && "note" in prepared && prepared.isPublic;
-    return isPublic ? { note: "The files are public there." } : prepared;
+    // Closed files that this does not open take their `_headers` along.
+    return isPublic ? { note: opens || !sources.some(isPrivate) ? "The files are public there." : "" } : prepared;
   }
+  const hasPrivate = sources.some(isPrivate) || await hasPrivateFolder(sources);
   const isSite = moves.some(({ to }) => isStartPage(to));
   const folders = new Set(moves.map(({ to }) => parentOf(to)).filter((folder) => folder !== ""));
   const prepared = await prepareFolders(folders, {
@@ -150,14 +170,27 @@ export async function closeMoved(name: string, { ring, headers = {} }: Options):
 }
 
 /** Asks before a `_headers` with passwords is deleted or moved away. Returns whether to go on. */
-export async function confirmLostPasswords(names: readonly string[], verb: string): Promise<boolean> {
+export async function confirmLostPasswords(
+  names: readonly string[],
+  { verb, ring }: { verb: string; ring: Ring },
+): Promise<boolean> {
   for (const name of names.filter((name) => lastPart(name) === "_headers")) {
-    const answer = await send(fileUrl(name), { cache: "no-store" });
-    if ("reply" in answer && !/^\s+basic-auth\s*:/im.test(await answer.reply.text())) continue;
+    if (!await (ring.status?.site === undefined ? hasPasswords(name) : wouldOpen({ from: name }))) continue;
     const text = "Everybody can then read the pages that it protects, unless they are private.";
     return await ask({ title: `${verb} the passwords in ${name}?`, text, confirm: verb }) !== undefined;
   }
   return true;
+}
+
+async function hasPasswords(name: string): Promise<boolean> {
+  const answer = await send(fileUrl(name), { cache: "no-store" });
+  return "error" in answer || /^\s+basic-auth\s*:/im.test(await answer.reply.text());
+}
+
+/** Asks the server whether a change would open files. One that it would refuse opens none. True without an answer. */
+async function wouldOpen(change: Record<string, string>): Promise<boolean> {
+  const answer = await send(ringUrl(home, `judge?${new URLSearchParams(change)}`), { method: "POST" });
+  return "error" in answer || (await answer.reply.json()).opened > 0;
 }
 
 /** Whether the server tells this user who reads a folder. A key does not see the permissions above its own folders. */

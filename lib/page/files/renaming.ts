@@ -41,9 +41,10 @@ export async function rename(
   { from, to }: Move,
   context: Context,
 ): Promise<{ command: string; note: string } | { error: string } | undefined> {
-  if (!await logIn(context) || !await confirmLostPasswords([from], "Move")) return undefined;
+  if (!await logIn(context) || !await confirmLostPasswords([from], { ...context, verb: "Move" })) return undefined;
   const { id, headers } = context.beginCommand(`rename ${from} to ${to}`);
-  const stays = parentOf(to) === parentOf(from);
+  // With a site folder, the name of a top folder decides who reads it.
+  const stays = parentOf(to) === parentOf(from) && (parentOf(to) !== "" || context.ring.status?.site === undefined);
   const prepared = stays ? { note: "" } : await prepareMoves([{ from, to }], { ...context, headers, verb: "Move" });
   if (prepared === undefined || "error" in prepared) return prepared;
   return await transfer("MOVE", { from, to, headers }) ?? { command: id, note: prepared.note };
@@ -67,7 +68,7 @@ export async function moveTo(
   );
   const place = folder === "" ? "all files" : folder;
   if (moves.length === 0) return { text: `Already in ${place}` };
-  if (!await logIn(context) || (!isCopy && !await confirmLostPasswords(names, verb))) return undefined;
+  if (!await logIn(context) || (!isCopy && !await confirmLostPasswords(names, { ...context, verb }))) return undefined;
   const prepared = await prepareMoves(moves, { ...context, headers, verb });
   if (prepared === undefined) return undefined;
   if ("error" in prepared) return { text: `Not ${past}: ${prepared.error}` };

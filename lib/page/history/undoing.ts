@@ -1,6 +1,6 @@
 /** Undoes commands and restores earlier states: asks where that is needed, and says what has come back. */
 import { formatCount, formatExactly } from "../../status/units.ts";
-import { restoreAll, undoCommand } from "../command.ts";
+import { restoreAll, undoCommand, type Undone } from "../command.ts";
 import { ask } from "../controls/question.ts";
 import type { Toast } from "../controls/toast.ts";
 import type { History } from "./history.ts";
@@ -20,16 +20,18 @@ export class Undoing {
     this.#onDone = onDone;
   }
 
-  /** Undoes a command of the history. Asks first if this deletes files. */
+  /** Undoes a command of the history. Asks first if this deletes files, or lets others read some. */
   async askAndUndo(command: string): Promise<void> {
     const plan = await undoCommand(command, { isDryRun: true });
     if ("error" in plan) return this.#show(plan);
     const { deleted } = plan.done;
     const { names = [] } = this.#history.deeds.find(({ undo }) => undo === command) ?? {};
     const more = deleted > names.length ? " …" : "";
-    const answer = deleted === 0 ? "" : await ask({
-      title: `Undo this, and delete ${formatCount(deleted, "file")}?`,
-      text: `${names.join(", ")}${more}. You can bring ${deleted === 1 ? "it" : "them"} back.`,
+    const readers = describeReaders(plan.done);
+    const deletion = `${names.join(", ")}${more}. You can bring ${deleted === 1 ? "it" : "them"} back`;
+    const answer = deleted + readers.length === 0 ? "" : await ask({
+      title: deleted === 0 ? "Undo this?" : `Undo this, and delete ${formatCount(deleted, "file")}?`,
+      text: `${[...deleted === 0 ? [] : [deletion], ...readers].join(". ")}.`,
       confirm: "Undo",
     });
     if (answer !== undefined) await this.undo(command);
@@ -59,7 +61,7 @@ export class Undoing {
           ...(restored === 0 ? [] : [`brings back ${formatCount(restored, "file")}`]),
           ...(deleted === 0 ? [] : [`deletes ${formatCount(deleted, "file")} that did not exist then`]),
         ].join(", and ")
-      }. You can undo it.`,
+      }. ${[...describeReaders(plan.done), "You can undo it"].join(". ")}.`,
       confirm: "Bring it back",
     });
     if (answer === undefined) return false;
@@ -81,9 +83,17 @@ export class Undoing {
       ]),
     ];
     this.#onDone({
-      text: parts.join(", ") || "Nothing has changed since",
+      text: [parts.join(", ") || "Nothing has changed since", ...describeReaders(undone.done)].join(". "),
       ...(restored + deleted === 0 ? {} : { command: undone.id }),
     });
     this.#history.refresh();
   }
+}
+
+/** The sentences about the people who read files again after an undo or a restore. */
+function describeReaders({ opened, otherPasswords }: Undone): string[] {
+  return [
+    ...opened ? [`Everybody can read ${formatCount(opened, "file")} again`] : [],
+    ...otherPasswords ? [`Older passwords work again for ${formatCount(otherPasswords, "file")}`] : [],
+  ];
 }

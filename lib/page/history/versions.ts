@@ -48,7 +48,8 @@ export async function bringBack(
   const query = new URLSearchParams({ name, stamp: version.stamp });
   const answer = await send(ringUrl(home, `restore?${query}`), { method: "POST", headers });
   if ("error" in answer) return { text: `Not brought back: ${answer.error}` };
-  return { text: `The version of ${momentOf(version)} is on all servers again`, command: id };
+  const passwords = (await answer.reply.json()).otherPasswords ? ". Its older passwords work again" : "";
+  return { text: `The version of ${momentOf(version)} is on all servers again${passwords}`, command: id };
 }
 
 /** Formats the time of a version. Versions of today include the seconds, as several may be from the same minute. */

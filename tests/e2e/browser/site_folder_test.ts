@@ -37,7 +37,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a move, a copy, a drag and a new name ask before they publish",
+  name: "a move, a copy, a drag, a new name and an upload ask before they publish",
   ...needsBrowser(),
   fn: async () => {
     await using album = await startAlbum(flags);
@@ -75,6 +75,23 @@ Deno.test({
     await watched.waitForText("#toast-text", "1 file moved to Best/");
     await owner.transfer("www/a.txt", { target: "www/old" });
     await watched.waitForText("#toast-text", "1 file moved to www/old/");
+
+    // Nor before a refusal, or if a folder takes its password along.
+    await album.ask("PUT www/members/_headers", "/*\n  Basic-Auth: ada:secret\n");
+    await album.ask("PUT www/members/e.txt", "e");
+    await owner.transfer("www/members/e.txt", { target: "www/old" });
+    await watched.waitForText("#toast-text", "would lose its password");
+    await owner.transfer("www/members/", { target: "www/new" });
+    await watched.waitForText("#toast-text", "1 file moved to www/new/");
+
+    await Deno.mkdir(album.machine.path("www"));
+    await Deno.writeTextFile(album.machine.path("www/f.txt"), "f");
+    await owner.go("");
+    await drop(page, [album.machine.path("www")]);
+    await watched.waitForText("#question[open] #question-title", "www/ is public");
+    assertEquals(await album.isPublic("f.txt"), false);
+    await page.click("#question-confirm");
+    await watched.waitForText("#toast-text", "1 file added. www/ is public.");
   },
 });
 
