@@ -16,7 +16,7 @@ export interface SyncSides {
   /** The files of the ring in the same place. */
   readonly records: readonly FileRecord[];
   /** Whether a local file is equal to the file in the ring. */
-  readonly isSame: (file: LocalFile, record: FileRecord) => boolean | Promise<boolean>;
+  readonly isSame: (file: LocalFile, record: FileRecord) => boolean;
   /** Whether a file stays in the ring although the folder does not have it. */
   readonly isKept: (name: string) => boolean;
 }
@@ -38,7 +38,7 @@ export function deployFacts(prefix: string): Pick<Facts, "putBy" | "deployDepth"
 }
 
 /** Compares a folder with the ring. */
-export async function planSync({ prefix = "", files, records, isSame, isKept }: SyncSides): Promise<SyncPlan> {
+export function planSync({ prefix = "", files, records, isSame, isKept }: SyncSides): SyncPlan {
   const facts = deployFacts(prefix);
   const fields = { more: withFacts(undefined, facts) };
   // The ring treats names as equal whose accents are encoded differently.
@@ -47,7 +47,7 @@ export async function planSync({ prefix = "", files, records, isSame, isKept }: 
   const adopted: FileRecord[] = [];
   for (const file of files) {
     const record = known.get(file.name.normalize());
-    if (record === undefined || !await isSame(file, record)) {
+    if (record === undefined || !isSame(file, record)) {
       differing.push(uploadOf(file, { replaces: record?.stamp ?? "", fields }));
     } else if (deployDepthOf(record) !== facts.deployDepth && !factOf(record, "mounted")) adopted.push(record);
   }

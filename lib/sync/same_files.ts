@@ -5,30 +5,34 @@ import { BucketTags } from "./folder/bucket_tags.ts";
 import type { KnownHashes } from "./folder/known_hashes.ts";
 import type { LocalFile } from "./folder/local_files.ts";
 import { hashFile, hashForBucket } from "./folder/read_file.ts";
-import type { SyncSides } from "./plan.ts";
 import type { Report } from "./report.ts";
 
 /** The size up to which a file is read to see whether it has changed, in bytes. The hash of a larger one may be known. */
 const readBytesMax = 1024 * 1024;
 
-/** Compares local files with those of the ring, and shows the progress. A file whose content is `lost` differs. */
-export function sameRule(
+/** Finds the local files that are equal in the ring, and shows the progress. A file whose content is `lost` differs. */
+export async function findSame(
   report: Report,
-  { files, lost, known }: {
+  { files, records, lost, known }: {
     readonly files: readonly LocalFile[];
+    readonly records: readonly FileRecord[];
     readonly lost: ReadonlySet<string>;
     readonly known: KnownHashes;
   },
-): SyncSides["isSame"] {
+): Promise<ReadonlySet<LocalFile>> {
   const totalBytes = files.reduce((sum, { size }) => sum + size, 0);
   const progress = report.progress("compare", { totalBytes, totalFiles: files.length });
   const tags = new BucketTags();
-  return async (file, record) => {
-    const same = !lost.has(record.sha256) && await isSame(file, { record, known, tags });
+  const byName = new Map(records.values().map((record) => [record.name.normalize(), record]));
+  const same = new Set<LocalFile>();
+  for (const file of files) {
+    const record = byName.get(file.name.normalize());
+    if (record === undefined) continue;
+    if (!lost.has(record.sha256) && await isSame(file, { record, known, tags })) same.add(file);
     progress.addFile();
     progress.add(file.size);
-    return same;
-  };
+  }
+  return same;
 }
 
 async function isSame(

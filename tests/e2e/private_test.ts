@@ -445,7 +445,7 @@ const cases: readonly Case[] = [
       await doors.run("private", `${b}/`, `${s}/index.html`);
       const notes = async (place: string) => (await doors.runWithNotes("public", place)).stderr;
       assertStringIncludes(await notes(`${s}/`), `read 1 file: "${s}/index.html"`);
-      assertStringIncludes(await notes(`${s}/club/plan.txt`), "A password in _headers opens 1 file");
+      assertStringIncludes(await notes(`${s}/club/plan.txt`), "A password in _headers protects 1 file");
     },
     ({ b, s }) => ({ [`${b}/a.txt`]: 401, [`${s}/index.html`]: 401 }),
   ],

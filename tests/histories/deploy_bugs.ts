@@ -62,7 +62,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a file that a deploy keeps loses its password",
     rule: "deploy",
-    file: "lib/sync/deploy/deploy_readers.ts",
+    file: "lib/sync/deploy/forecast/deploy_readers.ts",
     find: "records, isKept: () => false",
     replace: "records, isKept: () => true",
   },
@@ -104,7 +104,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a deploy removes a password without a word",
     rule: "readers",
-    file: "lib/sync/deploy/deploy_readers.ts",
+    file: "lib/sync/deploy/forecast/deploy_readers.ts",
     find: "const ruled = ruledFolders(steps);",
     replace: "const ruled: string[] = [];",
   },

@@ -13,7 +13,7 @@ const claims: readonly (readonly [start: string, rank: number])[] = [
   ["Everybody can now read", 2],
   ["Everybody can still read", 2],
   ["Everybody can read", 2],
-  ["A password in _headers opens", 1],
+  ["A password in _headers protects", 1],
   ["No visitor can read", 0],
 ];
 

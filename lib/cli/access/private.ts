@@ -3,20 +3,24 @@ import type { RingClient } from "../../client/client.ts";
 import type { ReaderMap } from "../../client/reader_map.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
-import { foldersOf, isFolderName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { foldersOf, isFolderName, isHeadersFile, isWithin, quoteText } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../ring/request.ts";
+import { nameMirror } from "../../status/mirrors.ts";
 import { assertClosed, planAccess } from "../../sync/access/access_plan.ts";
 import { findMeant } from "../../sync/access/meant_place.ts";
-import { reportSecrets } from "../../sync/access/opened_files.ts";
+import { type Opening, reportSecrets } from "../../sync/access/opened_files.ts";
 import { describePrivacy, describePrivacyChange } from "../../sync/access/private_ring.ts";
 import { askReaders, reportReaders } from "../../sync/access/readers_report.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { listPrivateFolders } from "../../sync/public_places.ts";
 import { compareAndChange } from "../../sync/send/compare_again.ts";
+import { assertAccepted, filesText, judge, reportVerdict } from "../../sync/send/judge.ts";
 import { sendAll } from "../../sync/send/send.ts";
 import { shellWord } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, JsonFields } from "../context.ts";
-import { dryRunFlag, flagsWithDefaults } from "../flags/common_flags.ts";
+import { dryRunFlag, flagsWithDefaults, yesFlag } from "../flags/common_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readNames } from "../flags/ring_names.ts";
 
@@ -55,9 +59,9 @@ export const publicCommand: Command = {
 
 This lists the files that it opens. Secrets that a deploy would leave out stay private,
 such as .env, *.kdbx and private keys. A ring with a site folder publishes only whole
-top folders, and none with such secrets.
+top folders, and none with such secrets. At a terminal, it asks before it opens a mirror.
 `,
-  flags: [dryRunFlag],
+  flags: [dryRunFlag, yesFlag],
   flagsTitle: flagsWithDefaults,
   run: async (context, given) => ({ json: await changeAccess(context, given, "public-read") }),
 };
@@ -65,7 +69,24 @@ top folders, and none with such secrets.
 async function changeAccess(context: CommandContext, given: GivenFlags, acl: Acl): Promise<JsonFields> {
   const names = readNames(given.argument);
   if (given.has("dry-run")) return await printAccess(context, names, acl);
+  if (acl === "public-read" && !given.has("yes") && Deno.stdin.isTerminal()) await confirmMirrors(context, names);
   return { names, ...await setAcl(context, names, acl) };
+}
+
+/** Asks before it opens the folder of a mirror: all that is saved there later is public, too. */
+async function confirmMirrors(context: CommandContext, names: readonly string[]): Promise<void> {
+  const status = await context.status();
+  const { mirrors } = await context.ask((client) => readMirrorList(client, status));
+  const folders = names.map((name) => name === "/" ? "" : name.normalize().replace(/\/?$/, "/"));
+  const mirrored = mirrors.filter(({ folder }) => folders.some((named) => isWithin(folder.normalize(), named)));
+  if (mirrored.length === 0) return;
+  const { steps } = await context.ask((client) => planAccess(client, names, "public-read"));
+  const verdict = await judge(context, steps, { mode: "whole", status });
+  assertAccepted(verdict);
+  if (verdict.opened === undefined) return;
+  const later = `all that is saved later at ${mirrored.map(nameMirror).join(", ")}`;
+  if (confirm(`Let everybody read ${filesText(verdict.opened)}, and ${later}?`)) return;
+  throw new LocalError("Nothing was opened. To show the files to some people, share a link; or add --yes");
 }
 
 /** Prints what is private. */
@@ -160,13 +181,23 @@ async function reportEmpty(
 
 /** Prints what {@linkcode setAcl} would do. */
 async function printAccess(context: CommandContext, names: readonly string[], acl: Acl): Promise<JsonFields> {
-  const { change, openings } = await context.ask((client) => planAccess(client, names, acl));
+  const { change, openings, steps } = await context.ask((client) => planAccess(client, names, acl));
   const verb = acl === "private" ? "private" : "public";
   for (const place of change.places) context.print(`would make ${place || "/"} ${verb}`);
+  const { opened: judged = { count: 0, names: [] }, ...verdict } = await judge(context, steps, {
+    mode: "whole",
+    status: change.status,
+  });
+  // Scripts get all names, also from an older server, and if they do not fit in a verdict.
+  const isComplete = change.status.judges && judged.count === judged.names.length;
+  const opened = isComplete ? judged.names : await listOpened(context, openings);
+  for (const name of opened) context.print(`would open ${name}`);
+  return { names, dryRun: true, opened, ...reportVerdict(context, verdict) };
+}
+
+async function listOpened(context: CommandContext, openings: readonly Opening[]): Promise<readonly string[]> {
   const readers = await askReaders(context, openings.map(({ folder }) => folder));
-  const opened = [...new Set(openings.flatMap(({ files }) => files))].filter((name) =>
+  return [...new Set(openings.flatMap(({ files }) => files))].filter((name) =>
     !isHeadersFile(name) && readers.files.get(name.normalize()) !== "password"
   );
-  for (const name of opened) context.print(`would open ${name}`);
-  return { names, dryRun: true, opened };
 }

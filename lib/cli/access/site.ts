@@ -23,6 +23,7 @@ import { LocalError } from "../../sync/local_error.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
 import { deleteMarked } from "../../sync/send/marked_folders.ts";
 import { assertHasSecret } from "../../sync/send/private_places.ts";
+import { judge, reportRefusal } from "../../sync/send/judge.ts";
 import { sendAll } from "../../sync/send/send.ts";
 import { countText, namesText, shellWord } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
@@ -95,7 +96,10 @@ export async function setSite(
   const needs = [...describeNeeds(first.plan, first)];
   context.note("These need a change:");
   for (const need of needs) context.note(`  ${need}`);
-  if (dryRun) return { ...resultOf(first.plan), dryRun };
+  if (dryRun) {
+    const verdict = first.status.judges ? await context.ask((client) => client.judge(linesOfPlan(first.plan))) : {};
+    return { ...resultOf(first.plan), dryRun, ...reportRefusal(context, verdict) };
+  }
   if (!yes) confirmChange(`Make ${site} the site?`);
 
   // The first plan is outdated after a question.
@@ -211,11 +215,14 @@ export async function endSite(context: CommandContext, { yes, dryRun }: Consent)
       const [files, markers] = [await collectFiles(client.list()), await listMarkers(client)];
       return planWayBack({ privacy, files, markers, mounts });
     });
-  const { closed } = await plan();
+  const { closed, ending } = await plan();
   for (const place of closed) context.print(`private  ${place}`);
   for (const folder of published) context.print(`public   ${folder}`);
   context.note(`The site will be at /${site}, unless its servers have --domain NAME=${shellWord(site)}`);
-  if (dryRun) return { site, published, private: closed, dryRun };
+  if (dryRun) {
+    const verdict = await judge(context, ending, { mode: "whole", status });
+    return { site, published, private: closed, dryRun, ...reportRefusal(context, verdict) };
+  }
   if (!yes) confirmChange(`Stop using ${site} as the site's folder?`);
 
   const before = await askReaders(context, published);

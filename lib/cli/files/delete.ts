@@ -11,6 +11,7 @@ import { LocalError } from "../../sync/local_error.ts";
 import { areInBucket, canUndo } from "../../sync/places.ts";
 import { isDrasticDeletion } from "../../sync/plan.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
+import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import { deleteMarked, hasMarker, listMarked, type MarkedFolder } from "../../sync/send/marked_folders.ts";
 import { send, type SendOptions } from "../../sync/send/send.ts";
 import { type Deletion, deletionOf } from "../../sync/send/step.ts";
@@ -78,10 +79,12 @@ export async function deleteFiles(
   });
   if (dryRun) {
     const existing = await context.ask((client) => findExisting(client, files, tally));
-    const planned = printPlanned(context, existing.map(({ name }) => ({ type: "delete", name })));
+    const steps = existing.map(({ name }): Deletion => ({ type: "delete", name }));
+    const planned = printPlanned(context, steps);
+    const verdict = reportVerdict(context, await judge(context, steps, { mode: "together", status }));
     return {
       exitCode: tally.exitCodeFor(existing.length + tally.failures.length),
-      json: { ...planned, files: tally.files },
+      json: { ...planned, ...verdict, files: tally.files },
     };
   }
   if (!yes && files.length > 0 && status !== undefined) assertIntended(status, files);

@@ -14,6 +14,7 @@ import { LocalError } from "../../sync/local_error.ts";
 import { areInBucket } from "../../sync/places.ts";
 import { findRecord } from "../../sync/ring_files.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
+import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import { listMarked, moveMarked } from "../../sync/send/marked_folders.ts";
 import { LeftOutError, send } from "../../sync/send/send.ts";
 import type { Move } from "../../sync/send/step.ts";
@@ -113,7 +114,8 @@ export async function moveFiles(
       from: from.name,
       size: from.size,
     }));
-    return { json: printPlanned(context, planned) };
+    const verdict = await judge(context, steps, { mode: "together", status });
+    return { json: { ...printPlanned(context, planned), ...reportVerdict(context, verdict) } };
   }
   const ruled = ruledFolders([...records, ...steps]);
   const before = await askReaders(context, [from, ...ruled]);

@@ -6,10 +6,10 @@ import { hasPreviewOrigin, isPreviewHost, runsWorkers } from "../../files/site/s
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { addMounted, ruledFolders } from "../../sync/access/readers_report.ts";
-import { describeRenamed, findPublicIn } from "../../sync/deploy/deploy_readers.ts";
-import { findRenamed } from "../../sync/deploy/renamed_files.ts";
-import { LocalError } from "../../sync/local_error.ts";
+import { needsForecast } from "../../sync/deploy/forecast/deploy_readers.ts";
+import { confirmPreview } from "../../sync/deploy/forecast/questions.ts";
 import { proxyPathOf, urlOf } from "../../sync/places.ts";
+import { reportVerdict } from "../../sync/send/judge.ts";
 import { countText, namesText, numberText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -74,22 +74,15 @@ async function publishPreview(
       ...written.map(({ name, size }) => ({ type: "put", name, size } as const)),
       ...deleted.map(({ name }) => ({ type: "delete", name } as const)),
     ]);
-    return { json: { id: short, ...planned } };
+    const verdict = status.judges ? await context.ask((client) => client.judge([], { preview: sha256 })) : {};
+    return { json: { id: short, ...planned, ...reportVerdict(context, verdict) } };
   }
   const known = { deleted, ringFiles: records.length, localFiles, status };
   if (!yes) confirmDrastic(known, { source: "the preview", notDone: "published" });
-  const added = written.filter(({ replaces }) => replaces === "");
-  const formerNames = await findRenamed({
-    added: added.map(({ name, size = 0, sha256 }) => ({ name, size, hash: () => sha256 })),
-    deleted,
-    spared: records.filter((record) => !gone.has(record.name)),
-    before,
-  });
-  // The server has noted in each line whether the preview closes it.
-  const names = added.flatMap(({ name, readers }) => readers ? [] : name.normalize()).filter((name) =>
-    formerNames.has(name)
-  );
-  if (!yes) confirmRenamed(await findPublicIn(context, { formerNames, names }), "published");
+  const spared = records.filter((record) => !gone.has(record.name));
+  const formerNames = needsForecast(status)
+    ? await confirmPreview(context, { written, deleted, spared, before, yes })
+    : new Map<string, string>();
   const ruled = ruledFolders(files);
   await addMounted(context, { readers: before, places: ruled });
   try {
@@ -125,23 +118,6 @@ async function publishPreview(
       { cause: error },
     );
   }
-}
-
-/** At a terminal, asks before closed files are published under another name. A script goes on, and gets the report. */
-export function confirmRenamed(renamed: ReadonlyMap<string, string>, notDone: "synced" | "published"): void {
-  if (renamed.size === 0 || !Deno.stdin.isTerminal()) return;
-  if (confirm(`Publish ${describeRenamed(renamed)}?`)) return;
-  throw new LocalError(
-    `Nothing was ${notDone}. First close the new folder with \`ring private FOLDER/\`, or ` +
-      "correct its path in _headers or .ringprivate; or add --yes",
-  );
-}
-
-/** At a terminal, asks before files lose their password. A script goes on, and gets the report. */
-export function confirmLosingPassword(names: readonly string[]): void {
-  if (names.length === 0 || !Deno.stdin.isTerminal()) return;
-  if (confirm(`Remove the password of ${countText(names.length, ["file", "files"])}${namesText(names)}?`)) return;
-  throw new LocalError("Nothing was synced. Check that the local folder has _headers with its passwords; or add --yes");
 }
 
 /** Prints the address of a preview and how to publish it, and adds both to the result. */

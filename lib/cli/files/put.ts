@@ -13,6 +13,8 @@ import { allHint, assertNoPasswords, findLocalFiles } from "../../sync/folder/lo
 import { openStdin, type UploadSource } from "../../sync/folder/read_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { listPrivateFolders } from "../../sync/public_places.ts";
+import { reportVerdict, type VerdictResult } from "../../sync/send/judge.ts";
+import type { Mode } from "../../sync/send/send.ts";
 import type { Upload } from "../../sync/send/step.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
@@ -86,17 +88,19 @@ async function putFiles(context: CommandContext, options: PutOptions): Promise<O
   const uploads = new Uploads(context);
   const tasks = await findTasks(options, { context, uploads });
   uploads.warn(await findPasswordGaps(context, { files: tasks }));
+  const mode = options.paths.some(isFolder) || uploads.privatePlaces.length > 0 ? "whole" : "alone";
+  // Then a local folder with the name of a public one, such as `disk/www/`, becomes public.
+  const isUnplaced = !options.prefix && options.name === undefined;
   if (options.dryRun) {
     const planned = printPlanned(context, tasks.map(plannedPut));
     await uploads.reportExcluded();
     const { exitCode, json } = uploads.conclude(tasks.length);
-    return { exitCode, json: { ...json, ...planned } };
+    return { exitCode, json: { ...json, ...planned, ...await foresee(context, { uploads, tasks, mode, isUnplaced }) } };
   }
-  const isWhole = options.paths.some(isFolder) || uploads.privatePlaces.length > 0;
-  const status = isWhole ? await context.status() : undefined;
+  const status = mode === "whole" ? await context.status() : undefined;
   const ruled = ruledFolders(tasks);
   const before = await askReaders(context, [...ruled, ...uploads.privatePlaces]);
-  await uploads.change(tasks, { path: options.paths.join(" "), mode: isWhole ? "whole" : "alone", status });
+  await uploads.change(tasks, { path: options.paths.join(" "), mode, status });
   await uploads.reportExcluded();
   const outcome = uploads.conclude(tasks.length);
   const { json, known } = await reportMissedFolder(context, { options, uploads });
@@ -105,13 +109,34 @@ async function putFiles(context: CommandContext, options: PutOptions): Promise<O
   if (site !== undefined && page !== undefined && !options.prefix) {
     context.remark(`Visitors cannot read ${page}, as it is outside the site's folder. To publish it, add --to ${site}`);
   }
+  const published = site !== undefined && isUnplaced
+    ? uploads.putNames.filter((name) => isPublished(privacy, name))
+    : [];
+  const places = ruled.length > 0 ? uploads.putNames : published;
   return await printLastLines(context, {
     outcome: { ...outcome, json: { ...outcome.json, ...json } },
     names: uploads.putNames,
     hasReplaced: uploads.hasReplaced,
     ...optional("known", known),
-    question: { before, ruled, closing: uploads.privatePlaces, places: ruled.length > 0 ? uploads.putNames : [] },
+    question: { before, ruled, closing: uploads.privatePlaces, places, opensNew: published.length > 0 },
   });
+}
+
+/** Prints the server's verdict for a dry run, which also works without a server. */
+async function foresee(
+  context: CommandContext,
+  { uploads, tasks, mode, isUnplaced }: { uploads: Uploads; tasks: readonly Upload[]; mode: Mode; isUnplaced: boolean },
+): Promise<VerdictResult> {
+  if (tasks.length === 0) return {};
+  try {
+    const status = await context.status();
+    const verdict = await uploads.judge(tasks, { mode, status });
+    return reportVerdict(context, { ...verdict, opensNew: isUnplaced && status.site !== undefined });
+  } catch (error) {
+    if (!(error instanceof RingError)) throw error;
+    context.note(`The ring has not checked this. ${context.explain(error)}`);
+    return {};
+  }
 }
 
 /** Says if `ring put` has missed a private folder. Returns that for `--json`, and the ring's status. */
@@ -123,8 +148,9 @@ async function reportMissedFolder(
   },
 ): Promise<{ readonly json?: JsonFields; readonly known?: StatusAnswer }> {
   // No warning is needed: `--as` names the destination on purpose, and `.ringprivate` says which files are private.
-  if (names.length === 0 || options.name !== undefined || privatePlaces.length > 0) return {};
+  if (names.length === 0 || options.name !== undefined) return {};
   try {
+    if (privatePlaces.length > 0) return { known: await context.status() };
     const { status, privateFolders } = await context.ask(async (client) => {
       const status = await client.status();
       const folders = status.keepsPrivate ? await listPrivateFolders(client) : new Set<string>();

@@ -2,6 +2,7 @@
 import { ChangedError } from "../../client/ring_error.ts";
 import type { PreviewFacts } from "../../protocol/change_list.ts";
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
+import type { StatusAnswer, Verdict } from "../../ring/request.ts";
 import {
   type ExcludedFile,
   exclusionLines,
@@ -10,6 +11,7 @@ import {
 } from "../../sync/folder/excluded_files.ts";
 import type { LocalFiles } from "../../sync/folder/local_files.ts";
 import { findIgnoredLines } from "../../sync/folder/site_rule_files.ts";
+import { judge } from "../../sync/send/judge.ts";
 import { closeFolders, findUnmatched, planPrivate, withPasswords } from "../../sync/send/private_places.ts";
 import {
   canChange,
@@ -33,12 +35,16 @@ const fileWords = ["file", "files"] as const;
 /** Options of `send`, and the local `path` for the report of an error. */
 type UploadOptions = Pick<SendOptions, "status" | "deploy" | "isBack" | "tags"> & { readonly path: string };
 
+type JudgeOptions = Pick<SendOptions, "mode" | "tags"> & { readonly status: StatusAnswer };
+
+type ListedFiles = Pick<LocalFiles, "files" | "places" | "moved">;
+
 /** Reports the files of one upload. */
 export class Uploads {
   readonly #context: CommandContext;
   readonly #tally: Tally;
   /** The local files, and the private places among them. */
-  #listed: Pick<LocalFiles, "files" | "places" | "moved"> = { files: [], places: [] };
+  #listed: ListedFiles = { files: [], places: [] };
   readonly #skipped: string[] = [];
   #warnings: readonly string[] = [];
   #excluded: readonly ExcludedFile[] = [];
@@ -112,6 +118,11 @@ export class Uploads {
         context.print(`deleted ${step.name}`);
       }
     }
+  }
+
+  /** The server's verdict on the steps. */
+  judge(steps: readonly Step[], options: JudgeOptions): Promise<Verdict> {
+    return judgeUploads(this.#context, steps, { ...options, found: this.#listed });
   }
 
   /** Keeps the steps as a preview. Returns the hash of its list, unless that has failed; and how many files it puts. */
@@ -244,6 +255,18 @@ export class Uploads {
     const code = this.#tally.exitCodeFor(taskCount);
     return { exitCode: code || exitCodeFor(this.#excluded), json, canRetry };
   }
+}
+
+/** Asks the server what {@linkcode Uploads.change} would do with these steps. `found` are the local files. */
+export async function judgeUploads(
+  context: CommandContext,
+  steps: readonly Step[],
+  { found, tags, ...options }: JudgeOptions & { readonly found: ListedFiles },
+): Promise<Verdict> {
+  if (!options.status.judges || !options.status.changes) return {};
+  const privateParts = await planPrivate(context, found);
+  const planned = withPasswords(steps, { files: found.files, isInBucket: tags !== undefined });
+  return await judge(context, uploadsLast(planned), { ...options, privateParts });
 }
 
 /** The order in which the files of a list are reported. */

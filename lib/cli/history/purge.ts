@@ -6,6 +6,8 @@ import { nameMirror } from "../../status/mirrors.ts";
 import { asideDays, asideFolder } from "../../sync/mirror/aside_files.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { countVersions, listPurged, purgeFolder } from "../../sync/purge.ts";
+import { judge, reportVerdict } from "../../sync/send/judge.ts";
+import type { Deletion } from "../../sync/send/step.ts";
 import { countText, namesText, shellWord, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -115,5 +117,7 @@ async function showPurged(
     context.print(`would purge ${name}: ${countText(versions, ["version", "versions"])}, ${sizeText(size)}`);
   }
   if (files.length === 0) context.remark(`There is nothing to purge at ${name}`);
-  return { json: { name, dryRun: true, files } };
+  const steps = files.map(({ name }): Deletion => ({ type: "delete", name }));
+  const verdict = reportVerdict(context, await judge(context, steps, { mode: "alone" }));
+  return { json: { name, dryRun: true, files, ...verdict } };
 }

@@ -15,6 +15,7 @@ import { LocalError } from "../../sync/local_error.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { formatAgo, formatTime, timeExamples } from "../../sync/past_time.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
+import { judge, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
 import type { Step } from "../../sync/send/step.ts";
 import { countText, numberText, sizeText } from "../../sync/words.ts";
@@ -145,7 +146,7 @@ async function undo(
   }
   const json = { id: command };
   const planMs = performance.now() - began;
-  if (dryRun) return printSteps(context, { steps, json });
+  if (dryRun) return await printSteps(context, { steps, json });
   // If the user repeats `ring undo` too often, it would take back the first upload, and so delete the whole site.
   if (id === "" && !yes) await assertSiteStays(context, steps);
   // The server parses this text to find out which command was undone.
@@ -193,7 +194,7 @@ export async function restoreFiles(
   context.print(`${name} as of ${formatTime(time)}`);
   const json = { name, at: new Date(time) };
   confirmMirrors(context, { prefix, steps, mirrors, asks: !yes && !dryRun });
-  if (dryRun) return printSteps(context, { steps, json });
+  if (dryRun) return await printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
   return await carryOut(context, { steps, json, status, deploy: status && deployOf(status, [name]) });
 }
@@ -263,11 +264,11 @@ async function isFolder(client: RingClient, { name, time }: { name: string; time
   return false;
 }
 
-/** Prints the steps that would be done. */
-function printSteps(
+/** Prints the steps that would be done, and the server's verdict. */
+async function printSteps(
   context: CommandContext,
   { steps, json }: { steps: readonly PlannedStep[]; json: Record<string, unknown> },
-): Outcome {
+): Promise<Outcome> {
   const counts = { restored: 0, deleted: 0 };
   const files = steps.map((step) => {
     const { item: name, to } = step;
@@ -281,7 +282,10 @@ function printSteps(
     return to === undefined ? { name, deleted: true } : { name, size: to.size, stamp: to.stamp };
   });
   context.print(summary({ ...counts, isPlan: true }));
-  return { json: { ...json, dryRun: true, files } };
+  const status = await context.status();
+  const verdict = await judge(context, possibleSteps(steps), { mode: "together", status });
+  const foreseen = reportVerdict(context, { ...verdict, opensNew: status.site !== undefined });
+  return { json: { ...json, dryRun: true, files, ...foreseen } };
 }
 
 /** Why a step cannot be done; `undefined` if it can. */
@@ -311,6 +315,10 @@ function summary(
   return parts.join(", ") || "nothing to do";
 }
 
+function possibleSteps(steps: readonly PlannedStep[]): readonly Step[] {
+  return steps.filter((step) => obstacleTo(step) === undefined).map(stepOf);
+}
+
 /** The step for `send`. The servers have the older versions, so no content is sent. */
 function stepOf({ item: name, replaces, to, more }: PlannedStep): Step {
   return to === undefined
@@ -336,10 +344,11 @@ async function carryOut(
     const obstacle = obstacleTo(step);
     if (obstacle !== undefined) tally.fail({ name: step.item }, obstacle);
   }
-  const open = steps.filter((step) => obstacleTo(step) === undefined).map(stepOf);
+  const open = possibleSteps(steps);
   const [places, ruled] = [open.map(({ name }) => name), ruledFolders(open)];
   const opensNew = (options.status ?? await context.status()).site !== undefined;
   const question = { places, ruled, opensNew, before: await askReaders(context, [...places, ...ruled]) };
+  const verdict = ruled.length === 0 ? {} : await judge(context, open, { ...options, mode: "together" });
   const results = send(context, open, { ...options, mode: "together", report: context });
   try {
     for await (const result of tally.attempted(results)) {
@@ -370,7 +379,8 @@ async function carryOut(
         : "Nothing was changed. `ring log` shows all commands: `ring undo` and --at take their IDs",
     );
   }
-  const outcome = { exitCode: tally.exitCodeFor(steps.length), json: { ...json, files } };
+  const passwords = hasChanged ? reportOlderPasswords(context, verdict) : {};
+  const outcome = { exitCode: tally.exitCodeFor(steps.length), json: { ...json, files, ...passwords } };
   const names = files.flatMap(({ name, error }) => typeof name === "string" && error === undefined ? [name] : []);
   return await printLastLines(context, { outcome, names, isGone: counts.restored === 0, hasChanged, question });
 }

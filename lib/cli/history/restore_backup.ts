@@ -15,6 +15,7 @@ import { join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
+import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { askBeforeRules } from "../../sync/access/readers_report.ts";
@@ -23,6 +24,7 @@ import { keepProtected } from "../../sync/backup/backup_passwords.ts";
 import { planRestoredPrivacy } from "../../sync/backup/backup_privacy.ts";
 import { readBackupReaders } from "../../sync/backup/backup_readers.ts";
 import { checkRestored, chooseRestored, openBackup } from "../../sync/backup/restore_plan.ts";
+import { reportOlderPasswords, reportRefusal, reportVerdict } from "../../sync/send/judge.ts";
 import { sendAll } from "../../sync/send/send.ts";
 import { stepOfLine, type Upload } from "../../sync/send/step.ts";
 import { countText, numberText, sizeText } from "../../sync/words.ts";
@@ -90,24 +92,10 @@ export async function restoreBackup(
       json: { ...json, name, from: folder, same, ...(newer.length > 0 && { newer }) },
     };
   };
-  if (dryRun) {
-    for (const { name, size } of tasks) {
-      context.print(`would restore ${name} ${sizeText(size)}`);
-    }
-    const outcome = conclude(() =>
-      `${folder}: ${numberText(tasks.length)} to restore, ${numberText(same)} unchanged, ` +
-      `${numberText(damaged.size)} damaged`
-    );
-    return { ...outcome, json: { ...outcome.json, dryRun: true, files: tasks } };
-  }
-  // Servers of older releases read a text that begins with "restore " as a restore with `--at`.
-  context.beginCommand(`restored ${name} from ${folder}`);
-  const question = await askBeforeRules(context, tasks);
   const { true: markers = [], false: others = [] } = Object.groupBy(
     chosen.own,
     (file) => `${factOf(file, "acl") !== undefined}` as const,
   );
-  // First, so that no private file is public for a moment.
   const lines = markers.map(({ name, sha256, size, contentType, modified, more }) => ({
     name,
     sha256,
@@ -118,14 +106,36 @@ export async function restoreBackup(
     replaces: chosen.replacedBy(name),
   }));
   const closing = [...privacy.lines, ...lines];
-  await sendAll(context, closing.map(stepOfLine), { mode: "whole", status, report: context });
-  if (privacy.remark !== undefined) context.remark(privacy.remark);
-  await keepProtected(context, { backed, restored: tasks, readersOf });
   const steps = files.map((file): Upload => {
     const { facts, ...task } = taskOf(file);
     const fields = { ...facts, more: withFacts(file.more, { restores: {} }) };
     return { type: "upload", ...task, fields, ...optional("readers", privacy.readersOf(file) ?? readersOf(file)) };
   });
+  const judgeAll = () => uploads.judge([...closing.map(stepOfLine), ...steps], { mode: "whole", status });
+  // The user has not named the public folders then.
+  const opensNew = name === "/" && status.site !== undefined;
+  if (dryRun) {
+    for (const { name, size } of tasks) {
+      context.print(`would restore ${name} ${sizeText(size)}`);
+    }
+    const outcome = conclude(() =>
+      `${folder}: ${numberText(tasks.length)} to restore, ${numberText(same)} unchanged, ` +
+      `${numberText(damaged.size)} damaged`
+    );
+    // Without a site folder, `keepProtected` first closes the files that would be opened.
+    const report = status.site === undefined ? reportRefusal : reportVerdict;
+    const verdict = { ...await judgeAll(), opensNew };
+    return { ...outcome, json: { ...outcome.json, dryRun: true, files: tasks, ...report(context, verdict) } };
+  }
+  // Servers of older releases read a text that begins with "restore " as a restore with `--at`.
+  context.beginCommand(`restored ${name} from ${folder}`);
+  const question = await askBeforeRules(context, tasks);
+  const verdict = question.ruled?.length ? await judgeAll() : {};
+  const added = tasks.filter(({ name, replaces }) => opensNew && replaces === "" && isPublished(status, name));
+  // First, so that no private file is public for a moment.
+  await sendAll(context, closing.map(stepOfLine), { mode: "whole", status, report: context });
+  if (privacy.remark !== undefined) context.remark(privacy.remark);
+  if (status.site === undefined) await keepProtected(context, { backed, restored: tasks, readersOf });
   await uploads.change(steps, { path: folder, mode: "whole", status });
   if (!uploads.canRetry) await context.ask((client) => putOwn(client, others));
   const left = keepsNewer ? `, ${numberText(newer.length)} newer in the ring` : "";
@@ -133,7 +143,13 @@ export async function restoreBackup(
     `${folder}: ${numberText(putCount)} restored, ${numberText(same)} unchanged${left}`
   );
   const { putNames: names, hasReplaced } = uploads;
-  return await printLastLines(context, { outcome, names, hasReplaced, question });
+  const passwords = names.length > 0 ? reportOlderPasswords(context, verdict) : {};
+  return await printLastLines(context, {
+    outcome: { ...outcome, json: { ...outcome.json, ...passwords } },
+    names,
+    hasReplaced,
+    question: { ...question, opensNew, places: added.map(({ name }) => name) },
+  });
 }
 
 function newerQuestion({ length }: readonly string[]): string {

@@ -35,8 +35,10 @@ import { MirroredRing } from "../../sync/mirror/mirrored_ring.ts";
 import { assertNotNested } from "../../sync/mirror/nested_mirrors.ts";
 import { Notes } from "../../sync/mirror/notes.ts";
 import type { FolderStep, RingStep } from "../../sync/mirror/plan.ts";
+import { stepsToJudge } from "../../sync/mirror/ring_steps.ts";
 import { dropForeignLog, hasSeal, noteClosed } from "../../sync/mirror/seal.ts";
 import { MirrorState } from "../../sync/mirror/state.ts";
+import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import { numberText, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import { thisMachine } from "../connection/find_ring.ts";
@@ -536,6 +538,9 @@ async function showPlan(context: CommandContext, flags: MirrorFlags, opening: Op
     `${flags.folder}: ${count(put)} to put and ${count(deletedInRing)} to delete in the ring, ` +
       `${count(got)} to get and ${count(deleted)} to delete here`,
   );
-  const json = { dryRun: true, put, deletedInRing, got, deleted };
+  const status = await context.status();
+  const verdict = await judge(context, stepsToJudge(plan.ring, session), { mode: "together", status });
+  const opensNew = status.site !== undefined && session.place.prefix === "";
+  const json = { dryRun: true, put, deletedInRing, got, deleted, ...reportVerdict(context, { ...verdict, opensNew }) };
   return { json };
 }

@@ -175,19 +175,12 @@ function describe(report: Report, question: ReadersQuestion & { readonly after: 
   const { after, formerNames, advice } = question;
   const { closed, opened, stillPublic, password, nobody } = sortFiles(question);
   if (closed.length > 0) report.remark(`Closed ${filesText(closed)}`);
-  if (opened.length > 0) report.note(`Everybody can now read ${filesText(opened)}:`);
-  for (const name of opened.slice(0, printedMax)) {
-    const former = formerNames?.get(name);
-    report.note(`  ${name}${former === undefined ? "" : `, which was closed as ${former}`}`);
-  }
-  if (opened.length > printedMax) {
-    report.note(`  and ${numberText(opened.length - printedMax)} more; --json lists all`);
-  }
+  reportOpened(report, { opened, formerNames });
   if (stillPublic.length > 0) {
     report.note(`Everybody can still read ${filesText(stillPublic)}${namesText(stillPublic)}`);
   }
   if (password.length > 0) {
-    report.remark(`A password in _headers opens ${filesText(password)}${namesText(password)}`);
+    report.remark(`A password in _headers protects ${filesText(password)}${namesText(password)}`);
   }
   if (nobody.length > 0) {
     report.remark(`No visitor can read ${filesText(nobody)}${namesText(nobody)}`);
@@ -199,6 +192,24 @@ function describe(report: Report, question: ReadersQuestion & { readonly after: 
     ...(stillPublic.length > 0 && { stillPublic }),
     ...reportKeys(report, { readers: after, names: [...password, ...nobody] }),
   };
+}
+
+/** Names the files that have become public. */
+export function reportOpened(
+  report: Report,
+  { opened, formerNames }: {
+    readonly opened: readonly string[];
+    readonly formerNames?: ReadersQuestion["formerNames"];
+  },
+): void {
+  if (opened.length > 0) report.note(`Everybody can now read ${filesText(opened)}:`);
+  for (const name of opened.slice(0, printedMax)) {
+    const former = formerNames?.get(name);
+    report.note(`  ${name}${former === undefined ? "" : `, which was closed as ${former}`}`);
+  }
+  if (opened.length > printedMax) {
+    report.note(`  and ${numberText(opened.length - printedMax)} more; --json lists all`);
+  }
 }
 
 /** Sorts the files of an answer by what is to say about them. A `_headers` is no content, and is left out. */

@@ -91,7 +91,8 @@ export function readHeaders({ path, size }: LocalFile): SiteHeaders | undefined 
   return bytes && new SiteHeaders(decodeRules(bytes));
 }
 
-function readFile(path: string): Uint8Array | undefined {
+/** Reads a local file; `undefined` if that fails. */
+export function readFile(path: string): Uint8Array | undefined {
   try {
     return Deno.readFileSync(path);
   } catch {

@@ -102,7 +102,7 @@ export function assertSamePlace(
 /** The server's answer about the folder of a private mirror. Only a dry run finds it public. */
 const visitorTexts: Readonly<Record<Visitors, string>> = {
   nobody: ": no visitor can read it",
-  password: ": a password in _headers opens it",
+  password: ": a password in _headers protects it",
   everybody: "",
 };
 
@@ -153,7 +153,7 @@ export async function preparePlace(
     if (isPrivate) {
       const text = visitors === undefined ? "" : visitorTexts[visitors];
       context.remark(`${folder} is the private folder ${prefix} of the ring${text}`);
-      reportKeys(context, { readers, names: [prefix.normalize()] });
+      if (isNew || readers.keys?.length) reportKeys(context, { readers, names: [prefix.normalize()] });
     } else if ((visitors ?? "everybody") === "everybody" && (await findPublic(client, [prefix])).length > 0) {
       const url = urlOf(prefix, status);
       const remedy = prefix === "" || status.site !== undefined

@@ -14,6 +14,7 @@ import { factOf } from "../../protocol/records/facts.ts";
 import { foldersOf, isWithin } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { planAccess } from "../access/access_plan.ts";
+import { askReaders, reportOpened } from "../access/readers_report.ts";
 import { LocalError } from "../local_error.ts";
 import { findPublic } from "../public_places.ts";
 import { sendAll } from "../send/send.ts";
@@ -117,6 +118,16 @@ export async function tellPublished(steps: readonly RingStep[], parts: MirrorPar
   if (name === undefined) return;
   report.note(`Everybody can read what was moved or copied into a public folder${namesText(names)}`);
   notes.noteEvent({ type: "exposure", name, count: names.length });
+}
+
+/** Names the new files that a mirror of the whole ring has published, as a local folder has the name of a public one. */
+export async function tellAdded(done: readonly RingStep[], { remote, place, report }: MirrorParts): Promise<void> {
+  const added = done.filter(isAddition).map(({ name }) => name.normalize()).filter((name) => name.includes("/"));
+  if (place.prefix !== "" || added.length === 0) return;
+  const status = await remote.status();
+  if (status.site === undefined) return;
+  const { files } = await askReaders(remote, added.filter((name) => isPublished(status, name)));
+  reportOpened(report, { opened: added.filter((name) => files.get(name) === "everybody") });
 }
 
 /** Notes whether the mirrored folder itself is private. Call this only while both sides are equal. */

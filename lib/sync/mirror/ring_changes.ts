@@ -3,6 +3,7 @@
  * together are one command.
  */
 import type { RingClient } from "../../client/client.ts";
+import { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
@@ -25,7 +26,7 @@ import { keepPrivate, publicText } from "./mirrored_place.ts";
 import { resolveClash } from "./name_clashes.ts";
 import { undoText } from "./notes.ts";
 import type { Put, RingStep } from "./plan.ts";
-import { isAddition, placesToClose } from "./private_folders.ts";
+import { isAddition, placesToClose, tellAdded } from "./private_folders.ts";
 import { stepsToSend } from "./ring_steps.ts";
 import { askEach, findVersion, listVersions } from "./ring_versions.ts";
 import { TaskQueue } from "./task_queue.ts";
@@ -248,6 +249,7 @@ export class RingChanges {
       report.print(`${path}: ${counts}${undo}`);
     }
     await this.#reconsider(steps, failed);
+    await tellAdded(done, this.#parts);
     if (done.length > 0) await this.#noteReverted(replacing.splice(0), remote);
   }
 
@@ -410,6 +412,9 @@ function readTail(path: string): string {
 async function isPlain(client: RingClient, name: string): Promise<boolean> {
   const places = new Set<string>();
   const { value: record } = await client.list(name, { places }).next();
-  return record?.name.normalize() === name && !isFromGuest(record) &&
+  // The places leave out the passwords of a `_headers` beside the file.
+  const readers = new ReaderMap();
+  await client.list(name, { readers }).next();
+  return record?.name.normalize() === name && !isFromGuest(record) && readers.files.get(name) !== "password" &&
     !places.values().some((place) => name.startsWith(place.normalize()));
 }

@@ -87,6 +87,23 @@ export async function stepsToSend(
   return new Map([...moves, ...others]);
 }
 
+/** The steps for the server's verdict in a dry run. They have only the names, and the old names of moved files. */
+export function stepsToJudge(
+  steps: readonly RingStep[],
+  { tree, ring }: Pick<MirrorParts, "tree" | "ring">,
+): readonly Step[] {
+  const removed = new Set(steps.flatMap(({ type, name }) => type === "remove" ? name : []));
+  const deletionOf = (name: string): Deletion => ({ type: "delete", name: ring.nameInRing(name) });
+  const uploads = steps.filter((step) => step.type === "put").map(({ name, from = "" }): Upload => ({
+    type: "upload",
+    name: ring.nameInRing(name),
+    path: tree.pathOf(name),
+    size: tree.findFacts(name)?.size ?? 0,
+    ...(removed.delete(from) && { old: { ...deletionOf(from), isMoved: true } }),
+  }));
+  return [...uploads, ...removed.values().map(deletionOf)];
+}
+
 /** The upload of a file of the folder, if it still has this content. */
 export function uploadOf(
   name: string,

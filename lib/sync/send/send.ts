@@ -265,11 +265,7 @@ class Sender {
   }
 
   #linesOf(steps: readonly Step[]): readonly ListedFile[] {
-    return steps.flatMap((step) => {
-      const [line, ...old] = linesOf(step, this.#staged.get(step));
-      if (line === undefined) return [];
-      return [isDeletion(step) ? line : this.#private.protect(line), ...old];
-    });
+    return listLines(steps, { staged: this.#staged, privateParts: this.#private });
   }
 
   /** Sends one list. */
@@ -436,6 +432,18 @@ class Sender {
   }
 }
 
+/** The lines of a list with these steps. `staged` has the contents of the uploads. */
+export function listLines(
+  steps: readonly Step[],
+  { staged, privateParts }: { readonly staged: ReadonlyMap<Step, Staged>; readonly privateParts: PrivateParts },
+): readonly ListedFile[] {
+  return steps.flatMap((step) => {
+    const [line, ...old] = linesOf(step, staged.get(step));
+    if (line === undefined) return [];
+    return [isDeletion(step) ? line : privateParts.protect(line), ...old];
+  });
+}
+
 function leave(step: Step): Result {
   return { type: "left", step };
 }
@@ -452,7 +460,7 @@ function stopsLaterTurns(result: Result): boolean {
 }
 
 /** Divides steps into lists that are short enough, in an order in which no page is without the files that it uses. */
-function listsOf(steps: readonly Step[]): readonly (readonly Step[])[] {
+export function listsOf(steps: readonly Step[]): readonly (readonly Step[])[] {
   const stepsMax = Math.floor(listedFilesMax / (steps.some(hasOldName) ? 2 : 1));
   const ordered = steps.length > stepsMax ? orderChanges(steps, isDeletion).flat() : steps;
   return Array.from(

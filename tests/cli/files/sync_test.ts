@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { describeMissing, isDrastic, restBefore } from "../../../lib/cli/files/sync.ts";
+import { describeMissing, isDrastic, restBefore } from "../../../lib/sync/deploy/deploy_plan.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { planSync, type SyncSides } from "../../../lib/sync/plan.ts";
 import { isDeletion } from "../../../lib/sync/send/step.ts";
@@ -24,8 +24,8 @@ function bare(word: string): string {
 }
 
 /** Formats a plan in one line, in the order of its steps: `-` deletes a file, `+` puts it. */
-async function planOf(...args: Parameters<typeof sides>): Promise<string> {
-  const { steps, sameCount } = await planSync(sides(...args));
+function planOf(...args: Parameters<typeof sides>): string {
+  const { steps, sameCount } = planSync(sides(...args));
   const words = steps.map((step) => `${isDeletion(step) ? "-" : "+"}${step.name}`);
   return [...words, `=${sameCount}`].join(" ");
 }
@@ -58,44 +58,44 @@ const cases = [
 ];
 
 for (const { what, folder, ring, kept, plan } of cases) {
-  Deno.test(`planSync(): ${what}`, async () => {
-    assertEquals(await planOf(folder, ring, kept), plan);
+  Deno.test(`planSync(): ${what}`, () => {
+    assertEquals(planOf(folder, ring, kept), plan);
   });
 }
 
-Deno.test("isDrastic() is true for a plan that deletes more than half of the files, or all", async () => {
-  const drastic = async (folder: string, ring: string) => {
+Deno.test("isDrastic() is true for a plan that deletes more than half of the files, or all", () => {
+  const drastic = (folder: string, ring: string) => {
     const both = sides(folder, ring);
-    return isDrastic(await planSync(both), both);
+    return isDrastic(planSync(both), both);
   };
-  assertEquals(await drastic("", "a"), true);
-  assertEquals(await drastic("", ""), false);
-  assertEquals(await drastic("a", "a b"), false);
-  assertEquals(await drastic("a", "a b c"), true);
-  assertEquals(await drastic("a b c", "a"), false);
+  assertEquals(drastic("", "a"), true);
+  assertEquals(drastic("", ""), false);
+  assertEquals(drastic("a", "a b"), false);
+  assertEquals(drastic("a", "a b c"), true);
+  assertEquals(drastic("a b c", "a"), false);
 });
 
-Deno.test("a watched folder rests the longer, the more a sync would delete", async () => {
-  const rest = async (folder: string, ring: string, isWriting = false) => {
+Deno.test("a watched folder rests the longer, the more a sync would delete", () => {
+  const rest = (folder: string, ring: string, isWriting = false) => {
     const both = sides(folder, ring);
-    return restBefore(await planSync(both), { sides: both, isWriting });
+    return restBefore(planSync(both), { sides: both, isWriting });
   };
-  assertEquals(await rest("a.html b c", "a.html"), 200);
-  assertEquals(await rest("a.html b c", "a.html b c d"), 2000);
-  assertEquals(await rest("a.html b c", "a.html b c d.html"), 10_000);
-  assertEquals(await rest("a.html", "a.html b c"), 10_000);
-  assertEquals(await rest("a.html b c", "a.html b c d", true), 60_000);
-  assertEquals(await rest("a.html b c", "a.html", true), 200);
+  assertEquals(rest("a.html b c", "a.html"), 200);
+  assertEquals(rest("a.html b c", "a.html b c d"), 2000);
+  assertEquals(rest("a.html b c", "a.html b c d.html"), 10_000);
+  assertEquals(rest("a.html", "a.html b c"), 10_000);
+  assertEquals(rest("a.html b c", "a.html b c d", true), 60_000);
+  assertEquals(rest("a.html b c", "a.html", true), 200);
 });
 
-Deno.test("a watched folder without its pages is not synced, as a program may be building it", async () => {
-  const missing = async (folder: string, ring: string, prefix = "") => {
+Deno.test("a watched folder without its pages is not synced, as a program may be building it", () => {
+  const missing = (folder: string, ring: string, prefix = "") => {
     const both = sides(folder, ring);
-    return describeMissing(await planSync(both), { sides: both, prefix });
+    return describeMissing(planSync(both), { sides: both, prefix });
   };
-  assertEquals(await missing("1.svg 2.svg", "1.svg 2.svg a.html"), "has no pages any more");
+  assertEquals(missing("1.svg 2.svg", "1.svg 2.svg a.html"), "has no pages any more");
   const site = "docs/404.html docs/a.html docs/index.html";
-  assertEquals(await missing("docs/404.html", site, "docs/"), "has no index.html any more");
-  assertEquals(await missing("docs/404.html docs/index.html", site, "docs/"), undefined);
-  assertEquals(await missing("1.svg", "1.svg 2.svg"), undefined);
+  assertEquals(missing("docs/404.html", site, "docs/"), "has no index.html any more");
+  assertEquals(missing("docs/404.html docs/index.html", site, "docs/"), undefined);
+  assertEquals(missing("1.svg", "1.svg 2.svg"), undefined);
 });

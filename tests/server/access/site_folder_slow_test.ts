@@ -158,7 +158,7 @@ testAsOwner("the site's password counts for another published folder, at every d
   await owner.set("public media/");
   owner.save({ "site/index.html": "start", "site/_headers": "/media/*\n  Basic-Auth: ada:secret\n" });
   const { output } = await owner.run("sync ~/site/");
-  assertStringIncludes(output, 'A password in _headers opens 1 file: "media/a.txt"');
+  assertStringIncludes(output, 'A password in _headers protects 1 file: "media/a.txt"');
   assert(!output.includes("protects no file"), output);
   const overS3 = await visit(owner.ring.server(), { target: "/media/a.txt", headers: { "x-amz-date": "0" } });
   assert(overS3.status >= 400);
@@ -365,4 +365,10 @@ testAsOwner("no restore publishes a version that ended before its folder was pub
   await owner.run("private media/");
   await owner.run(`restore media/ --at ${earlier}`);
   assertEquals(await owner.names(), ["media/logo.txt", "media/passport.txt"]);
+}, withSite);
+
+testAsOwner("an empty site has a page at its top, and one that lacks index.html answers 404", async (owner) => {
+  assertEquals(await statusesOf(owner, "/"), [200]);
+  await fill(owner, { "www/a.txt": "a" });
+  assertEquals(await statusesOf(owner, "/"), [404]);
 }, withSite);

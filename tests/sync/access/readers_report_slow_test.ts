@@ -80,7 +80,7 @@ testAsOwner("ring public names neither _headers nor files with a password as ope
   assertEquals(await linesOf(owner, "public-read", "b/"), [
     "public b/",
     ...["Everybody can now read 1 file:", "  b/b.txt"],
-    'A password in _headers opens 1 file: "b/members/a.txt"',
+    'A password in _headers protects 1 file: "b/members/a.txt"',
     "Not everything is public: open a private file or folder with `ring public NAME`, or remove a password from _headers",
     "No link or key reaches the closed files",
   ]);

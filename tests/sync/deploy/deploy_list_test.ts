@@ -67,7 +67,7 @@ testAsOwner("a deploy warns before it publishes the content of a skipped private
 testAsOwner("a deploy says which files of a large private folder a new password opens", async (owner) => {
   await fillPrivate(owner);
   owner.save({ "site/_headers": "/box/*\n  Basic-Auth: ada:wonder\n" });
-  assertMatch((await owner.run("sync ~/site/")).output, /A password in _headers opens 300 files/);
+  assertMatch((await owner.run("sync ~/site/")).output, /A password in _headers protects 300 files/);
 });
 
 testAsOwner("a file of a mirror deep in a large private folder still claims the folder above", async (owner) => {

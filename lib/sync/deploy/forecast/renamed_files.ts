@@ -3,9 +3,9 @@
  * with the old name. That a new file is a renamed one is a guess, so it only leads to a question or a warning.
  */
 import { basename } from "node:path/posix";
-import type { ReaderMap } from "../../client/reader_map.ts";
-import { folderAbove, isHeadersFile } from "../../protocol/records/name.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
+import type { ReaderMap } from "../../../client/reader_map.ts";
+import { folderAbove, isHeadersFile } from "../../../protocol/records/name.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
 
 /** A file that a deploy adds. */
 export interface AddedFile {

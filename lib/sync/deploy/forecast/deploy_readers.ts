@@ -1,25 +1,32 @@
 /**
+ * Only rings without a site folder, and older servers, need this folder. It gets no more rules: elsewhere the server judges
+ * a deploy (`lib/sync/send/judge.ts`).
+ *
  * The effect of a deploy on who can read what. Before the deploy, this is a forecast, which warns, asks, or closes files.
  * After it, the server is asked (`lib/sync/access/readers_report.ts`).
  */
-import type { ReaderMap } from "../../client/reader_map.ts";
-import type { Remote } from "../../client/remote.ts";
-import { factOf } from "../../protocol/records/facts.ts";
-import { folderAbove, isWithin } from "../../protocol/records/name.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import type { Privacy } from "../../ring/status_answer.ts";
-import { addMounted, askReaders, type ReadersQuestion, ruledFolders } from "../access/readers_report.ts";
-import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
-import { hashFile } from "../folder/read_file.ts";
-import { readPasswords } from "../folder/site_rule_files.ts";
-import { LocalError } from "../local_error.ts";
-import { findMissing, type SyncPlan } from "../plan.ts";
-import type { Report } from "../report.ts";
-import { factsChangeOf, isUpload, type Step } from "../send/step.ts";
-import { countText, namesText } from "../words.ts";
-import { listWithContents } from "./deploy_list.ts";
+import type { ReaderMap } from "../../../client/reader_map.ts";
+import type { Remote } from "../../../client/remote.ts";
+import { folderAbove, isWithin } from "../../../protocol/records/name.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
+import type { Privacy, StatusAnswer } from "../../../ring/status_answer.ts";
+import { addMounted, askReaders, type ReadersQuestion, ruledFolders } from "../../access/readers_report.ts";
+import type { LocalFile, LocalFiles } from "../../folder/local_files.ts";
+import { hashFile } from "../../folder/read_file.ts";
+import { readPasswords } from "../../folder/site_rule_files.ts";
+import { LocalError } from "../../local_error.ts";
+import { findMissing, type SyncPlan } from "../../plan.ts";
+import type { Report } from "../../report.ts";
+import { factsChangeOf, isUpload, type Step } from "../../send/step.ts";
+import { countText, namesText } from "../../words.ts";
+import { listWithContents } from "../deploy_list.ts";
 import { findLosingPassword } from "./removed_passwords.ts";
 import { type AddedFile, findRenamed } from "./renamed_files.ts";
+
+/** Whether a command has to make its own forecast. */
+export function needsForecast({ site, judges }: StatusAnswer): boolean {
+  return site === undefined || !judges;
+}
 
 /** A deploy that is planned. */
 interface PlannedDeploy {
@@ -142,16 +149,6 @@ async function hashOf({ path, size, sha256 }: LocalFile): Promise<string | undef
     if (error instanceof Error) return undefined;
     throw error;
   }
-}
-
-/**
- * Returns a test for the files of the ring: whether everybody reads one although the private list names it. Such a file
- * is uploaded again, which closes it. One that was opened by its name stays open.
- */
-export function exposedRule(before: ReaderMap, places: readonly string[]): (record: FileRecord) => boolean {
-  return (record) =>
-    places.some((place) => isWithin(record.name.normalize(), place)) && before.isKnown &&
-    !before.isClosed(record.name) && factOf(record, "acl") === undefined;
 }
 
 /** Prints what a deploy would open, for a dry run or a preview. Returns that for `--json`. */

@@ -1,0 +1,231 @@
+/** The last part of `ring sync`: prints a planned deploy, keeps it as a preview, or carries it out. */
+import { RingError } from "../../client/ring_error.ts";
+import { isWorkerName } from "../../files/site/service_workers.ts";
+import { optional } from "../../protocol/field.ts";
+import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { isHashedName } from "../../protocol/records/hashed_name.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import type { Verdict } from "../../ring/request.ts";
+import { addMounted, type ReadersQuestion, ruledFolders } from "../../sync/access/readers_report.ts";
+import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
+import type { DeployPlan } from "../../sync/deploy/deploy_plan.ts";
+import { type DeployReaders, reportForecast } from "../../sync/deploy/forecast/deploy_readers.ts";
+import { confirmLosingPassword, confirmRenamed } from "../../sync/deploy/forecast/questions.ts";
+import { isInFolder, type Observed, type WantedDeploy } from "../../sync/deploy/observe.ts";
+import { reportSpared } from "../../sync/deploy/spared_files.ts";
+import { BucketTags } from "../../sync/folder/bucket_tags.ts";
+import { exclusionLines } from "../../sync/folder/excluded_files.ts";
+import { findIgnoredLines, hasServiceWorker } from "../../sync/folder/site_rule_files.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import { areInBucket } from "../../sync/places.ts";
+import { privateFoldersOf } from "../../sync/public_places.ts";
+import {
+  assertAccepted,
+  filesText,
+  mergeFiles,
+  reportRefusal,
+  reportVerdict,
+  type VerdictResult,
+} from "../../sync/send/judge.ts";
+import { canChange, type SendOptions } from "../../sync/send/send.ts";
+import { isDeletion, isUpload, type Step } from "../../sync/send/step.ts";
+import { joined } from "../../sync/shared_lists.ts";
+import { numberText } from "../../sync/words.ts";
+import type { CommandContext, JsonFields, Outcome } from "../context.ts";
+import { exitCode } from "../errors.ts";
+import { describeFailure, exitCodeFor } from "../failure.ts";
+import { confirmDrastic } from "./delete.ts";
+import { plannedPut, printPlanned } from "./dry_run.ts";
+import { printLastLines, stillSentText } from "./last_lines.ts";
+import { showPreview } from "./publish.ts";
+import { judgeUploads, type Uploads } from "./uploads.ts";
+
+/** A deploy that is planned. */
+export interface PlannedSync {
+  readonly wanted: WantedDeploy & { readonly yes: boolean };
+  readonly seen: Observed;
+  readonly plan: DeployPlan;
+  /** Present without a site folder, and with an older server. */
+  readonly forecast: DeployReaders | undefined;
+  readonly uploads: Uploads;
+}
+
+const otherFolderAdvice = "To keep files private, name another folder: --to FOLDER/";
+
+/** `--dry-run`: prints the steps, and the server's verdict. */
+export async function printSync(context: CommandContext, sync: PlannedSync): Promise<Outcome> {
+  const { wanted, seen: { found, status }, plan: { steps, sameCount: same } } = sync;
+  const planned = printPlanned(
+    context,
+    steps.map((step) => isDeletion(step) ? { type: "delete", name: step.name } : plannedPut(step)),
+  );
+  const [put, deleted] = [steps.filter(isUpload).length, steps.filter(isDeletion).length];
+  context.print(planSummary(wanted.folder, { put, deleted, same }));
+  for (const line of exclusionLines(found.excluded)) context.note(line);
+  for (const { error } of found.failures) context.note(describeFailure(error).message);
+  for (const sentence of findIgnoredLines(found.files)) context.note(sentence);
+  const others = await reportOtherFiles(context, { ...sync, isDone: false });
+  const json = { ...planned, same, ...others, ...await reportForeseen(context, sync) };
+  const outcome = { exitCode: found.failures.length === 0 ? exitCodeFor(found.excluded) : exitCode.failed, json };
+  return await printLastLines(context, { outcome, names: [wanted.prefix], hasChanged: false, known: status });
+}
+
+/** `--preview`: uploads the files, and prints the address that shows them. */
+export async function previewSync(context: CommandContext, sync: PlannedSync): Promise<Outcome> {
+  const { wanted, wanted: { folder, prefix }, seen: { found, status, listed }, plan, uploads } = sync;
+  if (!canChange(status, [{ name: prefix }])) {
+    const reason = status.changes === undefined
+      ? "a server of an older version is in the ring; update it"
+      : `files in a bucket, such as ${prefix}, cannot change at one moment`;
+    throw new RingError("failed", `Cannot make a preview: ${reason}`);
+  }
+  uploads.noteFound(found);
+  const isBack = (name: string) => isInFolder(wanted, name);
+  const facts = { folder: prefix, files: found.files.length, ...optional("since", status.deployed) };
+  const { sha256, putCount } = await uploads.keepPreview(stepsOf(sync), { path: folder, status, isBack, facts });
+  await uploads.reportExcluded();
+  const deleted = plan.deleted.map(({ name }) => name).filter((name) => !isBack(name));
+  const summary = planSummary(folder, { put: putCount, deleted: deleted.length, same: plan.sameCount });
+  const outcome = conclude(sync, { summary, deleted });
+  if (sha256 === undefined) return outcome;
+  const others = await reportOtherFiles(context, { ...sync, isDone: false });
+  const json = { ...outcome.json, ...others, ...await reportForeseen(context, sync) };
+  const hasWorker = listed.some(({ name }) => isWorkerName(name)) || hasServiceWorker(found.files);
+  return showPreview(context, { outcome: { ...outcome, json }, sha256, folder: prefix, status, hasWorker });
+}
+
+/** Makes the change, and prints what it has done. */
+export async function carryOutSync(context: CommandContext, sync: PlannedSync): Promise<Outcome> {
+  const { wanted, wanted: { folder, prefix }, seen: { found, status }, plan, forecast, uploads } = sync;
+  uploads.noteFound(found);
+  if (!wanted.yes) await confirmSync(context, sync);
+  const question = forecast?.question ?? await prepareQuestion(context, sync);
+  await uploads.change(stepsOf(sync), {
+    ...routeOf(sync),
+    path: folder,
+    status,
+    isBack: (name) => isInFolder(wanted, name),
+    deploy: { folder: prefix, ...optional("since", status.deployed) },
+  });
+  await uploads.reportExcluded();
+  const { putNames, deleted, hasReplaced, canRetry } = uploads;
+  const opensNew = plan.mayBeNoSite && putNames.length > 0;
+  if (opensNew) {
+    uploads.warn([`${quoteText(folder)} has no index.html, but has gone to the public site. ${otherFolderAdvice}`]);
+  }
+  const [put, gone, same] = [putNames.length, deleted.length, plan.sameCount].map(numberText);
+  const summary = `${folder}: ${put} put, ${gone} deleted, ${same} unchanged${prefix && ` in ${prefix}`}`;
+  const outcome = conclude(sync, { summary, deleted });
+  if (deleted.length > 0) reportStillSent(context, sync);
+  const others = canRetry ? {} : await reportOtherFiles(context, { ...sync, isDone: true });
+  for (const { name } of canRetry ? [] : forecast?.steps ?? []) context.madePrivate.add(name);
+  return await printLastLines(context, {
+    outcome: { ...outcome, json: { ...outcome.json, ...others } },
+    names: [prefix],
+    hasChanged: hasReplaced || putNames.length > 0,
+    hasReplaced,
+    deleted: plan.deleted,
+    known: status,
+    question: canRetry ? {} : { ...question, closing: found.places, opensNew },
+  });
+}
+
+function stepsOf({ plan, forecast }: PlannedSync): readonly Step[] {
+  return joined<Step>([...forecast?.steps ?? [], ...plan.remembering], plan.steps);
+}
+
+function routeOf({ wanted: { prefix }, seen: { status } }: PlannedSync): Pick<SendOptions, "mode" | "tags"> {
+  return areInBucket([{ name: prefix }], status.mounts) ? { mode: "alone", tags: new BucketTags() } : { mode: "whole" };
+}
+
+function judgeSync(context: CommandContext, sync: PlannedSync): Promise<Verdict> {
+  const { found, status } = sync.seen;
+  return judgeUploads(context, stepsOf(sync), { ...routeOf(sync), found, status });
+}
+
+/** Asks the user before a deploy that may be a mistake. Throws a {@linkcode LocalError} unless it may go on. */
+async function confirmSync(context: CommandContext, sync: PlannedSync): Promise<void> {
+  const { wanted, seen: { found, status }, plan, forecast } = sync;
+  const source = quoteText(wanted.folder);
+  if (plan.mayBeNoSite && Deno.stdin.isTerminal()) {
+    const verdict = await judgeSync(context, sync);
+    assertAccepted(verdict);
+    const files = mergeFiles(verdict.opened, verdict.added);
+    const effect = files.count === 0 ? "" : `, and let everybody read ${filesText(files)}`;
+    if (!confirm(`${source} has no index.html. Deploy it as the public site${effect}?`)) {
+      throw new LocalError(`Nothing was synced. ${otherFolderAdvice}; if this is the site, add --yes`);
+    }
+  }
+  const counts = { ringFiles: plan.sides.records.length, localFiles: found.files.length };
+  confirmDrastic({ deleted: plan.deleted, ...counts, status }, { source, notDone: "synced" });
+  if (forecast === undefined) return;
+  // With a site folder, the server refuses that unless `_headers` itself opens the files.
+  if (status.site === undefined) confirmLosingPassword(forecast.losingPassword);
+  confirmRenamed(forecast.renamed, "synced");
+}
+
+/** Prepares the question about readers that the server gets after the deploy. */
+async function prepareQuestion(
+  context: CommandContext,
+  { seen: { before }, plan: { steps } }: PlannedSync,
+): Promise<ReadersQuestion> {
+  const ruled = ruledFolders(steps);
+  await addMounted(context, { readers: before, places: ruled });
+  return { before, ruled, places: steps.filter(isUpload).map(({ name }) => name) };
+}
+
+/** Prints whether the deploy would be refused, or whose readers it would change. */
+async function reportForeseen(context: CommandContext, sync: PlannedSync): Promise<VerdictResult> {
+  const verdict = await judgeSync(context, sync);
+  if (sync.forecast === undefined) return reportVerdict(context, { ...verdict, opensNew: sync.plan.mayBeNoSite });
+  return { ...reportForecast(context, sync.forecast), ...reportRefusal(context, verdict) };
+}
+
+/** Reports the files that the deploy spares, and those that have missed their private folder. */
+async function reportOtherFiles(
+  context: CommandContext,
+  { wanted, seen, plan: { spared, steps }, isDone }: PlannedSync & { readonly isDone: boolean },
+): Promise<JsonFields> {
+  const kept = reportSpared(context, {
+    spared,
+    readers: seen.before,
+    isVerbose: context.isVerbose,
+    isWhole: seen.isWhole,
+  });
+  const isPlaced = wanted.prefix !== "" || seen.found.places.length > 0;
+  const missed = await reportBesidePrivate(context, {
+    paths: isPlaced ? [] : [{ path: wanted.folder, isFolder: true }],
+    names: steps.filter(isUpload).map(({ name }) => name),
+    privateFolders: privateFoldersOf(seen.markers),
+    isDone,
+  });
+  return { ...kept, ...missed };
+}
+
+/** Names the deleted media that visitors still get. Every build replaces scripts and styles, so those are left out. */
+function reportStillSent(context: CommandContext, { seen: { status }, plan: { deleted } }: PlannedSync): void {
+  const media = deleted.filter(({ name, contentType }) =>
+    /^(image|video|audio)\//.test(contentType) && isHashedName(name) && isPublished(status, name)
+  );
+  if (media.length > 0 && !areInBucket(media, status.mounts)) {
+    context.remark(stillSentText(media.map(({ name }) => name)));
+  }
+}
+
+/** Prints the summary, and returns the result. */
+function conclude(
+  { seen: { found }, plan, uploads }: PlannedSync,
+  { summary, deleted }: { readonly summary: string; readonly deleted: readonly string[] },
+): Outcome {
+  const { json, ...outcome } = uploads.conclude(found.files.length + found.failures.length, { summary: () => summary });
+  return { ...outcome, json: { ...json, deleted, same: plan.sameCount } };
+}
+
+/** The last line about a plan that was not carried out. */
+function planSummary(
+  folder: string,
+  counts: { readonly put: number; readonly deleted: number; readonly same: number },
+): string {
+  const [put, deleted, same] = [counts.put, counts.deleted, counts.same].map(numberText);
+  return `${folder}: ${put} to put, ${deleted} to delete, ${same} unchanged`;
+}

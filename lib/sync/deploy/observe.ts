@@ -1,0 +1,204 @@
+/** The first part of a deploy: looks at the local folder and at the ring, and changes neither. `deploy_plan.ts` decides. */
+import { ReaderMap } from "../../client/reader_map.ts";
+import type { Remote } from "../../client/remote.ts";
+import { RingError } from "../../client/ring_error.ts";
+import { isPublished, isTopFolder } from "../../protocol/own_files/privacy.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
+import { system } from "../../runtime/system/system.ts";
+import { findPublished } from "../folder/excluded_files.ts";
+import { KnownHashes } from "../folder/known_hashes.ts";
+import { findLocalFiles, type LocalFile, type LocalFiles } from "../folder/local_files.ts";
+import { Selection } from "../folder/selection.ts";
+import { findMisplacedRules } from "../folder/site_rule_files.ts";
+import type { WatchedFolder } from "../folder/watched_folder.ts";
+import { LocalError, localFailure } from "../local_error.ts";
+import { findMissing } from "../plan.ts";
+import type { Report } from "../report.ts";
+import { findSame } from "../same_files.ts";
+import { canChange } from "../send/send.ts";
+import { only } from "../shared_lists.ts";
+import { namesText, shellWord } from "../words.ts";
+import { listForDeploy } from "./deploy_list.ts";
+import { withoutOtherSites } from "./other_sites.ts";
+import { isInSite, listMarkers } from "./spared_files.ts";
+
+/** The deploy that the user has asked for. */
+export interface WantedDeploy {
+  /** The local folder. */
+  readonly folder: string;
+  /** The folder of the ring: empty for all files, or with a slash at its end. `to` has it if the user has named it. */
+  readonly prefix: string;
+  readonly to: string | undefined;
+  /** `--all`, `--no-delete` and `--delete-private`. */
+  readonly all: boolean;
+  readonly keep: boolean;
+  readonly deletesPrivate: boolean;
+}
+
+/** The options of {@linkcode observeDeploy}. */
+interface Observing extends WantedDeploy {
+  /** The files that must never be uploaded. */
+  readonly secrets: readonly string[];
+  /** Whether the list of the ring may skip no private files (`deploy_list.ts`). */
+  readonly needsAll: boolean;
+  readonly watched: WatchedFolder | undefined;
+}
+
+/** Both sides of a deploy. */
+export interface Observed {
+  readonly found: LocalFiles;
+  readonly selection: Pick<Selection, "isIgnored" | "isKept">;
+  /** The local files, without those for mounted folders. */
+  readonly files: readonly LocalFile[];
+  /** Those of the `files` that a program is still writing, and those that are equal in the ring. */
+  readonly incomplete: ReadonlySet<LocalFile>;
+  readonly same: ReadonlySet<LocalFile>;
+  readonly status: StatusAnswer;
+  /** The files of the ring in the deployed folder, whether these are all, and their readers. */
+  readonly listed: readonly FileRecord[];
+  readonly isWhole: boolean;
+  readonly before: ReaderMap;
+  readonly markers: readonly FileRecord[];
+  /** The `listed` files without those of other sites. */
+  readonly own: readonly FileRecord[];
+  /** The names of those that do not count as gone, although the folder has no such file to upload. */
+  readonly kept: ReadonlySet<string>;
+  /** Whether the record of a file can change without an upload, at the same moment as the files. */
+  readonly canRewrite: boolean;
+}
+
+/**
+ * Reads both sides, and tells the user what it leaves out.
+ *
+ * @throws {LocalError} If the folder cannot be deployed.
+ */
+export async function observeDeploy(context: Remote & Report, wanted: Observing): Promise<Observed> {
+  const { prefix, needsAll, watched } = wanted;
+  const known = new KnownHashes(wanted.folder);
+  const { found, selection } = await readFolder(context, { ...wanted, known });
+  const [lost, before] = [new Set<string>(), new ReaderMap()];
+  // Asks the same server for both, so that `deployed` is at least as old as the list.
+  const ring = await context.ask(async (client) => {
+    const status = await client.status();
+    assertIsPlace(prefix, status);
+    const list = await listForDeploy(client, prefix, { status, files: found.files, needsAll, lost, readers: before });
+    return { status, ...list, markers: await listMarkers(client, prefix) };
+  });
+  const { status, listed } = ring;
+  notePlace(context, { prefix, status });
+  const files = withoutMounted(context, { files: found.files, prefix, status });
+  for (const sentence of findMisplacedRules(files, { folder: prefix, sites: status.sites })) context.note(sentence);
+  if (!wanted.keep) noteUnusable(context, { listed, prefix });
+  const incomplete = new Set(files.filter(({ name }) => watched?.isWriting(name.slice(prefix.length))));
+  const complete = only(files, (file) => !incomplete.has(file));
+  const missing = findMissing({ files: complete, records: listed, isKept: () => false });
+  const kept = new Set(missing.values().map(({ name }) => name).filter(keepRule(wanted)));
+  const isKept = (name: string) => selection.isIgnored(name) || kept.has(name);
+  const own = isInSite(prefix, status)
+    ? listed
+    : await withoutOtherSites(context, { files, listed, isKept, prefix, status });
+  const same = await findSame(context, { files: complete, records: own, lost, known });
+  known.save();
+  // Servers that know no site folder make a key upload each file of a change.
+  const hasKey = (await context.connectOptions()).secret?.user !== undefined;
+  const canRewrite = canChange(status, [{ name: prefix }]) && (!hasKey || status.keepsSite === true);
+  return { ...ring, found, selection, files, incomplete, same, before, own, kept, canRewrite };
+}
+
+async function readFolder(
+  remote: Remote,
+  { folder, prefix, all, secrets, watched, known }: Observing & { readonly known: KnownHashes },
+): Promise<Pick<Observed, "found" | "selection">> {
+  watched?.assertKeepsRules();
+  const found = await findLocalFiles([folder], {
+    prefix,
+    all,
+    known,
+    secrets,
+    findPublished: (files) => remote.ask((client) => findPublished(client, files)),
+  });
+  const [wrong] = found.wrong;
+  if (wrong !== undefined) throw wrong.error;
+  if (found.files.length === 0 && found.excluded.some(({ reason }) => reason === "ring")) {
+    throw new LocalError(`Cannot sync ${quoteText(folder)}: it is the folder of a ring server`);
+  }
+  const scope = all ? "all" : "site";
+  const selection = await Selection.read(folder, { prefix, scope, secrets });
+  // The file may have gone during the search.
+  watched?.assertKeepsRules();
+  return { found, selection };
+}
+
+/** In a ring with a site folder, refuses the whole ring. */
+function assertIsPlace(prefix: string, { site }: StatusAnswer): void {
+  if (site === undefined || prefix !== "") return;
+  throw new RingError("conflict", `Cannot sync the whole ring, as its site is the folder ${site}: leave out --to`);
+}
+
+/** In a ring with a site folder, tells the user if visitors cannot read a folder. */
+function notePlace(
+  report: Report,
+  { prefix, status }: { readonly prefix: string; readonly status: StatusAnswer },
+): void {
+  const { site } = status;
+  if (site === undefined || isPublished(status, prefix)) return;
+  report.remark(
+    `Visitors cannot read ${prefix}, as it is outside the site's folder. ` +
+      `To make it a part of the site: --to ${shellWord(site + prefix)}` +
+      (isTopFolder(prefix) ? `; for a second site: ring public ${shellWord(prefix)}` : ""),
+  );
+}
+
+/** Decides which files of the ring do not count as gone, although the folder has no such file to upload. */
+function keepRule(wanted: WantedDeploy): (name: string) => boolean {
+  if (wanted.keep) return () => true;
+  return (name) => !system.allowsName(name.slice(wanted.prefix.length)) || isInFolder(wanted, name);
+}
+
+/** Tells the user about the files of the ring that stay because no folder of this system can have their names. */
+function noteUnusable(
+  report: Report,
+  { listed, prefix }: { readonly listed: readonly FileRecord[]; readonly prefix: string },
+): void {
+  const names = listed.map(({ name }) => name).filter((name) => !system.allowsName(name.slice(prefix.length)));
+  if (names.length === 0) return;
+  report.remarkOnce(
+    `Kept the files whose names ${system.name} does not allow${namesText(names)}; ring delete deletes them`,
+  );
+}
+
+/** Whether the folder has something of this name that is not a folder. A broken link counts too. */
+export function isInFolder({ folder, prefix }: WantedDeploy, name: string): boolean {
+  const path = `${folder.replace(/\/+$/, "")}/${name.slice(prefix.length)}`;
+  try {
+    return !Deno.lstatSync(path).isDirectory;
+  } catch (error) {
+    const isMissing = error instanceof Deno.errors.NotFound || error instanceof Deno.errors.NotADirectory;
+    if (isMissing) return false;
+    // The search has reported the folder that cannot be read.
+    if (error instanceof Deno.errors.PermissionDenied) return true;
+    throw localFailure(error, `read ${quoteText(path)}`);
+  }
+}
+
+/**
+ * Leaves out files for mounted folders within the folder that is synced: the list of the ring does not have these. Says how to
+ * sync them.
+ */
+function withoutMounted(
+  report: Report,
+  { files, prefix, status: { mounts = [] } }: {
+    readonly files: readonly LocalFile[];
+    readonly prefix: string;
+    readonly status: StatusAnswer;
+  },
+): readonly LocalFile[] {
+  const inside = mounts.filter((folder) => folder.startsWith(prefix) && folder !== prefix);
+  const left = inside.filter((folder) => files.some(({ name }) => name.startsWith(folder)));
+  for (const folder of left) {
+    report.note(`${folder} is left out, as it is in a bucket: sync it with --to ${folder}`);
+  }
+  return only(files, ({ name }) => !left.some((folder) => name.startsWith(folder)));
+}
