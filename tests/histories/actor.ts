@@ -1,6 +1,7 @@
 /** An actor: carries out one step as one person, and writes down each command as that person would type it. */
 import { dirname } from "node:path";
 import { noteCommand } from "./coverage.ts";
+import type { Foretold } from "./dry_runs.ts";
 import type { HttpAnswer, HttpRequest } from "./http_connection.ts";
 import { type Content, contentsIn, isLarge, passwordIn, printLarge, textOf } from "./names.ts";
 import type { Person } from "./people.ts";
@@ -16,6 +17,8 @@ export interface Result {
   readonly text: string;
   /** The first word of a command of `ring`. */
   readonly command?: string | undefined;
+  /** The result of its dry run. */
+  readonly foretold?: Foretold;
   /** The names of the files that a listener was told about. */
   readonly heard?: readonly string[];
   /** The files of unfinished uploads that somebody could list. */
@@ -51,6 +54,8 @@ export interface ActorOptions {
   readonly transcript: string[];
   /** The number of the connection, for two writers at the same time. */
   readonly lane?: number;
+  /** Whether each command is first typed with `--dry-run`. */
+  readonly triesFirst?: boolean | undefined;
 }
 
 /** The most characters of an error in a transcript. */
@@ -103,8 +108,11 @@ export class Actor {
   }
 
   /** Runs a command of `ring`. */
-  ring(...words: string[]): Promise<Result> {
-    return this.finish(words, this.start(words));
+  async ring(...words: string[]): Promise<Result> {
+    const run = (words: readonly string[]) => this.finish(words, this.start(words));
+    if (!this.#options.triesFirst) return await run(words);
+    const { text } = await run([...words, "--dry-run", "--json"]);
+    return { ...await run(words), foretold: JSON.parse(/^\{.*/m.exec(text)?.[0] ?? text) };
   }
 
   /** Waits for the end of a command. */

@@ -26,6 +26,7 @@ import { findWrongReports } from "./backup_reports.ts";
 import { tryBrowsers } from "./browsers.ts";
 import { hurry, resetClock, skip, withDeadline } from "./clock.ts";
 import { isShadowed, type Sent, type Sightings, tryDoors } from "./doors.ts";
+import { foretoldKinds } from "./dry_runs.ts";
 import { applies, type Exception } from "./exceptions.ts";
 import { onFullDisks } from "./full_disk.ts";
 import { KeptContents } from "./kept_contents.ts";
@@ -141,7 +142,13 @@ function chooseStep(dice: Dice): Step | undefined {
     ).name;
   try {
     const at = dice.setup.servers > 1 && dice.chance(0.5) && { at: 1 };
-    return { id: dice.id, do: name, ...at, ...kinds.get(name)?.choose(dice) };
+    return {
+      id: dice.id,
+      do: name,
+      ...at,
+      ...(foretoldKinds.has(name) && { triesFirst: true }),
+      ...kinds.get(name)?.choose(dice),
+    };
   } catch (error) {
     if (!(error instanceof NoChoice)) throw error;
     return undefined;
@@ -297,7 +304,7 @@ class History implements AsyncDisposable {
     }
   }
 
-  #sceneFor({ id }: Step, { server, person }: { server: Server; person: Person }): Scene {
+  #sceneFor({ id, triesFirst }: Step, { server, person }: { server: Server; person: Person }): Scene {
     const { model } = this;
     return {
       setup: this.#setup,
@@ -306,7 +313,7 @@ class History implements AsyncDisposable {
       model,
       files: model.files,
       view: this.#view,
-      actor: new Actor({ id, server, person, transcript: this.#transcript }),
+      actor: new Actor({ id, server, person, triesFirst, transcript: this.#transcript }),
       tryDoorsEarly: (server) => this.#tryDoorsEarly(server, id),
     };
   }

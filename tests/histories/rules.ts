@@ -17,6 +17,7 @@ import { asset, type Content, foldersOf, isWithin, leafOf, mountedFolder, parent
 import { isBeforeLink, isReaderOf, isWriterOf, type Person } from "./people.ts";
 import { wrongPictures, wrongPlaces } from "./photos.ts";
 import { wrongSentences } from "./printed_readers.ts";
+import { wrongDryRuns } from "./dry_runs.ts";
 import type { Finding, Setup } from "./script.ts";
 import { wrongSiteReaders } from "./site_folder.ts";
 import { wrongDeletions } from "./spared_files.ts";
@@ -87,6 +88,9 @@ export const rules = {
 
   /** With a site folder, no write opens what has a password, unless `_headers` says so. */
   passwords: ({ lostPasswords }: Evidence) => lostPasswords,
+
+  /** A dry run foretells whether its command is refused, and what it opens. */
+  dryRuns: wrongDryRuns,
 
   /** A key or a link gets and changes nothing beyond its folder, and nothing at all after its end. */
   *keys(evidence: Evidence) {

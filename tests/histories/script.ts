@@ -44,6 +44,8 @@ export interface Step {
   readonly do: string;
   /** The running server that it is sent to; the first one if absent. */
   readonly at?: number;
+  /** Whether its command is first typed with `--dry-run` (`dry_runs.ts`). */
+  readonly triesFirst?: true;
 }
 
 /** A whole history. */

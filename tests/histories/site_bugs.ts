@@ -46,6 +46,27 @@ export const siteBugs: readonly PlantedBug[] = [
     replace: "false;",
   },
   {
+    name: "a dry run passes where its command is refused",
+    rule: "dryRuns",
+    file: "lib/server/sites/site_changes.ts",
+    find: "return verdictOf(kept);",
+    replace: "return {};",
+  },
+  {
+    name: "a dry run does not name the files that its command opens",
+    rule: "dryRuns",
+    file: "lib/files/access/reader_effects.ts",
+    find: 'return was === now ? undefined : "opened";',
+    replace: "return undefined;",
+  },
+  {
+    name: "an upload of _headers with a mistyped path opens a folder",
+    rule: "passwords",
+    file: "lib/files/access/kept_passwords.ts",
+    find: "guard === undefined && isSingle && !restores && await after.passwordOf(file.name)",
+    replace: "isSingle && !restores && headers.sha256",
+  },
+  {
     name: "a password cannot be ended",
     rule: "effect",
     file: "lib/files/access/kept_passwords.ts",

@@ -88,6 +88,7 @@ const reads = {
   http: all(request("HEAD", (path) => path), request("OPTIONS", (path) => path)),
   page: all(
     ...pagePaths.map((path) => request("GET", () => `_ring/${path}`)),
+    request("POST", (path) => `_ring/judge?from=${path}&to=moved.txt`),
     request("GET", (path) => `_ring/versions.json?name=${path}`),
     request("GET", (path) => `_ring/at/${new Date(Date.now()).toISOString()}/${parentOf(path)}`),
   ),
