@@ -60,11 +60,7 @@ const scenes: Readonly<Record<string, Scene>> = {
     start: ringWith(
       { ...site, "site/members/index.html": "<h1>For members</h1>" },
       "ring sync site/",
-      "printf '/members/*\\n  Basic-Auth: ada:secret grace:hopper\\n' > site/_headers",
     ),
-    before: [
-      [/^curl -s -u/, (reader) => reader.save({ "site/_headers": "/members/*\n  ! Basic-Auth\n" })],
-    ],
   },
   "guides/keys.md": {
     start: ringWith({ ...photos, ...documents, "docs/recipes.txt": "Soup" }, "ring put photos docs Documents"),
