@@ -26,7 +26,7 @@ Deno.test({
     await using machine = await Machine.create();
     const secret = Secret.generate();
     await Deno.writeTextFile(machine.path("secret"), secret, { mode: 0o600 });
-    const files = await makeFiles(machine);
+    const { files, late } = await makeFiles(machine);
     for (const [name, open] of Object.entries({ Chromium: openChromium, Firefox: openFirefox, WebKit: openWebKit })) {
       if (Deno.args.length > 0 && !Deno.args.includes(name)) continue;
       await test.step(`in ${name}`, async () => {
@@ -47,7 +47,8 @@ Deno.test({
         const guest = await openTab(home);
         const addresses = await walkAsGuest(guest, { link, files, home });
         await openForwarded(tab, addresses);
-        await renameAlbum(tab, { origin, guest });
+        await renameAlbum(tab, { origin, guest, photo: late });
+        await endLogin(tab, { origin, secret, photo: late });
         await Deno.writeTextFile(clock, "+8d");
         await openBookmark(guest, addresses.album);
         await takeFirstLesson(tab, origin);
@@ -64,8 +65,8 @@ async function withClock(path: string): Promise<Record<string, string>> {
   return { LD_PRELOAD: library.trim(), ...settings };
 }
 
-/** Six photos, a film and a side file; and one more photo for the guest. */
-async function makeFiles(machine: Machine): Promise<string[]> {
+/** Six photos, a film and a side file; and one more photo for the guest. The `late` photo is for uploads that are held. */
+async function makeFiles(machine: Machine): Promise<{ files: string[]; late: string }> {
   await using browser = await launchBrowser();
   const camera = await browser.newPage();
   const photos = [1, 2, 3, 4, 5, 6, 7].map((number) => machine.path(`IMG_${number}.jpg`));
@@ -73,7 +74,9 @@ async function makeFiles(machine: Machine): Promise<string[]> {
   const [film, side] = [machine.path("MOV_1.mp4"), machine.path("IMG_1.jpg.json")];
   await execute("ffmpeg", "-f", "lavfi", "-i", "testsrc=duration=2:size=320x240", "-pix_fmt", "yuv420p", film);
   await Deno.writeTextFile(side, "{}");
-  return [film, side, ...photos];
+  const late = machine.path("IMG_8.jpg");
+  await Deno.writeFile(late, await takePhoto(camera, 7, 1600));
+  return { files: [film, side, ...photos], late };
 }
 
 /** Logs in, adds files, deletes one and undoes that, and shares the folder. Returns the link. */
@@ -85,10 +88,7 @@ async function walkAsOwner(
   assertEquals(await tab.value("isSecureContext"), false);
   await tab.waitUntil(`all("body.shut-out").length && !/server/i.test(document.body.innerText)`);
   await tab.shoot("visitor");
-  await tab.click("#log-in");
-  await tab.click("#login-secret");
-  await tab.driver.type(secret);
-  await tab.click("#login-form .primary");
+  await tab.logIn(secret);
   await tab.waitUntil(`all("body.owner").length && text("#files").includes("This folder is empty")`);
   await tab.add(files.slice(0, -1));
   await tab.waitUntil(`all("tbody img").filter((tile) => tile.naturalWidth > 0).length === 7`);
@@ -166,11 +166,15 @@ async function openForwarded(tab: Tab, { album, photo }: Addresses): Promise<voi
   await tab.assertNoError();
 }
 
-/** Corrects the name of the album, as the owner, who is still logged in. The open page of the guest follows. */
-async function renameAlbum(tab: Tab, { origin, guest }: { origin: string; guest: Tab }): Promise<void> {
+/** Corrects the name of the album, as the owner, who is still logged in. The page and the upload of the guest follow. */
+async function renameAlbum(
+  tab: Tab,
+  { origin, guest, photo }: { origin: string; guest: Tab; photo: string },
+): Promise<void> {
   await tab.open(`${origin}/_ring/#/files/Summer%20in%20${tab.engine}/`);
   // The tools move when the files and the state of the ring have come.
   await tab.waitUntil(`all(".owner tr[data-name]").length === 9 && text("#lately").includes("guest added")`);
+  const release = await guest.holdUpload(photo);
   await tab.click("#rename-folder");
   await tab.waitUntil(`document.activeElement.matches("dialog[open] input")`);
   await tab.value("document.activeElement.select()");
@@ -178,7 +182,33 @@ async function renameAlbum(tab: Tab, { origin, guest }: { origin: string; guest:
   await tab.click("dialog[open] .primary");
   await tab.waitUntil(`text("#toast").includes('now opens "Rome/"')`);
   await tab.assertNoError();
-  await guest.waitUntil(`text("#album").includes("Rome") && text("#album").includes("7\u00a0photos")`);
+  await guest.waitUntil(`text("#album").includes("Rome")`);
+  await release();
+  await guest.waitUntil(`text("#album").includes("8\u00a0photos") && all("tr[data-name='Rome/IMG_8.jpg']").length`);
+  // A reload would have removed the list of errors.
+  await guest.assertNoError();
+}
+
+/** Ends the login during an upload, in the browser that has opened the link, too. The upload waits for the next login. */
+async function endLogin(
+  tab: Tab,
+  { origin, secret, photo }: { origin: string; secret: string; photo: string },
+): Promise<void> {
+  const ask = async (path: string, method = "GET") =>
+    await (await fetch(`${origin}/_ring/${path}`, { method, headers: { authorization: `Bearer ${secret}` } })).json();
+  await tab.open(`${origin}/_ring/#/files/Documents/`);
+  await tab.waitUntil(`text("#files").includes("This folder is empty")`);
+  const release = await tab.holdUpload(photo);
+  for (const { id } of (await ask("logins.json")).logins) await ask(`end-login?id=${id}`, "POST");
+  await tab.waitUntil(`text("#state").includes("Your login has ended") && all("#who[hidden]").length`);
+  await release();
+  await tab.waitUntil(`text("#uploads-note").includes("log in again")`);
+  await tab.shoot("ended");
+  await tab.logIn(secret);
+  await tab.waitFor(".owner tr[data-name='Documents/IMG_8.jpg']");
+  const names = (await ask("files.json?search=IMG_8")).files.map(({ name }: { name: string }) => name);
+  assertEquals(names, ["Documents/IMG_8.jpg", "Rome/IMG_8.jpg"]);
+  await tab.assertNoError();
 }
 
 /** Opens a bookmark, which has the former name of the album, when the session in the cookie is over. */
@@ -190,7 +220,7 @@ async function openBookmark(tab: Tab, bookmark: string): Promise<void> {
   };
   await eventually(isLater, { what: "the clock of the server", withinMs });
   await tab.open(bookmark);
-  await tab.waitUntil(`document.title === "Rome" && text("#album").includes("7\u00a0photos")`);
+  await tab.waitUntil(`document.title === "Rome" && text("#album").includes("8\u00a0photos")`);
   await tab.waitUntil(`all("tbody img").filter((tile) => tile.naturalWidth > 0).length >= 7`);
   await tab.assertNoError();
 }
@@ -271,6 +301,28 @@ class Tab {
     await this.waitUntil("hasOpenedDialog");
     await this.driver.choose("#choose-files-input", paths);
     await this.waitUntil(`text("#toast").includes("${paths.length} file") && all("#uploads[hidden], .guest").length`);
+  }
+
+  async logIn(secret: string): Promise<void> {
+    await this.click("#log-in");
+    await this.click("#login-secret");
+    await this.driver.type(secret);
+    await this.click("#login-form .primary");
+  }
+
+  /** Begins an upload, and holds its bytes back, as a slow line would. Returns the function that lets them go. */
+  async holdUpload(path: string): Promise<() => Promise<unknown>> {
+    await this.value(`{
+      const { prototype, prototype: { send } } = XMLHttpRequest;
+      prototype.send = function (body) {
+        if (!body) return send.call(this);
+        prototype.send = send;
+        window.release = () => send.call(this, body);
+      };
+    }`);
+    await this.driver.choose("#choose-files-input", [path]);
+    await this.waitUntil(`"release" in window`);
+    return () => this.value("release()");
   }
 
   async assertNoError(): Promise<void> {
