@@ -245,6 +245,7 @@ setInterval(() => {
 }, refreshMs);
 showRing();
 showRoute();
+showForGuest();
 ring.start();
 confirmStart();
 receiveShared();
@@ -422,12 +423,17 @@ function handleMembers(members: readonly Member[], previous: readonly Member[]):
   if (followLink(ring.status)) showRoute();
   files.areReadable = !lacksFiles(ring.status);
   files.site = ring.status?.site;
-  files.isForAdding = isAdder(ring.status);
   files.needsLogin = ring.status?.needsLogin === true;
-  if (ring.status?.isLink) files.showForGuest({ root: ring.status.rights?.read[0], owner: ring.status.from ?? "" });
+  showForGuest();
   showFolder();
   loginMenu.show(ring);
   showWhere();
+}
+
+function showForGuest(): void {
+  const { status = link?.status } = ring;
+  files.isForAdding = isAdder(status);
+  if (status?.isLink) files.showForGuest({ root: status.rights?.read[0], owner: status.from ?? "" });
 }
 
 /** Shows the controls for the open folder, and its links. */

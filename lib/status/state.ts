@@ -108,12 +108,12 @@ export function describeState(facts: RingFacts): PageState {
   const members = servers.filter(({ state }) => state !== "left");
   const silent = members.filter(({ state }) => state === "dead");
   const live = members.filter(({ state }) => state !== "dead");
+  if (facts.isGuest) return describeForGuest(facts);
   // Guests get a list with one server, however many there are.
   const mayBeGuest = members.length === 1 && facts.lacksStatus && facts.silentSince === undefined;
   if (members.length === 0 || mayBeGuest) {
     return { tone: "calm", title: "Asking the servers…", why: [] };
   }
-  if (facts.isGuest) return describeForGuest(facts);
   if (facts.silentSince !== undefined) return describeOwnGone(facts, live);
   const [worst, ...more] = health?.problems.map((problem) => describeProblem(problem, now)) ?? [];
   const title = `${live.length} of ${formatCount(members.length, "server")} answer${live.length === 1 ? "s" : ""}`;

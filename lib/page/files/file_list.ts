@@ -305,6 +305,8 @@ export class FileList {
     this.#showEmpty();
     this.#announceFound();
     if (!isWaiting) this.#gallery?.show(isAlbum ? this.#shared?.owner : undefined);
+    const hasList = this.#shown.length > 0 || !this.#empty.hidden;
+    if (hasList || this.isForAdding) document.getElementById("opening")?.remove();
     this.#renderRows();
     if (!isWaiting && this.entryOf(this.#wantedPhoto) && this.#gallery !== undefined) {
       this.#gallery.open(this.#wantedPhoto);

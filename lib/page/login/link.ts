@@ -1,4 +1,5 @@
 /** The link with which this page was opened. The server writes it into the page (`lib/web/auth/link_page.ts`). */
+import type { OwnStatus } from "../servers/ring.ts";
 
 /** The facts about a link. */
 interface PageLink {
@@ -10,6 +11,8 @@ interface PageLink {
   visit: string;
   /** The file or the folder that it opens. */
   place: string;
+  /** The rights of the guest, until the server has sent its status. */
+  status: OwnStatus;
 }
 
 /** `undefined` for the owner, keys and visitors. Tests have no document. */

@@ -73,7 +73,7 @@ export function mayChange({ rights }: OwnStatus | undefined = {}, name: string =
 
 /** Shows the controls for a folder that this user can use. */
 export function showRights(
-  { status, hasSecret }: Ring,
+  { status = link?.status, hasSecret, hasLostLogin }: Ring,
   { folder, isPrivate, isEmpty }: { folder: string; isPrivate: boolean; isEmpty: boolean },
 ): void {
   const { rights, needsLogin, site } = status ?? {};
@@ -83,7 +83,7 @@ export function showRights(
   else if (needsLogin !== true) delete dataset.link;
   classList.toggle("guest", isGuest(status));
   // A visitor at the address of a private folder has come for that folder, and not for the servers.
-  const isShutOut = classList.toggle("shut-out", needsLogin === true && folder !== "" && isEmpty);
+  const isShutOut = classList.toggle("shut-out", needsLogin === true && !hasLostLogin && folder !== "" && isEmpty);
   // The state of the ring is hidden then, with the first heading.
   document.querySelector("#files-empty h2")?.setAttribute("aria-level", isShutOut ? "1" : "2");
   classList.toggle("reading", !mayChange(status, folder));

@@ -2,6 +2,7 @@
 import { ringUrl } from "../addresses.ts";
 import { joinCommand } from "./join_command.ts";
 import { isHidden, isLive, shortNames, stateOf } from "../../status/members.ts";
+import { link } from "../login/link.ts";
 import { isGuest } from "../login/rights.ts";
 import type { Numbers, Ring } from "./ring.ts";
 import { formatMs, type RingFacts, type ServerFacts } from "../../status/state.ts";
@@ -54,7 +55,7 @@ export function factsOf(
     uploads,
     now,
     isReader: status?.needsLogin === true,
-    isGuest: isGuest(status),
+    isGuest: isGuest(status ?? link?.status),
     lacksStatus: status === undefined,
   };
 }

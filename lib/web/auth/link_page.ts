@@ -19,9 +19,13 @@ export function placeOfKey({ folders, added, files }: Key): string {
   return [...folders, ...added, ...files][0] ?? "";
 }
 
+function titleOf(key: Key): string {
+  return placeOfKey(key).split("/").findLast(Boolean) ?? "Shared files";
+}
+
 /** The title of a link's page, and the tags from which messengers make their preview. `root` is the page's origin. */
 export async function linkHead(key: Key, { backend, root }: { backend: Backend; root: string }): Promise<string> {
-  const title = placeOfKey(key).split("/").findLast(Boolean) ?? "Shared files";
+  const title = titleOf(key);
   const cover = key.showsCover ? await findCover(key, backend) : undefined;
   const tags = Object.entries({ title, description: key.from && `From ${key.from}`, image: cover && root + cover });
   return [
@@ -43,10 +47,15 @@ async function findCover(key: Key, backend: Backend): Promise<string | undefined
 /** Turns the HTML of the ring's page into that of a link. `visit` stands for a browser that keeps no cookies. */
 export function withLink(html: string, { key, head, visit }: { key: Key; head: string; visit: string }): string {
   const ticket = linkTicketOf(key);
-  const facts = { ticket, visit, place: placeOfKey(key), ...(key.part === undefined && { name: key.name }) };
+  const rights = { read: [...key.folders, ...key.files], write: key.written, add: key.added };
+  const status = { isLink: true, user: key.name, from: key.from, rights };
+  const facts = { ticket, visit, status, place: placeOfKey(key), ...(key.part === undefined && { name: key.name }) };
   const meta = `<meta name="ring-link" content="${escapeHtml(JSON.stringify(facts))}">`;
   const folder = html.includes('="./_ring/') ? "./_ring/" : "./";
   return html.replace("<title>ring</title>", () => `${head}\n${meta}`)
+    // The first paint has only the name. The script shows the files when they are in their places.
+    .replace("<body>", '<body class="guest" data-link>')
+    .replace(/<main [^>]*>/, (main) => `${main}<h1 id="opening">${escapeHtml(titleOf(key))}</h1>`)
     // The owner gets here, too: with the cookie of a link, after the end of a login.
     .replace(/<button id="log-in"/, `<a id="leave-link" class="small soft" href="${folder}login">Log in</a>$&`)
     // An app on the home screen would start without the link.
