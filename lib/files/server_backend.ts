@@ -111,6 +111,10 @@ export interface LinkState {
   readonly place?: string;
   /** The stamp of the last move or undo that has brought it there. */
   readonly resumed?: Stamp | undefined;
+  /** The stamp of the deletion or the move that has ended it. */
+  readonly ended?: Stamp | undefined;
+  /** The stamp at which the owner has given it this place. */
+  readonly given?: Stamp | undefined;
 }
 
 /** The server behind a web front. */
@@ -150,6 +154,12 @@ export interface Backend extends FileBackend {
   isDamaged?(name: string): boolean;
   /** The state of the link whose key has this record. Other keys never end in this way. */
   linkStateOf(key: FileRecord): LinkState;
+  /**
+   * Gives another file or folder to a link that has lost its own.
+   *
+   * @throws {StatusError}
+   */
+  relink(key: FileRecord, place: string): Promise<void>;
   /**
    * Opens a body on this server's disk; `undefined` if the disk does not have it, as for all files in buckets, which
    * have no SHA-256.

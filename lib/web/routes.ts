@@ -11,7 +11,7 @@ import type { RingRoutes } from "./ring_routes.ts";
 import * as actions from "./status/actions.ts";
 import type { Control } from "./status/control.ts";
 import { atFolder, type PastHandler, replyAtTime, replyWithLog, replyWithVersions } from "./status/past.ts";
-import { extend, setAccess, share, showLink, unshare } from "./status/shares.ts";
+import { extend, relink, setAccess, share, showLink, unshare } from "./status/shares.ts";
 import { judgeTransfer } from "./status/verdicts.ts";
 import { additionsPath, tusPath } from "./tus.ts";
 import type { Side } from "./web_options.ts";
@@ -184,6 +184,7 @@ export const routes: readonly Route[] = [
   { path: "_ring/link", ...action(showLink) },
   { path: "_ring/photo-link", ...forPhotos, methods: post, handle: (routes, call) => routes.linkPhoto(call) },
   { path: "_ring/extend", ...action(extend) },
+  { path: "_ring/relink", ...action(relink) },
   { path: "_ring/unshare", ...action(unshare) },
   { path: "_ring/access", ...action(setAccess) },
 ];

@@ -10,7 +10,7 @@ import type { Setup } from "./script.ts";
 
 /** The kinds of steps that can make a public folder, or leave one behind. Deploys make only files, and so do uploads, except over S3. */
 const makingKinds: ReadonlySet<string> = new Set(
-  ("mkdir program link placelessLink mirror privateMirror move copy promote delete race private public " +
+  ("mkdir program link relink placelessLink mirror privateMirror move copy promote delete race private public " +
     "undo restore revert uncover read recover remount setSite endSite").split(" "),
 );
 

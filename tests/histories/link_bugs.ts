@@ -24,4 +24,11 @@ export const linkBugs: readonly PlantedBug[] = [
     find: "if (this.hides(name)) return false;",
     replace: "",
   },
+  {
+    name: "a link that was given another folder sees the versions from before",
+    rule: "keys",
+    file: "lib/server/access/link_ends.ts",
+    find: "{ resumed: given, given,",
+    replace: "{ resumed: ended, given,",
+  },
 ];

@@ -57,6 +57,9 @@ const folderFlags: readonly Flag[] = [
   { name: "hide-places", help: "with --link: leave out where photos were taken" },
 ];
 
+/** The reason in the list why a link does not work. */
+const lostPlace = "ended: renamed or deleted";
+
 /** The words that can follow `ring key`. */
 const words = [
   {
@@ -212,6 +215,9 @@ async function listKeys(client: RingClient, context: CommandContext): Promise<Js
     keys.push({ name, made, rights });
   }
   if (records.length === 0) context.remark("There are no keys; `ring key add` makes one");
+  if (keys.some(({ rights }) => rights.includes(lostPlace))) {
+    context.remark("To give an ended link another folder, open that folder on the page, and click Share");
+  }
   return { keys };
 }
 
@@ -233,7 +239,7 @@ async function describeRights(client: RingClient, record: FileRecord): Promise<r
     ...(until === Infinity ? [] : [`until ${dateText(new Date(until))}`]),
     ...(key.label === undefined ? [] : [`for ${quoteText(key.label)}`]),
   ];
-  if (note?.ended !== undefined) rights.push("ended: renamed or deleted");
+  if (note?.ended !== undefined) rights.push(lostPlace);
   return rights;
 }
 

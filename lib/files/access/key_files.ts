@@ -14,7 +14,7 @@ import type { FileRequest } from "../../ring/step.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { isStaged } from "../../storage/version_rules.ts";
 import { nextTurn } from "../../runtime/turn.ts";
-import type { ClientFile } from "../backend.ts";
+import { type ClientFile, StatusError } from "../backend.ts";
 import { changeAllowed } from "../change.ts";
 import type { History } from "../history.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
@@ -77,6 +77,7 @@ export function keyFiles(backend: Backend, key: Key): Backend {
     openPreview: () => Promise.resolve(refuse("open previews")),
     listPreviews: () => Promise.resolve([]),
     publish: () => Promise.resolve({ type: "CHANGE", item: changeName, ...refuse("publish previews") }),
+    relink: () => Promise.reject(new StatusError(403, refuse("change links").error)),
     forget: () => ({ type: "FORGET", ...refuse("forget servers") }),
     leave: () => Promise.resolve({ type: "LEAVE", ...refuse("stop servers") }),
   };

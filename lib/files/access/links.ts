@@ -27,7 +27,13 @@ const metMax = 100;
 const pageRecords = 1000;
 
 /** A key without what its password is made from, with the place that it opens now. Times are milliseconds since 1970. */
-type Share = Omit<AccessKey, "nonce" | "met" | "until"> & { readonly until: number | undefined; readonly made: number };
+type Share = Omit<AccessKey, "nonce" | "met" | "until"> & {
+  readonly until: number | undefined;
+  readonly made: number;
+  /** When a link has lost its place, and when the owner has given it that place. */
+  readonly lost?: number;
+  readonly given?: number;
+};
 
 /**
  * Lists the keys that work as `shares`, the links that have `ended` with their file or folder, and those that have
@@ -45,13 +51,19 @@ export async function listKeys(
     body?.close();
     const key = decodeKey(record.name.slice(ownNames.keys.length), text, record);
     if (key === undefined) continue;
-    const { hasEnded, place } = backend.linkStateOf(record);
+    const { hasEnded, place, ended, given } = backend.linkStateOf(record);
     const { nonce: _nonce, met: _met, ...share } = atPlace(key, place);
     const until = untilOf(backend, { ...key, record });
     const isOver = until < Date.now();
     if (isOver && (hasEnded || until + expiredMs < Date.now())) continue;
     const list = lists[isOver ? "expired" : hasEnded ? "ended" : "shares"] ??= [];
-    list.push({ ...share, until: until < Infinity ? until : undefined, made: stampMillis(record.stamp) });
+    list.push({
+      ...share,
+      until: until < Infinity ? until : undefined,
+      made: stampMillis(record.stamp),
+      ...(ended && { lost: stampMillis(ended) }),
+      ...(given && { given: stampMillis(given) }),
+    });
   }
   return lists;
 }

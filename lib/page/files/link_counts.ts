@@ -16,6 +16,9 @@ export interface Share {
   /** In milliseconds since 1970. */
   made?: number;
   until?: number;
+  /** When it has lost its place, and when the owner has given it that place. */
+  lost?: number;
+  given?: number;
   hidesPlaces?: boolean;
 }
 

@@ -140,18 +140,27 @@ export async function openSharing(
     line.querySelector("button")?.focus();
   }
 
-  async function act({ name, label = name, until = 0 }: Share, action: Action): Promise<void> {
-    const daysLeft = Math.max(0, Math.floor((until - Date.now()) / 86_400_000));
-    const days = action === "extend" ? `&days=${daysLeft + extensionDays}` : "";
-    const answer = await send(ringUrl(home, `${action}?name=${name}${days}&page=${encodeURIComponent(home)}`), {
-      method: "POST",
-    });
+  async function act(share: Share, action: Action): Promise<void> {
+    const { name, label = name, until = 0 } = share;
+    if (action === "unshare" && !await confirmEnd(share)) return;
+    if (action === "relink" && !await confirmRelink(share, { place, facts })) return;
+    const daysLeft = Math.max(0, Math.ceil((until - Date.now()) / 86_400_000));
+    const more = {
+      link: { page: home },
+      extend: { days: `${daysLeft + extensionDays}` },
+      relink: placeQuery,
+      unshare: {},
+    };
+    const query = new URLSearchParams({ name, ...more[action] });
+    const answer = await send(ringUrl(home, `${action}?${query}`), { method: "POST" });
     if ("error" in answer) return result.replaceChildren(`That has failed: ${answer.error}`);
     const done = await answer.reply.json();
     if (action === "link") return showLink(label, done.url ?? done.link);
     result.replaceChildren(
       action === "extend"
         ? `The link for ${label} now works until ${formatMoment(done.until)}.`
+        : action === "relink"
+        ? `The link for ${label} now opens ${place}, at its old address.`
         : `The share with ${label} has ended.`,
     );
     close.focus();
@@ -173,8 +182,8 @@ export async function openSharing(
     list.replaceChildren(
       ...[...shares.toSorted((a, b) => isOther(a) - isOther(b)), ...expired, ...ended].flatMap((share) => {
         const hasEnded = ended.includes(share);
-        const rights = describeRights(share, { place, hasEnded });
-        return rights === undefined ? [] : [shareItem(share, { rights, hasEnded, act })];
+        const rights = describeRights(share, { place: place.normalize(), hasEnded });
+        return rights === undefined ? [] : [shareItem(share, { rights, hasEnded, place, act })];
       }),
     );
     onLinks();
@@ -187,6 +196,27 @@ export async function openSharing(
   document.body.append(dialog);
   dialog.showModal();
   showForm(list.childElementCount === 0);
+}
+
+async function confirmEnd({ name, label = name, isLink }: Share): Promise<boolean> {
+  const text = `The ${isLink ? "link" : "key"} stops working for everybody who has it. This cannot be undone.`;
+  return await ask({ title: `End the share with ${label}?`, text, confirm: "End" }) !== undefined;
+}
+
+async function confirmRelink(share: Share, { place, facts }: { place: string; facts: Facts }): Promise<boolean> {
+  const { name, label = name } = share;
+  const { isPrivate, privateInside = [] } = facts;
+  const text = [
+    `Everybody who has the link then ${describeRights(share, { place: placeOf(share), hasEnded: false })}.`,
+    privateInside.length > 0 && share.read.length + share.write.length > 0 && describeInside(privateInside),
+    !isPrivate && publicEffect,
+  ].filter(Boolean).join(" ");
+  return await ask({ title: `Let the link for ${label} open ${place}?`, text, confirm: "Use it here" }) !== undefined;
+}
+
+/** Whether a link that has lost its file or folder can be given this one. */
+function canOpen(share: Share, place: string): boolean {
+  return place !== "" && isFile(place) === isFile(placeOf(share));
 }
 
 /** Asks before a web site goes offline. The other answer keeps it public. */
@@ -319,15 +349,16 @@ function describeInside(folders: readonly string[]): string {
 
 /**
  * For example `can look at it, until 24 Jan`; `undefined` if the share has nothing to do with the place. Shares of the
- * folders around it, and of what is in it, count, too.
+ * folders around it, and of what is in it, count, too. So do ended links that it can be given to.
  */
 function describeRights(share: Share, { place, hasEnded }: { place: string; hasEnded: boolean }): string | undefined {
   const contains: (outer: string, inner: string) => boolean = (outer, inner) =>
     isFile(outer) ? outer === inner : inner.startsWith(outer);
   const rights: { verb: string; name: string }[] = verbs.flatMap(([field, verb]) =>
-    (share[field] ?? []).map((name) => ({ verb, name }))
+    (share[field] ?? []).map((name) => ({ verb, name: name.normalize() }))
   );
-  if (!rights.some(({ name }) => contains(name, place) || contains(place, name))) return undefined;
+  const isNear = rights.some(({ name }) => contains(name, place) || contains(place, name));
+  if (!isNear && !(hasEnded && canOpen(share, place))) return undefined;
   if (hasEnded) return `no longer works, as ${rights[0]?.name} was deleted, or moved where the link cannot follow`;
   const { bytes, until } = share;
   if (until !== undefined && until < Date.now()) return `has expired on ${formatMoment(until)}`;
@@ -345,11 +376,16 @@ function describeRights(share: Share, { place, hasEnded }: { place: string; hasE
 }
 
 /** The path of a request about a share. */
-type Action = "link" | "extend" | "unshare";
+type Action = "link" | "extend" | "relink" | "unshare";
 
 function shareItem(
   share: Share,
-  { rights, hasEnded, act }: { rights: string; hasEnded: boolean; act: (share: Share, action: Action) => void },
+  { rights, hasEnded, place, act }: {
+    rights: string;
+    hasEnded: boolean;
+    place: string;
+    act: (share: Share, action: Action) => void;
+  },
 ): HTMLLIElement {
   const { name, label = name, isLink = false, until } = share;
   const button: (action: Action, text: string, rest: string) => HTMLElement = (action, text, rest) => {
@@ -365,6 +401,7 @@ function shareItem(
     ...(isUsable && until !== undefined
       ? [button("extend", "Extend", `the link for ${label} by ${extensionDays} days`)]
       : []),
+    ...(hasEnded && canOpen(share, place) ? [button("relink", "Use here", `the link for ${label}`)] : []),
     button("unshare", "End", `the share with ${label}`),
   );
   return element(

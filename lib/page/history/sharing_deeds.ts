@@ -29,11 +29,15 @@ export function describeSharing(sharing: Sharing, labels: ReadonlyMap<string, st
   });
   return [
     ...linksIn(sharing).flatMap((share) => {
-      const { name, label = name, isLink, made } = share;
+      const { name, label = name, isLink, made, lost, given } = share;
       const text = isLink
-        ? `A link to ${placeOf(share) || "all files"} was made for ${label}`
+        ? `A link ${given ? "" : `to ${placeOf(share) || "all files"} `}was made for ${label}`
         : `The key ${name} was made`;
-      return made === undefined ? [] : [deed(made, text)];
+      return [
+        made && deed(made, text),
+        given && deed(given, `The link for ${label} was given ${placeOf(share)}`),
+        lost && deed(lost, `The link for ${label} has lost ${placeOf(share)}`, "close"),
+      ].flatMap((one) => one || []);
     }),
     ...removed.map(({ name, at }) => deed(at, `The share with ${labels.get(name) ?? name} was ended`, "close")),
     ...readers.map(({ folder, isPrivate, at }) =>

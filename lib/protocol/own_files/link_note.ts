@@ -19,6 +19,8 @@ export interface LinkNote {
   readonly command?: string | undefined;
   /** The stamp of the last write that has brought its files here. */
   readonly resumed?: Stamp | undefined;
+  /** The stamp at which the owner has given this place to the link. Only the history shows it. */
+  readonly given?: Stamp | undefined;
   /** The earlier ends, each with the write that has undone it. Files from between the two belong to another folder. */
   readonly pauses?: readonly (readonly [ended: Stamp, resumed: Stamp])[] | undefined;
 }
@@ -77,7 +79,14 @@ function noteIn(value: Readonly<Record<string, unknown>>, key: Stamp): LinkNote 
     const [ended, resumed] = Array.isArray(pause) ? pause.map(stampIn) : [];
     return ended === undefined || resumed === undefined ? [] : [[ended, resumed] as const];
   });
-  return { key, ended: stampIn(value.ended), command, resumed: stampIn(value.resumed), pauses };
+  return {
+    key,
+    ended: stampIn(value.ended),
+    command,
+    resumed: stampIn(value.resumed),
+    given: stampIn(value.given),
+    pauses,
+  };
 }
 
 function encode(fields: object): Uint8Array<ArrayBuffer> {

@@ -111,8 +111,11 @@ export class KnownLinks {
     return link.place === first.place ? note : moves.find(({ place }) => place === link.place);
   }
 
-  /** Changes the note for the place of a link. A new `resumed` makes this the place that the link opens. */
-  async note(link: Link, state: Omit<LinkNote, "key">): Promise<void> {
+  /**
+   * Changes the note for the place of a link. A new `resumed` makes this the place that the link opens. Returns the stamp of
+   * that write; `undefined` if it has failed.
+   */
+  async note(link: Link, state: Omit<LinkNote, "key">): Promise<Stamp | undefined> {
     const { key: { name }, place, record } = link;
     const { first, moves } = this.#notedOf(link);
     const note = { ...this.noteOf(link), ended: undefined, command: undefined, ...state, key: record.stamp };
@@ -126,8 +129,9 @@ export class KnownLinks {
     const ask = body.length > inlineBytesMax
       ? undefined
       : await receiveFile(backend, { name: item, size: body.length }, sourceOf(body));
-    const { status = 413, error = "it is too long" } = ask ? (await backend.request(ask)).answer : {};
+    const { status = 413, stamp, error = "it is too long" } = ask ? (await backend.request(ask)).answer : {};
     if (status >= 300) log.warn(() => `Cannot store the state of the link ${name}: ${error}`);
+    return status < 300 ? stamp : undefined;
   }
 
   #notedOf(link: Link): NotedLink {

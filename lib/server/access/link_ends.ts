@@ -13,13 +13,14 @@
  * 4. An undo or a restore that brings the files back to one of its places replaces that note, and the link works there
  *    again. One that brings back a file from a time in which the link was not there ends the link, before that file is
  *    written.
+ * 5. The owner can give another place to a link that has lost its own. That is a note, too.
  *
  * The file of the key is never rewritten: after a partition, that could undo a click on End. Notes count only for the
  * key that they name.
  */
 import { untilOf } from "../../files/access/key.ts";
 import { isPrivatePlace, markerOf, markFolder } from "../../files/access/private_folders.ts";
-import type { ClientFile } from "../../files/backend.ts";
+import { type ClientFile, StatusError } from "../../files/backend.ts";
 import type { FileChange } from "../../files/change.ts";
 import { searchedForms } from "../../files/file_request.ts";
 import { folderOf } from "../../files/folder.ts";
@@ -88,8 +89,28 @@ export class LinkEnds implements Job {
   stateOf(record: FileRecord): LinkState {
     const link = this.#links.find(record);
     if (link === undefined) return { hasEnded: false };
-    const { resumed } = this.#links.noteOf(link) ?? {};
-    return { hasEnded: this.#endOf(link) !== undefined, resumed, place: link.place };
+    const [{ resumed, given } = {}, ended] = [this.#links.noteOf(link), this.#endOf(link)];
+    return { hasEnded: ended !== undefined, ended, resumed, given, place: link.place };
+  }
+
+  /** See {@linkcode Backend.relink}. The link then is like a new one: it sees no versions from before. */
+  async relink(record: FileRecord, place: string): Promise<void> {
+    const known = this.#links;
+    const failure = new StatusError(503, "The link cannot be changed just now; try again");
+    if (!this.#backend.isCurrent) throw failure;
+    const link = known.find(record);
+    const ended = link && this.#endOf(link);
+    if (link === undefined || ended === undefined) throw new StatusError(409, "This link has not lost its files");
+    if (place.endsWith("/") !== link.place.endsWith("/")) {
+      throw new StatusError(400, "A link to a folder needs a folder, and a link to a file needs a file");
+    }
+    if (place.endsWith("/")) await markFolder(this.#backend, place);
+    else if (!(await this.#filesAt(place))?.length) throw new StatusError(404, "There is no such file");
+    // Unlike this server's clock, the stamp of a write is later than all that it has stored.
+    const given = await known.note(link, { ...known.noteOf(link), ended });
+    if (given === undefined) throw failure;
+    const state = { resumed: given, given, pauses: [] };
+    if (await known.note(linkAt(link, { place, ...state }), state) === undefined) throw failure;
   }
 
   /**

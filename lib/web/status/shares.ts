@@ -122,6 +122,18 @@ export async function extend({ backend, query }: ActionContext): Promise<Reply> 
   return jsonReply({ name: key.name, until: await extendLink(backend, key, untilIn(query)) });
 }
 
+/** Lets the link `name`, which has lost its folder or file, open another `folder` or `file` at its old address. */
+export async function relink({ backend, query }: ActionContext): Promise<Reply> {
+  const key = findLink(backend, query.get("name") ?? "");
+  const record = key && backend.look(keyFileOf(key.name));
+  if (key === undefined || record === undefined) return noSuchLink;
+  const place = (query.get("file") ?? query.get("folder") ?? "").normalize();
+  const detail = place === "" ? "Name a folder or a file" : (query.has("file") ? fileProblem : folderProblem)(place);
+  if (detail !== undefined) return { status: 400, detail };
+  await backend.relink(record, place);
+  return jsonReply({ name: key.name });
+}
+
 /**
  * The `link` relative to the page, and the whole `url` for guests. At a hidden server, both name another one, which guests
  * can reach. A server without `--page-url` and `--domain` may be behind a proxy: then the parameter `page` counts.
@@ -196,8 +208,7 @@ function rightsIn(query: URLSearchParams): Partial<Omit<AccessKey, "name" | "non
     return folderProblem(folder) ?? { ...rights, ...places, ...(bytes !== undefined && { bytes }) };
   }
   if (kind !== "read") return "A single file can only be shared for reading";
-  if (isOwnFile(file) || isHeadersFile(file)) return "This file has settings, and cannot be shared";
-  return nameError(file) ?? { files: [file], ...places };
+  return fileProblem(file) ?? { files: [file], ...places };
 }
 
 /** Makes `folder` private or public, as `acl` says. An empty name, or `/`, is the whole ring. */
@@ -277,4 +288,9 @@ function folderProblem(folder: string): string | undefined {
   if (folder === "") return undefined;
   if (!folder.endsWith("/")) return "The name of a folder ends with a slash";
   return isOwnFile(folder) ? "This folder belongs to the ring" : nameError(folder.slice(0, -1));
+}
+
+/** The same for a file. */
+function fileProblem(file: string): string | undefined {
+  return isOwnFile(file) || isHeadersFile(file) ? "This file has settings, and cannot be shared" : nameError(file);
 }

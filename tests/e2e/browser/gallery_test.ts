@@ -91,6 +91,7 @@ Deno.test({
     await page.setViewportSize({ width: 390, height: 844 });
     await page.click("#share");
     await page.getByLabel("End the share with Tom").click();
+    await page.click("#question-confirm");
     await watched.waitForText("#folder-links", "1 link");
     await page.evaluate("navigator.share = async ({ url }) => void (globalThis.sent = url)");
     await page.getByLabel("Show the link for Oma").click();

@@ -42,6 +42,21 @@ Deno.test({
       assertEquals(`${await guest.page.evaluate(sources)}`.includes("ticket"), false);
     });
 
+    await step(
+      "the first paint has its name and nothing of the owner's page, and the tiles need no status",
+      async () => {
+        await using slow = await WatchedPage.open(browser, "about:blank");
+        const script = Promise.withResolvers<void>();
+        await slow.page.route("**/page.js", (route) => script.promise.then(() => route.continue()));
+        await slow.page.route(/events|status\.json/, () => {});
+        await slow.page.goto(link, { waitUntil: "commit" });
+        await until(slow, "document.querySelector('main')?.innerText.trim() === 'Trip'");
+        script.resolve();
+        await hasPhotos(slow, 2);
+        assertEquals(await slow.page.evaluate("document.body.innerText.match(/servers|history|all files/i)"), null);
+      },
+    );
+
     await step("a browser that keeps no cookies looks and adds", async () => {
       await using strict = await WatchedPage.open(browser, "about:blank");
       await strict.page.addInitScript(`Object.defineProperty(document, "cookie", { get: () => "", set() {} })`);
@@ -92,6 +107,25 @@ Deno.test({
     await step("the open page follows", async () => {
       await guest.page.waitForURL(`${link}#/files/2026/Trip/`);
       await hasPhotos(guest, 3);
+    });
+
+    await step("the owner gives the link another folder when it has lost its own", async () => {
+      await ask("PUT", "Rome/1.png", { body: photo(1) });
+      await ask("DELETE", "2026/Trip/");
+      await guest.waitForText("h1", "This link has ended");
+      await using owner = await WatchedPage.open(browser, await addressOf("pass"));
+      await owner.waitForText("#lately", "The link for Oma has lost 2026/Trip/");
+      await owner.page.goto(`${origin}/_ring/#/files/Rome/`);
+      await owner.waitForText("#crumbs", "Rome");
+      await owner.page.click("#share");
+      await owner.waitForText(".shares", "2026/Trip/ was deleted");
+      await owner.page.getByLabel("Use here the link for Oma").click();
+      await owner.waitForText("#question-text", "can look at and add to it");
+      await owner.page.click("#question-confirm");
+      await owner.waitForText("#lately", "The link for Oma was given Rome/");
+      await guest.page.reload();
+      await hasPhotos(guest, 1);
+      await guest.assertAccessible();
     });
   },
 });

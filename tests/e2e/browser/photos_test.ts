@@ -154,6 +154,7 @@ Deno.test({
     assertEquals(await reader.page.isVisible("#panel [aria-label='Delete']"), false);
     reader.assertNoComplaint();
     await owner.page.getByLabel("End the share with Tom").press("Enter");
+    await owner.page.click("#question-confirm");
     await owner.waitForText("dialog[open] [role=status]", "The share with Tom has ended.");
     // The open page leaves by itself.
     await reader.waitForText("h1", "This link has ended");
@@ -169,6 +170,7 @@ Deno.test({
     await owner.waitForText("dialog[open] .line code", look);
     await owner.assertAccessible();
     await owner.page.getByLabel("End the share with Oma Käthe").click();
+    await owner.page.click("#question-confirm");
     await reader.waitForText("h1", "This link has ended");
     await reader.page.goto(`${origin}/_ring/#/files/trip/`);
     await reader.waitForText("h1", "This link has ended");

@@ -16,6 +16,7 @@ import { getLarge, guess, putLarge } from "./pieces.ts";
 import { program } from "./programs.ts";
 import { race } from "./race.ts";
 import { listen, read } from "./reads.ts";
+import { relink } from "./relink.ts";
 import { comeBack, idle, leave, newServer, reboot, remount, replace, restart, wait } from "./servers.ts";
 import { endSite, setSite } from "./site_setting.ts";
 import type { StepKind } from "./step.ts";
@@ -40,6 +41,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     password,
     key,
     link,
+    relink,
     revoke,
     changeSecret,
     guestPut,

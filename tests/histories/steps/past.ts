@@ -22,7 +22,7 @@ interface Undo {
 }
 
 /** The steps that may run `ring private` or `ring public`. That is the last command, even if it has changed nothing. */
-const markingSteps = ["private", "public", "link", "privateMirror", "download"];
+const markingSteps = ["private", "public", "link", "relink", "privateMirror", "download"];
 
 /** Takes back the command of an earlier step. */
 export const undo: StepKind<Undo> = {

@@ -83,6 +83,7 @@ const rows: readonly Row[] = [
   ["-- bps- ---- ------ - -", 400, "POST /_ring/unshare"],
   ["-- bps- ---- ------ - -", 404, "POST /_ring/link"],
   ["-- bps- ---- ------ - -", 404, "POST /_ring/extend"],
+  ["-- bps- ---- ------ - -", 404, "POST /_ring/relink"],
   ["-- bps- ---- ------ - -", 400, "POST /_ring/access"],
   ["-- bps- ---- ------ - -", 200, "POST /_ring/pass"],
   ["-- bps- ---- ------ - -", 200, "POST /_ring/leave?member=10.0.0.9:4043"],
