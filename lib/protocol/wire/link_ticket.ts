@@ -47,6 +47,11 @@ export function decodeLinkTicket(text: string): LinkTicket | undefined {
   return { name, part: part === undefined ? undefined : Buffer.from(part, "base64url").toString(), proof };
 }
 
+/** Whether a text has the form of a ticket, with nothing cut off or appended. */
+export function isWholeTicket(text: string): boolean {
+  return decodeLinkTicket(text)?.proof.length === Math.ceil(proofBytes * 4 / 3);
+}
+
 /** Whether a ticket was made with this password. The comparison takes constant time. */
 export function isLinkTicket({ proof }: LinkTicket, secret: Secret): boolean {
   const given = Buffer.from(proof);

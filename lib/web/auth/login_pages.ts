@@ -20,10 +20,10 @@ export const visitorPage: Content = page(
 );
 
 /** The page for a link to shared files that does not work. `folder` is the reference to `/_ring/`. */
-export function endedPage(folder = ""): Content {
+export function endedPage(folder = "", title = "This link has ended"): Content {
   return page(
-    "This link has ended",
-    `<h1>This link has ended</h1>
+    title,
+    `<h1>${title}</h1>
 <p>Ask the person who has sent it for a new one.</p>
 <p><a href="${folder}login">Log in</a></p>
 `,
