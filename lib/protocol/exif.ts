@@ -59,10 +59,11 @@ export function dateIn(tiff: Uint8Array): string | undefined {
   const [date = "", stored = "", zone = ""] = [dateField, storedField, zoneField].map((wanted) =>
     new TextDecoder().decode(details?.fields.find(({ number }) => number === wanted)?.value)
   );
-  const [, year, month, day, time] = /^(\d{4}):(\d\d):(\d\d) ([\d:]{8})/.exec(date || stored) ?? [];
   const [offset = ""] = /^[+-]\d\d:\d\d/.exec(zone) ?? [];
-  const taken = `${year}-${month}-${day}T${time}${offset}`;
-  return isRealDate(taken) ? taken : undefined;
+  return [date, stored].map((text) => {
+    const [, year, month, day, time] = /^(\d{4}):(\d\d):(\d\d) ([\d:]{8})/.exec(text) ?? [];
+    return `${year}-${month}-${day}T${time}${offset}`;
+  }).find(isRealDate);
 }
 
 /** Whether a text is a valid date. A clock that was never set shows the first moment of 1970. */

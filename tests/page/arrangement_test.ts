@@ -53,6 +53,12 @@ Deno.test("a Live Photo and a raw file share the tile of their photo; a long fil
   assertEquals(tilesOf(files, false), ["1.HEIC 1.mov", "2.jpg 2.CR2", "3.jpg", "3.mov", "4.jpg", "4.mov", "5.nef"]);
 });
 
+Deno.test("a film of the same day shares the tile of a photo only if a time zone explains the difference", () => {
+  const count = (time: string) =>
+    tilesOf({ "1.jpg": { taken: "2024-07-14T10:00:00" }, "1.mov": { taken: `2024-07-14T${time}`, seconds: 2 } }).length;
+  assertEquals(["09:59:58", "15:29:58", "10:03:00", "16:41:07"].map(count), [1, 1, 2, 2]);
+});
+
 Deno.test("short days share a line, and a long one has its own lines", () => {
   const lines = linesOf(13, { columns: 4, starts: [1, 2, 4, 6, 12] });
   assertEquals(lines.map(({ first, end, hasHeading, headed }) => [first, end, hasHeading, headed]), [

@@ -217,7 +217,8 @@ function factsInHeader(header: Uint8Array): PhotoFacts {
   const view = viewOf(header);
   const isWide = header[0] === 1;
   const read = (at: number) => isWide ? Number(view.getBigUint64(at)) : view.getUint32(at);
-  const taken = new Date((read(4) - epochSeconds) * 1000).toJSON();
+  // Some cameras count from 1970, against the standard. No film file is older than that.
+  const taken = new Date((read(4) < epochSeconds ? read(4) : read(4) - epochSeconds) * 1000).toJSON();
   const scaleAt = isWide ? 20 : 12;
   const seconds = read(scaleAt + 4) / view.getUint32(scaleAt);
   return {

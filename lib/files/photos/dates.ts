@@ -100,7 +100,7 @@ async function dateOfPng(file: Window): Promise<string | undefined> {
 
 /** The date in XMP, as an attribute or as an element. */
 function dateInXmp(bytes: Uint8Array): string | undefined {
-  const pattern = /(?:exif:DateTimeOriginal|photoshop:DateCreated)(?:=["']|>)([\dTZ:.+-]{10,35})/;
-  const [, date = ""] = pattern.exec(new TextDecoder().decode(bytes)) ?? [];
-  return isRealDate(date) ? date : undefined;
+  const text = new TextDecoder().decode(bytes);
+  return ["exif:DateTimeOriginal", "photoshop:DateCreated", "xmp:CreateDate"]
+    .map((field) => new RegExp(`${field}(?:=["']|>)([\\dTZ:.+-]{10,35})`).exec(text)?.[1] ?? "").find(isRealDate);
 }

@@ -14,6 +14,10 @@ const liveSecondsMax = 6;
 
 const dayMs = 86_400_000;
 
+/** The times of the files of one shot differ by up to `shotMs`, and by steps of a time zone that one of them lacks. */
+const shotMs = 10_000;
+const zoneStepMs = 15 * 60_000;
+
 /** The heading of the files that are no photos and no films. */
 const othersHeading = "Other files";
 
@@ -65,7 +69,8 @@ export function arrange(
     if (main === undefined || files.length === 1) continue;
     const others = files.filter((file) => {
       // Two phones give the same names to different photos.
-      const isApart = Math.abs((times.get(file.name) ?? NaN) - (times.get(main.name) ?? NaN)) > dayMs;
+      const apartMs = Math.abs((times.get(file.name) ?? NaN) - (times.get(main.name) ?? NaN));
+      const isApart = apartMs > dayMs || (apartMs + shotMs) % zoneStepMs > 2 * shotMs;
       const isLive = isFilm(file) && (facts.get(file.name)?.seconds ?? Infinity) <= liveSecondsMax;
       return (isLive || isRawPhoto(file.name)) && !isApart;
     });

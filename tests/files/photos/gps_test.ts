@@ -115,6 +115,20 @@ Deno.test("a date counts before 1970, far from the start of a file, and in XMP",
   assertEquals(await dateOf("\xff\xd8", xmp, "\xff\xd9"), taken);
 });
 
+Deno.test("a date is found behind one of zeros, as xmp:CreateDate, and in a film that counts from 1970", async () => {
+  const raw = join(
+    "MM\0*\0\0\0\x08\0\x01\x87\x69\0\x04\0\0\0\x01\0\0\0\x16",
+    "\0\x02\x90\x03\0\x02\0\0\0\x13\0\0\0\x30\x90\x04\0\x02\0\0\0\x13\0\0\0\x43",
+    "0000:00:00 00:00:00",
+    "2024:07:14 15:30:00",
+  );
+  assertEquals(await readDate(new BytesReader(raw)), "2024-07-14T15:30:00");
+  assertEquals(await readDate(new BytesReader(join("\x89PNG\r\n\x1a\n", `<x xmp:CreateDate="${taken}"/>`))), taken);
+  const odd = film();
+  odd.writeUInt32BE(Date.parse(taken) / 1000, odd.indexOf("mvhd") + 8);
+  assertEquals(await readDate(new BytesReader(odd)), "2024-07-14T13:30:00.000Z");
+});
+
 Deno.test("a film has its length, and the date of an iPhone counts before that of its export", async () => {
   const factsOf = (bytes: Buffer) => readFacts(new BytesReader(bytes));
   assertEquals(await factsOf(film()), { taken: "2024-07-14T13:30:00.000Z", seconds: 2.5 });
