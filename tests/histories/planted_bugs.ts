@@ -267,7 +267,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a link stays with the name of its folder",
     rule: "links",
     file: "lib/server/access/link_ends.ts",
-    find: "hasEnded: this.#endOf(link) !== undefined,",
+    find: "hasEnded: ended !== undefined,",
     replace: "hasEnded: false,",
   },
   {
