@@ -6,6 +6,7 @@ export { refusalOf, startDownload } from "./files/download.ts";
 export { confirmLostPasswords, prepareUpload } from "./files/destination.ts";
 export { Gallery } from "./photos/gallery.ts";
 export { takeInbox } from "./uploads/inbox_dialog.ts";
+export { showLegend } from "./servers/legend.ts";
 export { showLogins } from "./login/logins.ts";
 export { MirrorsView } from "./servers/mirrors_view.ts";
 export { Notifications } from "./servers/notifications.ts";

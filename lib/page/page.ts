@@ -5,7 +5,7 @@
 import { firstList } from "./files/first_list.ts"; // first, as it sends a request
 import { home, lacksFiles, publicUrl, ringUrl } from "./addresses.ts";
 import { announce } from "./controls/announcer.ts";
-import { Circle, keyOf } from "./servers/circle.ts";
+import { Circle } from "./servers/circle.ts";
 import { beginCommand, noteClock, takeLinkNews } from "./command.ts";
 import { deleteFiles } from "./files/deletion.ts";
 import { Deploys } from "./history/deploys.ts";
@@ -214,7 +214,7 @@ document.addEventListener("click", async ({ target }) => {
 });
 startDropZone((chosen) => addFiles(chosen, files.folder));
 openInbox(ringUrl(home));
-showLegend();
+find("legend", HTMLElement).parentElement?.addEventListener("toggle", loadServerParts);
 addEventListener("hashchange", showRoute);
 // The user may come back from a terminal, and have made a preview or a link there.
 addEventListener("focus", () => {
@@ -254,8 +254,9 @@ if (readStored(notificationsKey) !== undefined) loadServerParts();
 /** Loads the servers, the mirrors and the notifications, which people who came for their files do not need. */
 async function loadServerParts(): Promise<void> {
   try {
-    const { MirrorsView, Notifications, NumbersPanel, ServerPanel, ServersView } = await loadOnDemand();
+    const { MirrorsView, Notifications, NumbersPanel, ServerPanel, ServersView, showLegend } = await loadOnDemand();
     if (serversView === undefined) circles.push((serversView = new ServersView()).circle);
+    showLegend();
     numbersPanel ??= new NumbersPanel();
     mirrorsView ??= new MirrorsView();
     serverPanel ??= new ServerPanel(panel, (text) => toast.show(text));
@@ -584,20 +585,4 @@ async function showDeploys(): Promise<true | undefined> {
   const isShown = readRoute().part === "deploys";
   if (isShown || !deploys.isUsed) await deploys.load();
   tab.hidden = !isShown && !deploys.isUsed;
-}
-
-function showLegend(): void {
-  const rows = [
-    ["alive", "has the same files as the others"],
-    ["joining", "catches up"],
-    ["full", "is full"],
-    ["slow", "answers slowly"],
-    ["dead", "does not answer; its place is kept"],
-    ["left", "has left the ring on request"],
-  ] as const;
-  find("legend", HTMLElement).replaceChildren(
-    ...rows.map(([state, text]) =>
-      element("li", {}, keyOf({ state, isOwn: false, equality: "equal", share: 0.6 }), element("span", {}, text))
-    ),
-  );
 }
