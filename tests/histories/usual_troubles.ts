@@ -24,9 +24,19 @@ export function truthAfter(
   const mayHave = (text: string, ...kinds: ProblemKind[]) => troubles.push({ text, kinds, isSure: false });
   if (setup.hasLittleRoom) mayHave("the ring has little room", "full", "room", "dropped");
   if (setup.mirrors) mayHave("a mirror is stuck", "mirror");
+  else if (hasAbsentMirror(model)) mayHave("a mirror has not connected", "mirror");
   const isLate = isBackupLate(model);
   // A full ring cannot store a report.
   if (isLate === undefined || (setup.hasLittleRoom && isLate)) mayHave("a backup is late, or has failed", "backup");
   else if (isLate) troubles.push({ text: "the backup is late", kinds: ["backup"], isSure: true });
   return { troubles, lacking, mayForget: setup.hasLittleRoom === true };
+}
+
+/** Whether a mirror has run two weeks ago, or before a change of the secret. It may have ended before its first report. */
+function hasAbsentMirror({ steps }: Model): boolean {
+  const past = [...steps.values()];
+  const first = past.findIndex((step) => step.do === "mirror" || step.do === "privateMirror");
+  const { time } = past[first] ?? {};
+  if (time === undefined) return false;
+  return Date.now() - time > 14 * 86_400_000 || past.slice(first).some((step) => step.do === "changeSecret");
 }
