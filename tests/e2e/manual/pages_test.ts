@@ -100,7 +100,11 @@ const scenes: Readonly<Record<string, Scene>> = {
   },
   "guides/replace-server.md": {
     start: ringWith(site, "ring sync site/"),
-    before: [[/status/, (reader) => reader.until("ring status", /on all 3 servers/)], [
+    before: [[/status/, async (reader) => {
+      // `tests/service/` types the command for the service.
+      await reader.run(`ring server --join ${await reader.run("ring invite")}`);
+      await reader.until("ring status", /on all 3 servers/);
+    }], [
       /forget/,
       (reader) => reader.until("ring status", /was stopped/),
     ]],

@@ -280,8 +280,8 @@ testAsOwner("--site stops a server whose ring has files", async (owner) => {
   const { ring, secret } = owner;
   assert(secret);
   const web = { ip, port: 0, site: "www/" };
-  const server = await startServer({ ip, port: 0, secret, web, previous: ring.server().address });
-  await assertRejects(() => server.finished, Error, "`ring site www/`");
+  const start = () => startServer({ ip, port: 0, secret, web, previous: ring.server().address });
+  await assertRejects(start, Error, "`ring site www/`");
   assertEquals(await statusesOf(owner, "/a.txt"), [200]);
 });
 
