@@ -15,7 +15,7 @@ testReleases(
     // Both servers list another member, which is dead because nobody runs it. So they do not form a ring with each
     // other.
     const [then, now] = await Promise.all([
-      machine.startServer(["--data", "copy"], { program }),
+      machine.startServer(["--data", "copy", "--port", "4050"], { program }),
       machine.startServer(["--data", "ring-data/4043"]),
     ]);
     const expected = await readFiles(then);

@@ -17,10 +17,19 @@ import { type Machine, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 
 /** The commits of the releases. */
-export const releases = ["298c1a5", "10f4301", "1cb40d3", "acb5577a", "b001c4b7", "a824f753", "31be1fd9"] as const;
+export const releases = [
+  "298c1a5",
+  "10f4301",
+  "1cb40d3",
+  "acb5577a",
+  "b001c4b7",
+  "a824f753",
+  "31be1fd9",
+  "bc8057f2",
+] as const;
 
 /** The releases that have mirrors, and a household in their archive. */
-export const releasesWithHousehold: readonly Release[] = ["b001c4b7", "a824f753", "31be1fd9"];
+export const releasesWithHousehold: readonly Release[] = ["b001c4b7", "a824f753", "31be1fd9", "bc8057f2"];
 
 /** The releases that change files one by one, so that a ring with one of them cannot undo a command. */
 export const releasesWithoutUndo: readonly Release[] = ["298c1a5", "10f4301", "1cb40d3"];
