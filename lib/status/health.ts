@@ -350,13 +350,13 @@ function findUnwatched(servers: readonly SeenServer[]): Found[] {
 function findBackup(backup: ListedBackup, now: number): Found[] {
   const trouble = troubleOf(backup, now);
   if (trouble === undefined) return [];
-  const { machine, path, doneAt, triedAt, failure } = backup;
+  const { machine, path, doneAt, triedAt, failure, held } = backup;
   return [{
     kind: "backup",
     about: hashOf([machine, path]),
     since: trouble === "late" ? doneAt ?? triedAt : triedAt,
     names: [failure === undefined ? path : `${path}: ${failure}`],
-    mark: `${trouble} ${doneAt}`,
+    mark: `${trouble} ${held ?? doneAt}`,
     ...words.backup(backup, { trouble, now }),
   }];
 }

@@ -80,5 +80,6 @@ export function describeBackup(backup: ListedBackup, now: number): string {
   const { doneAt, triedAt, failure } = backup;
   const done = doneAt === undefined ? "never complete" : `last complete ${formatPast(doneAt, now)}`;
   const late = troubleOf(backup, now) === "late" ? "late, " : "";
+  if (backup.held !== undefined) return `${late}${done}; ${failure}`;
   return late + done + (failure === undefined ? "" : `; failed ${formatPast(triedAt, now)}: ${failure}`);
 }

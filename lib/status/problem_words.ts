@@ -252,9 +252,19 @@ export function dropped(name: string, { versions, bytes }: DroppedEarly): Words 
 }
 
 export function backup(
-  { machine, doneAt, triedAt }: ListedBackup,
+  { machine, doneAt, triedAt, held }: ListedBackup,
   { trouble, now }: { trouble: BackupTrouble; now: number },
 ): Words {
+  if (held !== undefined && trouble === "failed") {
+    return {
+      title: `The backup on ${machine} has found that most files were deleted`,
+      risk: `Its folder ${held} still has them, and stays. New backups go on.`,
+      steps: [
+        `To bring the files back: \`ring restore / --from FOLDER/${held}\``,
+        "If the deletion was right: `ring backup FOLDER --yes`",
+      ],
+    };
+  }
   const days = formatCount(Math.floor((now - (doneAt ?? triedAt)) / 86_400_000), "day");
   return {
     title: `The backup on ${machine} ${trouble === "failed" ? "has failed" : `has not succeeded for ${days}`}`,

@@ -226,8 +226,7 @@ testOnMachine("--keep keeps earlier backups by hard links, and deletes the oldes
   await using other = await startS3Ring();
   assertEquals((await run(machine, other, "restore", "/", "--from", "nas")).code, 0);
   assertEquals((await filesOf(other)).map(({ name }) => name), ["a", "d"]);
-  const mixed = await run(machine, ring, "backup", "nas");
-  assertStringIncludes(mixed.stderr, "to go on with the backups in it, add --keep");
+  assertStringIncludes((await run(machine, ring, "backup", "nas")).stdout, `deleted the backup nas/${nights[0]}`);
 });
 
 testOnMachine("the nightly backup of a service gets --keep-monthly", async (machine) => {

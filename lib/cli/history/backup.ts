@@ -1,15 +1,17 @@
 /** `ring backup`: makes a local folder equal to the ring (`lib/sync/backup/backup.ts`). */
 import { isOwnFile } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
-import { makeBackup, retentionOf } from "../../sync/backup/backup.ts";
+import { makeBackup } from "../../sync/backup/backup.ts";
 import { planBackup } from "../../sync/backup/backup_plan.ts";
 import { reportBackup } from "../../sync/backup/backup_report.ts";
 import type { NextFiles } from "../../sync/backup/next_files.ts";
+import { heldText, type Rotation } from "../../sync/backup/retention.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { countText, namesText, numberText, shellWord, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
+import { failureJson } from "../failure.ts";
 import { printPlanned } from "../files/dry_run.ts";
 import { Tally } from "../files/tally.ts";
 import { dryRunFlag, yesFlag } from "../flags/common_flags.ts";
@@ -25,6 +27,7 @@ export const backupCommand: Command<BackupOptions> = {
 
 The folder has all files as they are, and the file .ringbackup with their types,
 permissions and dates. If the command is interrupted, run it again: it goes on.
+The folder remembers --keep and --keep-monthly: a flag that you leave out has its last value.
 \`ring restore\` brings files back, and tests a backup.
 `,
   flags: [
@@ -37,7 +40,7 @@ permissions and dates. If the command is interrupted, run it again: it goes on.
     {
       name: "keep-monthly",
       value: "NUMBER",
-      help: "keep the last backup of each of this many months, also with --keep",
+      help: "keep the last backup of each of this many months; 0 ends that",
     },
     { name: "nightly", help: "tell the ring that a timer runs this backup every night" },
     {
@@ -57,11 +60,11 @@ permissions and dates. If the command is interrupted, run it again: it goes on.
 type BackupOptions = ReturnType<typeof readBackup>;
 
 function readBackup(given: GivenFlags) {
-  const count = (flag: string) => given.value(flag)?.wholeNumber({ min: 1, max: 10_000 });
+  const count = (flag: string, min: number) => given.value(flag)?.wholeNumber({ min, max: 10_000 });
   return {
     folder: given.argument.path,
-    keep: count("keep"),
-    keepMonthly: count("keep-monthly"),
+    keep: count("keep", 1),
+    keepMonthly: count("keep-monthly", 0),
     isNightly: given.has("nightly"),
     obstacle: given.value("report-failure")?.text,
     yes: given.has("yes"),
@@ -86,22 +89,19 @@ async function backUp(
     throw new LocalError(`No backup was made: ${obstacle}`);
   }
   if (dryRun) {
-    const { next, wanted, deleted } = await planBackup(context, {
-      folder,
-      retention: retentionOf({ keep, keepMonthly }),
-    });
+    const { next, wanted, deleted, rotation } = await planBackup(context, { folder, keep, keepMonthly, yes });
     const planned = printPlanned(context, [
       ...wanted.map(({ name, size }) => ({ type: "get", name, size } as const)),
       ...deleted.map((name) => ({ type: "delete", name } as const)),
     ]);
     const lack = reportLack(context, { next, folder });
-    return { json: { folder, ...planned, ...lack } };
+    return { json: { folder, ...planned, ...lack, ...reportRotation(context, rotation) } };
   }
   const tally = new Tally(context);
   // A user at a terminal sees a failure there, and its cause may be a typing error.
-  const report = async (failure?: string) => {
+  const report = async (failure?: string, held?: string) => {
     if (failure === undefined || !Deno.stderr.isTerminal()) {
-      await reportBackup(context, { folder, failure, isNightly });
+      await reportBackup(context, { folder, held, failure, isNightly });
     }
   };
   const backup = await makeBackup(context, { folder, keep, keepMonthly, yes, tally }).catch(async (error) => {
@@ -111,8 +111,9 @@ async function backUp(
   const { failures: { length: failed }, doneCount: got } = tally;
   const lacking = lackOf(backup.next);
   const lacks = lacking === 0 ? undefined : `its server lacked about ${countText(lacking, ["file", "files"])}`;
-  await report(failed === 0 ? lacks : `${numberText(failed)} of its files could not be saved`);
-  const { bytes, deleted } = backup;
+  const held = backup.rotation?.held.at(-1);
+  await report(failed === 0 ? lacks : `${numberText(failed)} of its files could not be saved`, held);
+  const { bytes, deleted, deletedBackups = [] } = backup;
   const lack = reportLack(context, backup);
   const keptCount = lack.kept?.length ?? 0;
   const same = Math.max(0, backup.fileCount - got - failed - keptCount);
@@ -123,11 +124,32 @@ async function backUp(
     ...(keptCount === 0 ? [] : [`${numberText(keptCount)} kept`]),
     ...(failed === 0 ? [] : [`${numberText(failed)} missing`]),
   ];
-  context.print(`${backup.folder}: ${counts.join(", ")}`);
+  const older = countText(deletedBackups.length, ["older backup", "older backups"]);
+  context.print(`${backup.folder}: ${counts.join(", ")}${deletedBackups.length === 0 ? "" : `; ${older} deleted`}`);
+  const rotation = reportRotation(context, backup.rotation);
+  const error = held && { error: failureJson({ kind: "failed", message: heldText(held), exitCode: exitCode.failed }) };
   return {
-    exitCode: failed === 0 ? exitCode.done : exitCode.failed,
-    json: { folder: backup.folder, files: tally.files, deleted, same, ...lack },
+    exitCode: failed === 0 && held === undefined ? exitCode.done : exitCode.failed,
+    json: { folder: backup.folder, files: tally.files, deleted, deletedBackups, same, ...lack, ...rotation, ...error },
   };
+}
+
+/** Says why backups stay that the flags would delete. Returns the properties for `--json`. */
+function reportRotation(
+  context: CommandContext,
+  rotation: Rotation | undefined,
+): { readonly heldBackups?: readonly string[] } {
+  if (rotation === undefined) return {};
+  if (rotation.retention === undefined) {
+    context.note(
+      "No older backup is deleted, as this folder has not recorded which ones to keep. " +
+        "Give both --keep and --keep-monthly once; --keep-monthly 0 keeps no monthly backups",
+    );
+  }
+  if (rotation.held.length === 0) return {};
+  for (const path of rotation.held) context.note(heldText(path));
+  context.note("That backup stays. If the deletion was right, run this command once with --yes");
+  return { heldBackups: rotation.held };
 }
 
 /** Says which files the backup keeps, and why its server may lack some. Returns the properties for `--json`. */

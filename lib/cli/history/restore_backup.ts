@@ -43,7 +43,7 @@ export async function restoreBackup(
 ): Promise<Outcome> {
   // Fails early if the secret or the certificates cannot be read.
   const { secret } = await context.connectOptions();
-  const { folder, backed } = await openBackup(given);
+  const { folder, backed } = await openBackup(given, context);
   const { chosen, status } = await context.ask(async (client) => ({
     chosen: await chooseRestored(client, { backed, name, folder }),
     status: await client.status(),

@@ -25,7 +25,7 @@ export async function restoreLost(
   context: CommandContext,
   { name, folder: given, dryRun }: BackupSource,
 ): Promise<Outcome> {
-  const { folder, backed } = await openBackup(given);
+  const { folder, backed } = await openBackup(given, context);
   const byHash = Map.groupBy(backed, ({ sha256 }) => sha256);
   const lost = await context.ask((client) => listLost(client, name));
   if (lost.length === 0) {

@@ -68,7 +68,9 @@ export function withReport(
   const intervalMs = Math.max(0, doneAt - (before?.doneAt ?? doneAt));
   const interval = before?.doneAt !== undefined &&
     { intervalMs, intervalsMs: [intervalMs, ...intervalsOf(before)].slice(0, intervalsMax) };
-  const after = report.failure === undefined ? { ...report, doneAt, ...interval } : { ...before, ...report };
+  const isComplete = report.failure === undefined || report.held !== undefined;
+  const { held: _, ...earlier } = before ?? report;
+  const after = isComplete ? { ...report, doneAt, ...interval } : { ...earlier, ...report };
   return [after, ...backups.filter((backup) => backup !== before)];
 }
 

@@ -104,6 +104,7 @@ export const readBackupReport = objectOf({ path: readText }, {
   machine: readText,
   failure: readText,
   periodMs: readCount,
+  held: readText,
 });
 
 const readBackup = objectOf(
@@ -114,6 +115,7 @@ const readBackup = objectOf(
     intervalMs: readCount,
     intervalsMs: listOf(readCount, intervalsMax),
     periodMs: readCount,
+    held: readText,
     told: oneOf(backupTroubles),
   },
 );

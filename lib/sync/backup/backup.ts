@@ -19,7 +19,6 @@ import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
-import { isHashedName } from "../../protocol/records/hashed_name.ts";
 import { foldersOf, quoteText } from "../../protocol/records/name.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { diskError } from "../../storage/disk_error.ts";
@@ -33,26 +32,19 @@ import { hashFile } from "../folder/read_file.ts";
 import { keptPathIn, removeAtInterrupt, removePartsIn } from "../folder/part_files.ts";
 import { exists, removeIfExists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
-import { isDrasticDeletion } from "../plan.ts";
 import { currentVersion, receive } from "../receive.ts";
 import { receiveSmall } from "../receive_small.ts";
 import type { Progress, Report } from "../report.ts";
 import { findRecord } from "../ring_files.ts";
-import { countText, numberText, shellWord, sizeText } from "../words.ts";
-import { type BackedFile, readBackupList, readServers, stampOf, writeBackupList } from "./backup_list.ts";
+import { shellWord, sizeText } from "../words.ts";
+import { type BackedFile, readBackupList, readHeading, readOrder, stampOf, writeBackupList } from "./backup_list.ts";
 import { protectKept } from "./backup_passwords.ts";
 import { backedFile, placeFiles } from "./backup_records.ts";
+import { describeCleanup } from "./cleanup.ts";
 import { syncPaths } from "./disk_syncs.ts";
-import {
-  beginBackup,
-  closeFolder,
-  finishBackup,
-  listBackups,
-  nextOrder,
-  pruneBackups,
-  type Retention,
-} from "./kept_backups.ts";
+import { beginBackup, closeFolder, finishBackup, listBackups, nextOrder, removeFolder } from "./kept_backups.ts";
 import { findNextFiles, type NextFiles } from "./next_files.ts";
+import { backupsToDelete, findHeld, readRotation, type RetentionFlags, type Rotation } from "./retention.ts";
 
 /** A file is saved under this name in the folder of the backup until it is complete. */
 const partName = ".ring-0.part";
@@ -83,14 +75,8 @@ export interface BackupTally {
 }
 
 /** The options of {@linkcode makeBackup}. */
-export interface BackupOptions {
+export interface BackupOptions extends RetentionFlags {
   readonly folder: string;
-  /** How many backups are kept, each in a folder of its own. */
-  readonly keep: number | undefined;
-  /** For how many months the last backup is kept. */
-  readonly keepMonthly?: number | undefined;
-  /** Whether the backup may lose most of its files. */
-  readonly yes: boolean;
   readonly tally: BackupTally;
 }
 
@@ -106,31 +92,34 @@ export interface MadeBackup {
   readonly deleted: readonly string[];
   /** The last comparison with the ring. */
   readonly next: NextFiles;
-}
-
-/** Which backups stay; `undefined` if there is only one. */
-export function retentionOf({ keep, keepMonthly }: Pick<BackupOptions, "keep" | "keepMonthly">): Retention | undefined {
-  return (keep ?? keepMonthly) === undefined ? undefined : { last: keep ?? 0, monthly: keepMonthly ?? 0 };
+  /** Present if several backups are kept. */
+  readonly rotation?: Rotation;
+  /** The folders of the kept backups that were deleted. */
+  readonly deletedBackups?: readonly string[];
 }
 
 /** Makes a folder equal to the ring. Returns when the backup is on the disk. */
 export async function makeBackup(context: Remote & Report, options: BackupOptions): Promise<MadeBackup> {
   const { folder, yes, tally } = options;
-  const retention = retentionOf(options);
   assertDiskMounted(folder);
   await makeFolder(folder);
   using _lock = lockFolder(folder);
-  if (retention === undefined) return { ...await new Backup(context, { folder, tally }).update({ yes }), folder };
-  const backup = new Backup(context, {
-    folder: await beginBackup(folder, context),
-    series: { order: nextOrder(folder), last: listBackups(folder).at(-1) },
-    tally,
-  });
+  const rotation = await readRotation(folder, options);
+  if (rotation === undefined) return { ...await new Backup(context, { folder, tally }).update({ yes }), folder };
+  const [earlier, incomplete] = [listBackups(folder), await beginBackup(folder, context)];
+  // An interrupted backup may have found a cleanup.
+  const held = yes ? [] : [...new Set([...rotation.held, ...await findHeld(earlier, incomplete)])];
+  const series = { ...rotation, held, order: nextOrder(folder) };
+  const backup = new Backup(context, { folder: incomplete, series, tally });
   const result = await backup.update({ yes });
   const finished = await finishBackup(folder);
   // An earlier backup may have the last good copy of a file that this one lacks.
-  if (backup.isComplete) pruneBackups(finished, retention);
-  return { ...result, folder: finished };
+  const deletedBackups = backup.isComplete ? backupsToDelete([...earlier, finished], series) : [];
+  for (const path of deletedBackups) {
+    removeFolder(path);
+    context.print(`deleted the backup ${path}`);
+  }
+  return { ...result, folder: finished, rotation: series, deletedBackups };
 }
 
 async function makeFolder(path: string): Promise<void> {
@@ -161,14 +150,13 @@ function openLockFile(folder: string): Deno.FsFile {
   return Deno.openSync(`${locks}/${name}`, { write: true, create: true });
 }
 
-/** Fewer files may be replaced by others without a question, such as the daily dumps of a database. */
-const replacedMin = 4;
+const fullSeriesText = "Older backups go only after a complete one, so a lower --keep frees nothing now: " +
+  "delete the oldest dated folders yourself";
 
 /** The place of a backup among kept ones. */
-interface Series {
+interface Series extends Rotation {
   readonly order: number;
-  /** The folder of the backup before it. */
-  readonly last: string | undefined;
+  readonly held: string[];
 }
 
 /** A folder that becomes equal to the ring. */
@@ -208,7 +196,7 @@ class Backup {
     removeIfExists(join(this.#folder, partName));
     const first = await readBackupList(this.#folder) ?? await this.#begin();
     const disk = await findDiskRules(this.#folder);
-    this.#servers = await readServers(this.#folder);
+    this.#servers = (await readHeading(this.#folder)).servers;
     // A file that is gone when its turn comes may have been moved, so the ring is listed again.
     for (let [before, listings] = [first, 1];; listings++) {
       const last = { files: before, servers: this.#servers, folders: this.#sources };
@@ -216,7 +204,7 @@ class Backup {
       const kept = await protectKept(next, { folder: this.#series?.last ?? this.#folder, before });
       const files = placeFiles([...kept, ...next.current], disk);
       if (!yes && next.isOtherRing) this.#assertNothingLost(first, files);
-      if (!yes) this.#assertIntended(first, files);
+      if (!yes) this.#handleCleanup(first, files);
       this.#servers = next.ring.status.members.map(({ id }) => id);
       await this.#makeEqual(files, { before, kept, places: next.places, disk });
       if (this.#gone.length > 0 && listings < listingsMax) {
@@ -299,7 +287,7 @@ class Backup {
       if (newDiskFolders.has(name)) continue;
       const hint = listBackups(this.#folder).length === 0
         ? "use a new folder"
-        : "to go on with the backups in it, add --keep";
+        : "to go on with the backups in it, add --keep and --keep-monthly as in their last run";
       throw new LocalError(
         `Cannot back up to ${quoteText(this.#folder)}: it has other files, such as ` + `${quoteText(name)}; ${hint}`,
       );
@@ -309,23 +297,17 @@ class Backup {
     return [];
   }
 
-  /**
-   * Throws if most files were deleted, also if the ring has others instead: perhaps the wrong folder was deployed.
-   * Renamed files are not lost, and neither are the assets of a site's earlier build.
-   */
-  #assertIntended(before: readonly BackedFile[], after: readonly BackedFile[]): void {
-    const [old = [], files = []] = [before, after].map((list) => list.filter(({ text }) => text === undefined));
-    const known = new Set(files.flatMap(({ name, sha256 }) => [name, sha256]));
-    const lost = old.filter(({ name, sha256 }) => !known.has(name) && !known.has(sha256) && !isHashedName(name));
-    const isDrastic = (deleted: number) =>
-      isDrasticDeletion({ deleted, ringFiles: old.length, localFiles: files.length });
-    const hasShrunk = isDrastic(old.length - files.length);
-    if (!hasShrunk && !(lost.length >= replacedMin && isDrastic(lost.length))) return;
-    const loss = hasShrunk ? `only ${numberText(files.length)}` : `lacks ${numberText(lost.length)} of them`;
-    throw new LocalError(
-      `The backup stays as it is: it has ${countText(old.length, ["file", "files"])}, and the ring ${loss}. ` +
-        `If that is right, add --yes; to bring the files back: ${this.#restoreCommand}`,
-    );
+  /** Holds the last backup if most files were deleted. Throws if this folder is the only backup. */
+  #handleCleanup(before: readonly BackedFile[], after: readonly BackedFile[]): void {
+    const [cleanup, series] = [describeCleanup(before, after), this.#series];
+    if (cleanup === undefined) return;
+    if (series?.last === undefined) {
+      throw new LocalError(
+        `The backup stays as it is: ${cleanup}. If that is right, add --yes; to bring the files back: ` +
+          this.#restoreCommand,
+      );
+    }
+    if (!series.held.includes(series.last)) series.held.push(series.last);
   }
 
   /** Throws if the backup of one ring would lose a file to another ring. */
@@ -512,9 +494,10 @@ class Backup {
   /** Reports a file that was not saved. If the disk is full, throws: no other file is tried. */
   #failToSave({ name, path }: BackedFile, error: unknown): void {
     if (!(error instanceof RingError) && diskError("write", error) instanceof StoreFullError) {
+      const hint = this.#series?.last === undefined ? "" : `. ${fullSeriesText}`;
       throw new LocalError(
         `The disk with ${quoteText(this.#folder)} is full. Make room, and run the command ` +
-          "again: it goes on where it has stopped",
+          `again: it goes on where it has stopped${hint}`,
       );
     }
     this.#tally.fail({ name }, localFailure(error, `write ${quoteText(join(this.#folder, path))}`));
@@ -598,7 +581,9 @@ class Backup {
     const progress = this.#context.progress("save", { totalBytes: 0, totalFiles: this.#unsynced.size });
     await syncPaths(this.#folder, { paths: this.#unsynced, progress }).finally(() => progress.clear());
     this.#unsynced.clear();
-    await writeBackupList(this.#folder, this.#files.values(), { order: this.#series?.order, servers: this.#servers });
+    const { order, retention, held } = this.#series ?? {};
+    const heading = { order, servers: this.#servers, retention, held: held?.flatMap((path) => readOrder(path) ?? []) };
+    await writeBackupList(this.#folder, this.#files.values(), heading);
   }
 }
 

@@ -16,11 +16,12 @@
  * marks a file that the ring has lost although nobody deleted it (`next_files.ts`).
  *
  * `lines` shows whether the list was cut off: its last lines say which folders are private. Kept backups are sorted by
- * `order`, or else by `made`. `servers` tells one ring from another. Earlier releases may write none of these three, and
- * write no `stamp`.
+ * `order`, or else by `made`. `servers` tells one ring from another. `retention` and `held` decide which
+ * kept backups stay (`retention.ts`). Earlier releases may write none of these, and write no `stamp`.
  */
 import { join } from "node:path";
 import {
+  listOf,
   objectOf,
   optional,
   readContentType,
@@ -39,7 +40,7 @@ import { type Stamp, stampAt } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { readLines } from "../folder/read_file.ts";
 import { partPathBeside, placePart, removeAtInterrupt, writePart } from "../folder/part_files.ts";
-import { removeIfExists } from "../folder/write_file.ts";
+import { exists, removeIfExists } from "../folder/write_file.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import { syncPaths } from "./disk_syncs.ts";
 
@@ -106,12 +107,29 @@ function readFacts(value: unknown, at: string): string {
   throw new ProtocolError(400, `Cannot read ${at}: it is not an object`);
 }
 
+/** Which backups stay. As with `restic forget`, one stays if either number keeps it, and may count for both. */
+export interface Retention {
+  /** The newest so many. */
+  readonly last: number;
+  /** The newest one of each month, for the last so many months that have one. */
+  readonly monthly: number;
+}
+
+const readFirstLine = objectOf({}, {
+  servers: listOf(textThat(() => true, "text"), Infinity),
+  retention: objectOf({ last: readCount, monthly: readCount }),
+  held: listOf(readCount, Infinity),
+});
+
 /** The facts about a backup as a whole. */
 interface Heading {
   /** A time in milliseconds, later than that of earlier backups. */
   readonly order?: number | undefined;
   /** The IDs of the ring's servers: a ring has no ID of its own. */
   readonly servers?: readonly string[] | undefined;
+  readonly retention?: Retention | undefined;
+  /** The `order` of each earlier backup that must stay. */
+  readonly held?: readonly number[] | undefined;
 }
 
 /** Writes the list of a backup into its folder. Returns when it is on the disk. */
@@ -133,13 +151,16 @@ export async function writeBackupList(
   await syncPaths(folder);
 }
 
-/** The servers of the ring that a backup was made of; `undefined` if its list does not say. Read the list itself first. */
-export async function readServers(folder: string): Promise<readonly string[] | undefined> {
-  for await (const line of readLines(join(folder, backupListName))) {
-    const servers: unknown = line.trim() === "" ? undefined : JSON.parse(line).servers;
-    return Array.isArray(servers) ? servers.map(String) : undefined;
+/** Reads the first line of a list; no facts if it is missing or damaged. {@linkcode readBackupList} reports damage. */
+export async function readHeading(folder: string): Promise<Omit<Heading, "order">> {
+  const path = join(folder, backupListName);
+  try {
+    for await (const line of exists(path) ? readLines(path) : []) return readFirstLine(JSON.parse(line), path);
+  } catch (error) {
+    const isDamaged = error instanceof SyntaxError || error instanceof ProtocolError;
+    if (!isDamaged) throw localFailure(error, `read ${quoteText(path)}`);
   }
-  return undefined;
+  return {};
 }
 
 /** The place of a backup among others, as a time in milliseconds; `undefined` if its list does not say. */
@@ -153,9 +174,9 @@ export function readOrder(folder: string): number | undefined {
   return Number(order ?? Date.parse(made)) || undefined;
 }
 
-async function* linesOf(files: readonly BackedFile[], { order, servers }: Heading): AsyncGenerator<Uint8Array> {
+async function* linesOf(files: readonly BackedFile[], { order, ...facts }: Heading): AsyncGenerator<Uint8Array> {
   const encoder = new TextEncoder();
-  const first = { ringbackup: formatVersion, made: new Date(), order, lines: files.length, servers, about };
+  const first = { ringbackup: formatVersion, made: new Date(), order, lines: files.length, ...facts, about };
   let lines = [JSON.stringify(first)];
   for (const file of files) {
     if (lines.length === linesAtOnce) {

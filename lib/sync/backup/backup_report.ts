@@ -1,5 +1,5 @@
 /** Tells the ring the result of a backup, for `ring status`, the page and `--notify` (`backup_states.ts`). */
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
@@ -11,9 +11,11 @@ const dayMs = 86_400_000;
 /** Reports a backup to a folder. Without a `failure`, it is complete. */
 export async function reportBackup(
   remote: Remote,
-  { folder, failure, isNightly }: {
+  { folder, failure, held, isNightly }: {
     readonly folder: string;
     readonly failure?: string | undefined;
+    /** The folder of a backup that stays after a large cleanup. */
+    readonly held?: string | undefined;
     readonly isNightly: boolean;
   },
 ): Promise<void> {
@@ -21,6 +23,8 @@ export async function reportBackup(
     ...optional("machine", hostName()),
     path: fitText(resolve(folder)),
     ...optional("failure", failure && fitText(failure)),
+    ...(failure === undefined && held !== undefined &&
+      { failure: `most files were deleted after the backup ${basename(held)}`, held: basename(held) }),
     ...(isNightly && { periodMs: dayMs }),
   };
   try {

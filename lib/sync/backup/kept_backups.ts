@@ -11,13 +11,13 @@
  * `rsync --link-dest`. So a file in a backup is never changed, only replaced. On a disk without hard links, each backup
  * downloads all files.
  */
-import { basename, dirname, join } from "node:path";
+import { dirname, join } from "node:path";
 import { logger } from "../../runtime/log.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { exists } from "../folder/write_file.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
-import { backupListName, readBackupList, readOrder, readServers, writeBackupList } from "./backup_list.ts";
+import { backupListName, readBackupList, readHeading, readOrder, writeBackupList } from "./backup_list.ts";
 import { syncPaths } from "./disk_syncs.ts";
 
 const log = logger("client");
@@ -28,14 +28,6 @@ const incompleteName = "incomplete";
 const probeName = ".ringlinks";
 
 const backupNames = /^\d{4}-\d\d-\d\d_\d\d-\d\d-\d\d$/;
-
-/** Which backups stay. As with `restic forget`, one stays if either number keeps it, and may count for both. */
-export interface Retention {
-  /** The newest so many. */
-  readonly last: number;
-  /** The newest one of each month, for the last so many months that have one. */
-  readonly monthly: number;
-}
 
 /** The kept backups in a folder, the oldest first. Their names do not decide, as clocks and time zones change. */
 export function listBackups(folder: string): readonly string[] {
@@ -89,7 +81,7 @@ export async function beginBackup(folder: string, report: Pick<Report, "note">):
   const files = await readBackupList(last) ?? [];
   // The list alone still shows which files the ring has lost.
   if (!canLink) {
-    return await writeBackupList(incomplete, files, { servers: files.length > 0 ? await readServers(last) : undefined })
+    return await writeBackupList(incomplete, files, files.length > 0 ? await readHeading(last) : {})
       .then(() => incomplete);
   }
   const paths = files.filter(({ text }) => text === undefined).map(({ path }) => path);
@@ -144,24 +136,6 @@ export async function finishBackup(folder: string): Promise<string> {
   return finished;
 }
 
-/** Deletes the backups beside a new one that need not stay. */
-export function pruneBackups(newest: string, retention: Retention): void {
-  // After the clock was set back, as at the end of summer time, the new backup does not have the last name.
-  const others = listBackups(dirname(newest)).filter((path) => path !== newest);
-  for (const old of expiredBackups([...others, newest], retention)) removeFolder(old);
-}
-
-/** The backups that need not stay. Both lists begin with the oldest. */
-export function expiredBackups(backups: readonly string[], { last, monthly }: Retention): readonly string[] {
-  const months = new Set<string>();
-  return backups.toReversed().filter((path, index) => {
-    const month = basename(path).slice(0, "2026-12".length);
-    const isMonthly = !months.has(month) && months.size < monthly;
-    months.add(month);
-    return index >= last && !isMonthly;
-  }).reverse();
-}
-
 /** A free path for a backup that is finished at this time. */
 export function nextBackupIn(folder: string, now: number): string {
   let time = now;
@@ -178,7 +152,8 @@ function nameAt(time: number): string {
   return `${date.getFullYear()}-${text(parts)}_${text(clock)}`;
 }
 
-function removeFolder(path: string): void {
+/** Deletes a folder with all its files, if it exists. */
+export function removeFolder(path: string): void {
   try {
     Deno.removeSync(path, { recursive: true });
   } catch (error) {

@@ -16,6 +16,7 @@ import { findRecord } from "../ring_files.ts";
 import { type BackedFile, readBackupList, stampOf } from "./backup_list.ts";
 import { backedFile, listRecords } from "./backup_records.ts";
 import { listBackups } from "./kept_backups.ts";
+import { findHeld, heldText } from "./retention.ts";
 
 /** A part of a backup to bring back. */
 interface Chosen {
@@ -34,14 +35,16 @@ interface Chosen {
   readonly replacedBy: (name: string) => Replaceable;
 }
 
-/** Reads the list of a backup; of several backups in a folder, that of the newest. */
+/** Reads the list of a backup; of several backups in a folder, that of the newest. Names the held ones. */
 export async function openBackup(
   given: string,
+  report: Pick<Report, "note">,
 ): Promise<{ readonly folder: string; readonly backed: readonly BackedFile[] }> {
   // A backup may have folders of the ring that look like kept backups.
   const own = await readBackupList(given);
   const folder = own === undefined ? listBackups(given).at(-1) ?? given : given;
   const backed = own ?? await readBackupList(folder);
+  for (const held of folder === given ? [] : await findHeld(listBackups(given), folder)) report.note(heldText(held));
   if (backed !== undefined) return { folder, backed };
   throw new LocalError(
     `Cannot find a backup in ${quoteText(folder)}: \`ring backup\` makes one. To upload the ` +
@@ -63,7 +66,11 @@ export async function chooseRestored(
   for (const file of backed) {
     // Otherwise everybody could read a file that had a password.
     const protects = isHeadersFile(file.name) && isAbove(file.name.replace(/[^/]*$/, ""), name);
-    if (protects && await findRecord(client, file.name) === undefined) wanted.push(file);
+    if (!protects || await findRecord(client, file.name) !== undefined) continue;
+    // In a backup from before `ring site`, the file at the top is that of the site. A private folder does not need it.
+    const { site, published = [] } = await client.status();
+    const isPrivate = site !== undefined && !published.some((place) => name.startsWith(place));
+    if (file.name.includes("/") || !isPrivate) wanted.push(file);
   }
   const prefix = name === "/" ? "" : name.replace(/\/$/, "");
   const lost = new Set<string>();

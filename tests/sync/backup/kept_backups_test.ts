@@ -1,7 +1,8 @@
 /** Which kept backups stay, and when a backup is on the disk. */
-import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { basename, relative } from "node:path";
-import { expiredBackups, listBackups } from "../../../lib/sync/backup/kept_backups.ts";
+import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
+import { expiredBackups } from "../../../lib/sync/backup/retention.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 
@@ -23,23 +24,76 @@ for (
   });
 }
 
-testAsOwner("--keep-monthly works without --keep, and a dry run names the same backups", async (owner) => {
+/** Makes three backups of two months with these flags, and returns their folders. */
+async function backUpMonths(owner: Owner, flags: string): Promise<readonly string[]> {
   await owner.send({ method: "PUT", target: "/a", body: "a" });
   for (const day of ["2020-01-09", "2020-02-01", "2020-02-09"]) {
-    const { json } = await owner.run("backup ~/b --keep 9");
+    const { json } = await owner.run(`backup ~/b ${flags}`);
     Deno.renameSync(String(json.folder), owner.path(`b/${day}_02-00-00`));
   }
-  const before = listBackups(owner.path("b"));
-  assertEquals((await owner.run("backup ~/b --keep-monthly 2 --dry-run")).json.deleted, before.slice(0, 2));
-  const { json } = await owner.run("backup ~/b --keep-monthly 2");
-  assertEquals(listBackups(owner.path("b")), [...before.slice(2), String(json.folder)]);
+  return listBackups(owner.path("b"));
+}
+
+for (
+  const [first, then, deletedDays] of [
+    ["--keep 3 --keep-monthly 12", "", []],
+    ["--keep 3 --keep-monthly 12", "--keep 1", ["02-01"]],
+    ["--keep 3 --keep-monthly 12", "--keep-monthly 0", ["01-09"]],
+    ["--keep 9", "--keep-monthly 2", []],
+    ["--keep-monthly 9", "--keep-monthly 2", ["01-09"]],
+    ["--keep-monthly 9", "--keep-monthly 0", ["01-09", "02-09"]],
+  ] as const
+) {
+  testAsOwner(`after backups with "${first}", one with "${then}" deletes and names [${deletedDays}]`, async (owner) => {
+    const [before, line] = [await backUpMonths(owner, first), `backup ~/b ${then}`.trim()];
+    // Without --keep, only the newest backup of a month stays.
+    const days = first.includes("--keep ") ? deletedDays : [...deletedDays, "02-01"].sort();
+    const expected = days.map((day) => owner.path(`b/2020-${day}_02-00-00`));
+    assertEquals((await owner.run(`${line} --dry-run`)).json.deleted, expected);
+    const { json, output } = await owner.run(line);
+    assertEquals(json.deletedBackups, expected);
+    for (const path of expected) assertStringIncludes(output, `deleted the backup ${path}`);
+    assertEquals(listBackups(owner.path("b")), [
+      ...before.filter((path) => !expected.includes(path)),
+      `${json.folder}`,
+    ]);
+  });
+}
+
+testAsOwner("a folder that has not recorded its flags loses several backups only to both flags", async (owner) => {
+  for (const path of await backUpMonths(owner, "--keep 9")) {
+    const list = `${path}/.ringbackup`;
+    Deno.writeTextFileSync(list, Deno.readTextFileSync(list).replace(/"retention":.*?\],/, ""));
+  }
+  await assertRejects(() => owner.run("backup ~/b"), Error, "add --keep and --keep-monthly");
+  for (const flag of ["--keep 1", "--keep-monthly 1"]) {
+    const { exitCode, json, output } = await owner.run(`backup ~/b ${flag}`);
+    assertEquals([exitCode, json.deletedBackups], [0, []]);
+    assertStringIncludes(output, "both --keep and --keep-monthly");
+  }
+  await owner.run("backup ~/b --keep 1 --keep-monthly 0");
+  assertEquals(listBackups(owner.path("b")).length, 1);
 });
 
-testAsOwner("a refused backup names the last one for a restore", async (owner) => {
+testAsOwner("backups go on after a large cleanup, and the last one before it stays until --yes", async (owner) => {
   for (const name of ["a", "b", "c"]) await owner.send({ method: "PUT", target: `/${name}`, body: name });
-  const { json } = await owner.run("backup ~/b --keep 2");
+  const held = String((await owner.run("backup ~/b --keep 1")).json.folder);
   await owner.run("delete / --yes");
-  await assertRejects(() => owner.run("backup ~/b --keep 2"), Error, `--from ${json.folder}`);
+  assertEquals((await owner.run("backup ~/b --dry-run")).json.deleted, []);
+  for (const night of ["1", "2", "3"]) {
+    await owner.send({ method: "PUT", target: "/new", body: night });
+    const { exitCode, json, output } = await owner.run("backup ~/b --keep 1");
+    assertEquals([exitCode, json.heldBackups, Deno.readTextFileSync(`${json.folder}/new`)], [1, [held], night]);
+    assertStringIncludes(output, `--from ${held}`);
+    assertEquals(listBackups(owner.path("b")), [held, String(json.folder)]);
+    // As if this one had been interrupted.
+    if (night === "1") Deno.renameSync(String(json.folder), owner.path("b/incomplete"));
+  }
+  assertStringIncludes((await owner.run("status")).output, basename(held));
+  assertStringIncludes((await owner.run("restore / --from ~/b --dry-run")).output, `--from ${held}`);
+  const { exitCode, json } = await owner.run("backup ~/b --yes");
+  assertEquals([exitCode, listBackups(owner.path("b"))], [0, [json.folder]]);
+  assert(!(await owner.run("status")).output.includes(basename(held)));
 });
 
 /** Runs a command, and returns its syncs, renames and removals of folders. Names of backups are `DATE`. */
@@ -112,4 +166,14 @@ testAsOwner("no older backup goes if the disk fails to sync the new one", async 
   });
   assertMatch(String(await assertRejects(() => owner.run("backup ~/b --keep 1"))), /Cannot write .*input\/output/);
   assertEquals(listBackups(owner.path("b")), [String(json.folder)]);
+});
+
+testAsOwner("a private folder from before `ring site` comes back without the site's `_headers`", async (owner) => {
+  await owner.send({ method: "PUT", target: "/_headers", body: "/*\n  X-Frame-Options: DENY\n" });
+  await owner.mark("Documents/");
+  await owner.send({ method: "PUT", target: "/Documents/a", body: "a" });
+  for (const line of ["backup ~/b", "site www/ --yes", "delete Documents/a", "restore Documents/ --from ~/b"]) {
+    assertEquals((await owner.run(line)).exitCode, 0, line);
+  }
+  assertEquals(await owner.names(), ["Documents/a", "www/_headers"]);
 });
