@@ -13,6 +13,7 @@ export type Planned = { readonly undo: string; readonly lost?: true; readonly ag
   readonly prefix: string;
   readonly at: number;
   readonly partial?: true;
+  readonly withLogs?: true;
 };
 
 /** How long to look for files that an undo could not bring back, in milliseconds. */

@@ -15,6 +15,7 @@ import { commandKindOf, undoneBy } from "../protocol/records/command_kind.ts";
 import { factOf } from "../protocol/records/facts.ts";
 import { quoteText } from "../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText, type Origin, originOf } from "../protocol/records/origin.ts";
+import { databaseOf, isLog, logsOf } from "../protocol/records/sqlite_files.ts";
 import { logCommandsMax, logRecordsMax } from "../protocol/wire/history_messages.ts";
 import { isLoopback } from "../ring/address.ts";
 import { type FileRecord, newerOf, pageOf, pageRecordsMax } from "../ring/file_record.ts";
@@ -28,7 +29,7 @@ import type {
 } from "../ring/request.ts";
 import { type Stamp, stampMillis } from "../ring/stamp.ts";
 import { utcText } from "../ring/utc_text.ts";
-import type { LogPage, ScanOptions, Store } from "../storage/store.ts";
+import type { BodyReader, LogPage, ScanOptions, Store } from "../storage/store.ts";
 import { compareName } from "../storage/store_rules.ts";
 import { compareStamps, formatLogCursor, hasVersions, readLogCursor } from "../storage/version_rules.ts";
 import { Turns } from "../runtime/turn.ts";
@@ -36,6 +37,7 @@ import { findRecord } from "./backend.ts";
 import { clockSkewMs, CommandList, mayHaveWritten } from "./command_list.ts";
 import { nameForms } from "./file_request.ts";
 import { folderOf } from "./folder.ts";
+import { findLogSteps, forgottenLogText } from "./past_databases.ts";
 import { fileAt, haveSameContent, type PastFile, restoreStep, stepTo, undoStep } from "./past_steps.ts";
 import { PlanPage } from "./plan_page.ts";
 import type { Backend } from "./server_backend.ts";
@@ -48,7 +50,7 @@ type MountedFiles = Parameters<typeof findRecord>[0] & Partial<Pick<Backend, "pr
 export type HistoryStore = Pick<
   Store,
   | ("look" | "scan" | "versions" | "recordsOf" | "history" | "endOf" | "mayLack")
-  | ("versionsFrom" | "versionGaps" | "versionsExpired" | "keepsVersions" | "droppedStamp")
+  | ("versionsFrom" | "versionGaps" | "versionsExpired" | "keepsVersions" | "droppedStamp" | "openBody")
 >;
 
 /** How many records are read at a time, before other requests may run: each may have 100 versions. */
@@ -202,6 +204,11 @@ export class History {
   /** When a version ended, in milliseconds since 1970; `undefined` if this server does not have it. */
   endOf(version: FileRecord): number | undefined {
     return this.#read((store) => store.endOf(version));
+  }
+
+  /** Opens the content of a version; `undefined` if this server does not have it. */
+  openBody(sha256: string): BodyReader | undefined {
+    return this.#read((store) => store.openBody(sha256));
   }
 
   /** The next names after `after`, each with all its {@linkcode versions}. `next` is present if there are more. */
@@ -442,7 +449,7 @@ export class History {
 
   /** The steps that bring a file, or all files of a folder, back to an earlier time. */
   async planRestore(
-    { prefix, at, after, partial = false }: Omit<RestoreRequest, "partial"> & {
+    { prefix, at, after, partial = false, withLogs }: Omit<RestoreRequest, "partial"> & {
       readonly partial?: boolean | undefined;
     },
   ): Promise<PlanAnswer> {
@@ -460,6 +467,9 @@ export class History {
       const crossing = step && findCrossing(prefix, records);
       if (crossing !== undefined) return refused(409, crossing);
       if (step !== undefined) plan.add(step, records);
+      const logs = withLogs && await findLogSteps(this, { name: prefix, at });
+      if (logs === "forgotten") return refused(410, forgottenLogText);
+      for (const log of logs ?? []) plan.add(log, this.versions(log.item));
       return await this.#answer(plan);
     }
     if (at < this.#read((store) => partial ? store.versionsExpired : store.versionGaps.until())) {
@@ -470,7 +480,11 @@ export class History {
       await this.whenReady();
       const { files, next } = this.#read((store) => readFiles(store, { prefix, after: start }));
       for (const [name, records] of files) {
-        const step = this.#read((store) => restoreStep(store, records, at));
+        const alone = this.#read((store) => restoreStep(store, records, at));
+        const mayExist = (log: string) => files.has(log) || (next !== undefined && compareName(log, next) > 0);
+        const step = isLog(name) || logsOf(name).some(mayExist)
+          ? await this.#stepInDatabase(name, { alone, at })
+          : alone;
         if (step?.lost && !partial) return refused(410, forgottenText(this.keptFrom, name));
         const crossing = step && findCrossing(name, records);
         if (crossing !== undefined) return refused(409, crossing);
@@ -482,6 +496,16 @@ export class History {
       start = next;
       await turns.share();
     }
+  }
+
+  /** The step for a file that may belong to a database. `alone` is the step that any other file would get. */
+  async #stepInDatabase(
+    name: string,
+    { alone, at }: { readonly alone: PlannedStep | undefined; readonly at: number },
+  ): Promise<PlannedStep | undefined> {
+    const logs = await findLogSteps(this, { name: databaseOf(name), at });
+    if (logs === "forgotten") return alone && { item: name, replaces: alone.replaces, lost: true };
+    return logs !== undefined && isLog(name) ? logs.find(({ item }) => item === name) : alone;
   }
 
   /**

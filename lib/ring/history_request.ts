@@ -48,6 +48,8 @@ export type HistoryRequest =
      * such a plan is refused.
      */
     readonly partial?: true;
+    /** Present, and true, if the plan for a single SQLite database should also have the steps for its logs. */
+    readonly withLogs?: true;
   }
   /** Stores an earlier version of a file again. */
   | InCommand & {

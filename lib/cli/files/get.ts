@@ -16,6 +16,7 @@ import { type Bases, contentOf, prepareBases } from "../../sync/receive_pieces.t
 import { counted } from "../../sync/report.ts";
 import { countLegacyObjects, findRecord } from "../../sync/ring_files.ts";
 import { countText, sizeText } from "../../sync/words.ts";
+import { nameLogs } from "../history/past_logs.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { UsageError } from "../errors.ts";
@@ -115,6 +116,7 @@ function getOnce(
   return context.ask(async (client) => {
     const time = at === undefined ? undefined : await resolveTime(client, at);
     if (time !== undefined) context.remark(`${name} as of ${formatTime(time)}`);
+    if (time !== undefined) await nameLogs(context, { client, name, time });
     const download = time === undefined ? client.get(name, options) : getPast(client, { name }, { time, ...options });
     const { answer } = await download.catch(async (error) => {
       if (await isFolder(client, { name, error })) {

@@ -114,12 +114,18 @@ export interface RemoteFile {
   readonly record?: FileRecord;
 }
 
-/** The files of a folder as they were at a time, in milliseconds since 1970. */
+/** The files of a folder as they were at a time, in milliseconds since 1970. `lost` gets the names of dropped ones. */
 async function* listAt(
   client: RingClient,
-  { prefix, at, places }: { readonly prefix: string; readonly at: number; readonly places: Set<string> | undefined },
+  { prefix, at, places, lost }: {
+    readonly prefix: string;
+    readonly at: number;
+    readonly places: Set<string> | undefined;
+    readonly lost: string[];
+  },
 ): AsyncGenerator<FileRecord, void, void> {
-  const { steps } = await client.plan({ prefix, at }, `get ${quoteText(prefix || "/")}`);
+  const { steps } = await client.plan({ prefix, at, partial: true }, `get ${quoteText(prefix || "/")}`);
+  for (const step of steps) if (step.lost) lost.push(step.item);
   const changed = new Set(steps.map(({ item }) => item));
   for await (const record of client.list(prefix, places && { places })) {
     if (!changed.has(record.name)) yield record;
@@ -130,7 +136,7 @@ async function* listAt(
 /**
  * Replaces the names of folders, which end in a slash, by the files in them: those that there were at a time, if one is
  * given. Other names are not checked. `places` gets the paths of private files and folders: empty for all files.
- * `fail` is called for each folder that has no files.
+ * `fail` is called for each folder that has no files, and for each file whose version of that time was dropped.
  *
  * @throws {RingError} `notFound` if there is no `fail`, or the only name is that of such a folder.
  */
@@ -151,10 +157,11 @@ export async function expandNames(client: RingClient, names: readonly string[], 
     }
     const prefix = name === "/" ? "" : name;
     const before = files.length;
+    const lost: string[] = [];
     const found = places && new Set<string>();
     const records = at === undefined
       ? client.list(prefix, found && { places: found })
-      : listAt(client, { prefix, at, places: found });
+      : listAt(client, { prefix, at, places: found, lost });
     for await (const record of records) {
       files.push({ name: record.name, path: record.name.slice(prefix.length), record });
       assertFewEnough(files.length);
@@ -163,7 +170,15 @@ export async function expandNames(client: RingClient, names: readonly string[], 
       }
     }
     for (const place of found ?? []) places?.add(place.slice(prefix.length));
-    if (files.length > before) continue;
+    for (const name of lost) {
+      const error = new RingError(
+        "failed",
+        `Cannot get ${quoteText(name)}: this server has no version of it from that time`,
+      );
+      if (fail === undefined) throw error;
+      fail({ name }, error);
+    }
+    if (files.length > before || lost.length > 0) continue;
     const has = at === undefined ? "has" : "had";
     const text = `Cannot find ${quoteText(name)}: the ring ${has} no such folder`;
     const error = new RingError("notFound", text);

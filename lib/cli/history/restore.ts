@@ -7,6 +7,8 @@ import { emptyMirrorList, type ListedMirror } from "../../protocol/own_files/mir
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
+import { logsOf } from "../../protocol/records/sqlite_files.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { PlanAnswer, PlannedStep } from "../../ring/request.ts";
 import { nameMirror } from "../../status/mirrors.ts";
@@ -184,9 +186,10 @@ export async function restoreFiles(
     const status = isFolderName(name) ? await client.status() : undefined;
     const time = await resolveTime(client, at);
     const purpose = `restore ${name} as of ${formatTime(time)}`;
-    const { steps } = await readPlan(client, { prefix, at: time, partial: true }, purpose);
-    if (steps.every(({ to, lost }) => to === undefined && !lost)) {
-      await assertExisted(client, { name, prefix, time, deletions: steps.length });
+    const { steps } = await readPlan(client, { prefix, at: time, partial: true, withLogs: true }, purpose);
+    const named = steps.filter(({ item }) => isFolderName(name) || !logsOf(name).includes(item));
+    if (named.every(({ to, lost }) => to === undefined && !lost)) {
+      await assertExisted(client, { name, prefix, time, deletions: named.length });
     }
     const { mirrors } = status === undefined ? emptyMirrorList : await readMirrorList(client, status);
     return { steps, time, status, mirrors };
@@ -196,7 +199,9 @@ export async function restoreFiles(
   confirmMirrors(context, { prefix, steps, mirrors, asks: !yes && !dryRun });
   if (dryRun) return await printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
-  return await carryOut(context, { steps, json, status, deploy: status && deployOf(status, [name]) });
+  // A database and its logs change together, or not at all.
+  const mode = !isFolderName(name) && steps.length > 1 ? "whole" : "together";
+  return await carryOut(context, { steps, json, mode, status, deploy: status && deployOf(status, [name]) });
 }
 
 /**
@@ -304,6 +309,15 @@ function obstacleTo({ item, changed, lost, moved }: PlannedStep): RingError | un
   return new RingError("notFound", `${name} cannot come back: this server has no version of it from that time`);
 }
 
+/** Names the other servers after a version was not found: each drops versions by its own room. */
+async function suggestOtherServers(context: CommandContext): Promise<void> {
+  const { id, members } = await context.status();
+  const others = members.filter((member) => member.id !== id && member.status === "alive");
+  if (others.length === 0) return;
+  const flags = others.map(({ address }) => `--ip ${localAddressOf(address).replace(/:(\d+)$/, " --port $1")}`);
+  context.note(`A server with more room may still have that version. To ask it, add ${flags.join(", or ")}`);
+}
+
 function summary(
   { restored, deleted, isPlan = false }: { restored: number; deleted: number; isPlan?: boolean },
 ): string {
@@ -332,7 +346,7 @@ const fullText = "Nothing was changed, and the older versions stay: delete or pu
 /** Carries out the steps of a plan. Files that others have changed since then stay, and are named. */
 async function carryOut(
   context: CommandContext,
-  { steps, json, ...options }: Pick<SendOptions, "status" | "deploy"> & {
+  { steps, json, mode = "together", ...options }: Partial<Pick<SendOptions, "status" | "deploy" | "mode">> & {
     steps: readonly PlannedStep[];
     json: Record<string, unknown>;
   },
@@ -344,12 +358,13 @@ async function carryOut(
     const obstacle = obstacleTo(step);
     if (obstacle !== undefined) tally.fail({ name: step.item }, obstacle);
   }
+  if (steps.some(({ lost }) => lost)) await suggestOtherServers(context);
   const open = possibleSteps(steps);
   const [places, ruled] = [open.map(({ name }) => name), ruledFolders(open)];
   const opensNew = (options.status ?? await context.status()).site !== undefined;
   const question = { places, ruled, opensNew, before: await askReaders(context, [...places, ...ruled]) };
   const verdict = ruled.length === 0 ? {} : await judge(context, open, { ...options, mode: "together" });
-  const results = send(context, open, { ...options, mode: "together", report: context });
+  const results = send(context, open, { ...options, mode, report: context });
   try {
     for await (const result of tally.attempted(results)) {
       const { step, step: { name } } = result;

@@ -54,7 +54,7 @@ const readUndo = objectOf(
 
 const readRestore = objectOf(
   { type: oneOf(["PLAN"]), prefix: textUpTo(nameBytesMax), at: readDate, after: textUpTo(nameBytesMax) },
-  { partial: readTrue },
+  { partial: readTrue, withLogs: readTrue },
 );
 
 const readPlan: Reader<HistoryRequest> = (value, at) =>

@@ -1,0 +1,65 @@
+/** Finds the logs that an SQLite database had at an earlier time. A restore has to change them with it (`sqlite_files.ts`). */
+import { logsOf, startsLikeDatabase } from "../protocol/records/sqlite_files.ts";
+import type { FileRecord } from "../ring/file_record.ts";
+import type { PlannedStep } from "../ring/request.ts";
+import { stampMillis } from "../ring/stamp.ts";
+import { BodyDamagedError, type BodyReader } from "../storage/store.ts";
+import { type PastFile, stepTo } from "./past_steps.ts";
+
+/** The methods of a `History` that are needed here. */
+interface Past {
+  versions(name: string): readonly FileRecord[];
+  fileAt(name: string, at: number): PastFile;
+  endOf(version: FileRecord): number | undefined;
+  openBody(sha256: string): BodyReader | undefined;
+}
+
+/**
+ * The steps that make the logs of a database as they were at a time, in milliseconds since 1970.
+ *
+ * @returns `"forgotten"` if the database or a log of that time was dropped; `undefined` if the file has never had a log, or
+ * is no database.
+ */
+export async function findLogSteps(
+  past: Past,
+  { name, at }: { readonly name: string; readonly at: number },
+): Promise<readonly PlannedStep[] | "forgotten" | undefined> {
+  const logs = logsOf(name).flatMap((log) => past.versions(log)[0] ?? []);
+  if (logs.length === 0) return undefined;
+  const database = past.fileAt(name, at);
+  const content = database === "forgotten" ? past.versions(name).find(({ deleted }) => !deleted) : database;
+  if (typeof content !== "object" || !await isDatabase(past, content)) return undefined;
+  if (database === "forgotten") return database;
+  // Of a busy database only some versions are kept. A log fits only if it has existed together with this one.
+  const moment = Math.min(at, (past.endOf(content) ?? Infinity) - 1);
+  const fits = (log: FileRecord) => (past.endOf(log) ?? Infinity) > stampMillis(content.stamp);
+  const steps: PlannedStep[] = [];
+  for (const now of logs) {
+    const then = past.fileAt(now.name, moment);
+    // SQLite makes its index again.
+    if (then === "forgotten" && !now.name.endsWith("-shm")) return then;
+    const step = stepTo(typeof then === "object" && fits(then) ? then : undefined, now);
+    if (step !== undefined) steps.push(step);
+  }
+  return steps;
+}
+
+/** The error for a database whose log of that time was dropped. */
+export const forgottenLogText =
+  "This server no longer has the log that this database had then, so rows may be missing. " +
+  "`ring get` with --at downloads the database alone";
+
+async function isDatabase(past: Past, { sha256, size }: FileRecord): Promise<boolean> {
+  const body = size === 0 ? undefined : past.openBody(sha256);
+  // Without the content, the logs beside the file are the only evidence.
+  if (body === undefined) return size > 0;
+  try {
+    for await (const chunk of body.chunks()) return startsLikeDatabase(chunk);
+    return false;
+  } catch (error) {
+    if (error instanceof BodyDamagedError) return true;
+    throw error;
+  } finally {
+    body.close();
+  }
+}

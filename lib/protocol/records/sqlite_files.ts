@@ -1,0 +1,38 @@
+/**
+ * The files of an SQLite database: `a.db`, and its logs `a.db-wal`, `a.db-journal` and `a.db-shm`.
+ *
+ * SQLite applies any log that it finds beside a database. A log of another time, or of another machine, corrupts it.
+ */
+
+/** The endings of the files of a database, the logs first. The index `-shm` has no rows. */
+export const databaseEndings = ["-wal", "-journal", "-shm", ""] as const;
+
+const logEnding = /-(wal|shm|journal)$/;
+
+/** The first bytes of a database that is not encrypted, in hex: "SQLite f". */
+export const databaseStart = "53514c6974652066";
+
+/** Whether a file that begins with these bytes is a database. */
+export function startsLikeDatabase(bytes: Uint8Array): boolean {
+  return bytes.subarray(0, databaseStart.length / 2).toHex() === databaseStart;
+}
+
+/** The name of the database that a log belongs to; any other name as it is. */
+export function databaseOf(name: string): string {
+  return name.replace(logEnding, "");
+}
+
+/** Whether a name is that of a log. */
+export function isLog(name: string): boolean {
+  return logEnding.test(name);
+}
+
+/** The names that belong together with this one, and itself. */
+export function filesOfDatabase(name: string): readonly string[] {
+  return databaseEndings.map((ending) => databaseOf(name) + ending);
+}
+
+/** The names that the logs of a database would have. */
+export function logsOf(database: string): readonly string[] {
+  return databaseEndings.filter(Boolean).map((ending) => database + ending);
+}

@@ -1,0 +1,94 @@
+/** A restore gives an SQLite database the logs that it had, and no others. */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { DatabaseSync } from "node:sqlite";
+import { stampMillis } from "../../../lib/ring/stamp.ts";
+import { type Owner, testAsOwner } from "../owner.ts";
+
+interface Version {
+  readonly stamp: string;
+  readonly time: string;
+}
+
+/** Uploads the folder, and returns the current version of a file in it. */
+async function upload(owner: Owner, name: string): Promise<Version> {
+  await owner.run("sync ~/d/ --to d/ --yes");
+  const { stamp = "" } = await owner.context().ask((client) => client.newestVersion(`d/${name}`)) ?? {};
+  return { stamp, time: new Date(stampMillis(stamp)).toISOString() };
+}
+
+function addBooks(database: DatabaseSync, count: number): void {
+  for (let n = 0; n < count; n++) database.exec("INSERT INTO books VALUES (randomblob(3000))");
+}
+
+function openBooks(owner: Owner): DatabaseSync {
+  owner.save({ "d/readme": "" });
+  const database = new DatabaseSync(owner.path("d/books.db"));
+  database.exec("PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS books (cover)");
+  return database;
+}
+
+/** Downloads the folder, and counts the rows. Throws if the database is malformed. */
+async function countBooks(owner: Owner): Promise<unknown> {
+  await owner.run("get d/ -o ~/copy");
+  using database = new DatabaseSync(owner.path("copy/books.db"));
+  assertEquals(database.prepare("PRAGMA integrity_check").get()?.integrity_check, "ok");
+  return database.prepare("SELECT count(*) AS count FROM books").get()?.count;
+}
+
+const doors: Record<string, (owner: Owner, version: Version) => Promise<unknown>> = {
+  "the file": (owner, { time }) => owner.run(`restore d/books.db --at ${time}`),
+  "its folder": (owner, { time }) => owner.run(`restore d/ --at ${time}`),
+  "a version on the page": (owner, { stamp }) =>
+    owner.send({ method: "POST", target: `/_ring/restore?name=d/books.db&stamp=${stamp}` }),
+};
+
+for (const [door, restore] of Object.entries(doors)) {
+  for (const wasOpen of [false, true]) {
+    testAsOwner(
+      `a restore of ${door} gives a database that was ${wasOpen ? "open" : "closed"} its rows`,
+      async (owner) => {
+        const first = openBooks(owner);
+        addBooks(first, 3);
+        if (!wasOpen) first.close();
+        const version = await upload(owner, "books.db");
+        using database = wasOpen ? first : openBooks(owner);
+        addBooks(database, 20);
+        database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+        addBooks(database, 2);
+        await upload(owner, "books.db");
+        const { output } = await owner.run(`get d/books.db --at ${version.time} -o ~/old.db`);
+        assertEquals(output.includes('"d/books.db-wal"'), wasOpen);
+        await restore(owner, version);
+        const stampOf = async (name: string) =>
+          (await owner.context().ask((client) => client.newestVersion(name)))?.stamp;
+        assertEquals(await stampOf("d/books.db-wal"), await stampOf("d/books.db"));
+        assertEquals(await countBooks(owner), 3);
+      },
+    );
+  }
+}
+
+testAsOwner("a restore deletes the later log of a database that has not changed itself", async (owner) => {
+  openBooks(owner).close();
+  const { time } = await upload(owner, "books.db");
+  using database = openBooks(owner);
+  addBooks(database, 2);
+  await upload(owner, "books.db");
+  assertStringIncludes((await owner.run(`restore d/books.db --at ${time}`)).output, "deleted d/books.db-wal");
+  assertEquals(await countBooks(owner), 0);
+});
+
+testAsOwner("a file that is no database leaves its journal alone", async (owner) => {
+  const texts = (day: number) => ({
+    "d/travel": `the plans of day ${day}`,
+    "d/travel-journal": `the notes of day ${day}`,
+  });
+  owner.save(texts(1));
+  const { time } = await upload(owner, "travel");
+  owner.save(texts(22));
+  await upload(owner, "travel");
+  for (const line of [`get d/travel --at ${time} -o ~/old`, `restore d/travel --at ${time}`]) {
+    const { exitCode, output } = await owner.run(line);
+    assert(exitCode === 0 && !output.includes("journal"), output);
+  }
+});

@@ -1,0 +1,29 @@
+/** Commands at a server that has to drop versions. */
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import { randomBytes } from "node:crypto";
+import { SmallDisk } from "../../storage/small_disk.ts";
+import { type Owner, testAsOwner } from "../owner.ts";
+
+function putRandom(owner: Owner, name: string, size: number): Promise<unknown> {
+  return owner.context().ask((client) => client.put(name, { size, body: randomBytes(size) }));
+}
+
+testAsOwner("`get --at` of a folder lacks only the file that has lost its version", async (owner) => {
+  await putRandom(owner, "d/dump", 40_000);
+  owner.save({ letter: "first" });
+  await owner.run("put ~/letter --to d/");
+  const time = new Date().toISOString();
+  await owner.run("list");
+  await owner.run("delete d/letter");
+  for (let night = 0; night < 3; night++) await putRandom(owner, "d/dump", 40_000);
+  const { exitCode, output } = await owner.run(`get d/ --at ${time} -o ~/old`);
+  assert(exitCode === 1 && output.includes('Cannot get "d/dump"'), output);
+  assertEquals(Deno.readTextFileSync(owner.path("old/letter")), "first");
+}, { server: { bytesMax: 100_000 } });
+
+testAsOwner("a full disk says how much room the deleted files have", async (owner) => {
+  await putRandom(owner, "photo", 400_000);
+  await owner.run("delete photo");
+  using _ = new SmallDisk(owner.ring.directories[0] ?? "", { freeBytes: 0, isReported: true });
+  await assertRejects(() => putRandom(owner, "film", 900_000), Error, "deleted files take 400 kB");
+}, { onDisk: true });
