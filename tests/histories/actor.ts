@@ -29,6 +29,9 @@ export interface Result {
   readonly restored?: View;
   /** The files that a backup has lost although nobody has deleted them. */
   readonly lostInBackup?: readonly string[];
+  /** The findings about versions that went for room, and about kept backups, in a new ring. */
+  readonly wrongDrops?: readonly string[];
+  readonly wrongRotation?: readonly string[];
   /** How many bytes of a large file have travelled, and how many may. */
   readonly travelled?: { readonly bytes: number; readonly bytesMax: number };
   /** The findings of a key that has named the hash of a file beyond its folder. */

@@ -91,7 +91,7 @@ export class KeptContents {
     if (!this.#getsContent(server, step)) return undefined;
     if (model.ended.filter((other) => other.name === name).length > versionsMax) return "number";
     const hasFilledDisk = result.isOk && result.filledDisk === server;
-    return hasFilledDisk || this.#exceedsQuota(version, { server, step }) ? "room" : undefined;
+    return hasFilledDisk || this.#exceedsQuota({ server, step }) ? "room" : undefined;
   }
 
   /** Whether a step has brought a content to a server that no file or version had there, or has uploaded one to a full disk. */
@@ -102,8 +102,8 @@ export class KeptContents {
     return [...written, ...has].some((content) => !had.has(content));
   }
 
-  /** Whether a write of this step may have left versions of this kind with more than their share of `--max-bytes`. */
-  #exceedsQuota(version: Version, { server, step }: { server: string; step: EndedStep }): boolean {
+  /** Whether a write of this step may have left the versions with more than their share of `--max-bytes`. */
+  #exceedsQuota({ server, step }: { server: string; step: EndedStep }): boolean {
     const { model, views, written } = step;
     if (!this.#setup.hasLittleRoom) return false;
     const last = this.#lastViews.get(server);
@@ -127,10 +127,7 @@ export class KeptContents {
     const fileBytes = bytesOf([
       ...new Map(files.map(([name, file]) => [keyOf({ ...file, name }), file.content])).values(),
     ]);
-    // Only older versions have a tenth of their own. A version goes together with all others of its content.
-    const isDeleted = model.ended.some((other) => other.content === version.content && wasDeleted(other, model));
-    const left = littleRoomBytes - fileBytes - unseenBytes;
-    return versionBytes > (isDeleted ? left : littleRoomBytes / 10 + Math.max(0, left));
+    return versionBytes > littleRoomBytes / 10 + Math.max(0, littleRoomBytes - fileBytes - unseenBytes);
   }
 }
 

@@ -66,6 +66,12 @@ export const rules = {
   /** Every content that was ever confirmed can be read at every server, unless one of five reasons applies. */
   kept: ({ givenUp }: Evidence) => givenUp,
 
+  /** Older versions make room first; then deleted files and the newest version of each file, the oldest first. */
+  room: ({ result }: Evidence) => result.wrongDrops ?? [],
+
+  /** A backup deletes only the backups that the owner has chosen, and not the last one before a cleanup. */
+  rotation: ({ result }: Evidence) => result.wrongRotation ?? [],
+
   /** No read succeeds with wrong bytes, also in ranges of a damaged file. */
   bytes: ({ result }: Evidence) => result.wrongBytes ?? [],
 

@@ -4,6 +4,34 @@ import type { PlantedBug } from "./planted_bugs.ts";
 /** The bugs about room and damage. */
 export const storageBugs: readonly PlantedBug[] = [
   {
+    name: "deleted files go before the older versions of a dump",
+    rule: "room",
+    file: "lib/storage/version_choice.ts",
+    find: 'depth === 0 ? "lastCopies" : "older";',
+    replace: 'depth === 0 ? "older" : "lastCopies";',
+  },
+  {
+    name: "an upload of unknown size drops deleted files",
+    rule: "room",
+    file: "lib/storage/version_choice.ts",
+    find: "size === undefined || isInParts ?",
+    replace: "isInParts ?",
+  },
+  {
+    name: "a backup forgets the --keep of its folder",
+    rule: "rotation",
+    file: "lib/sync/backup/retention.ts",
+    find: "keep ?? recorded?.last ?? 1",
+    replace: "keep ?? 1",
+  },
+  {
+    name: "the last backup before a cleanup is rotated away",
+    rule: "rotation",
+    file: "lib/sync/backup/retention.ts",
+    find: ".filter((path) => !held.includes(path))",
+    replace: "",
+  },
+  {
     name: "a deletion drops versions as if it had stored the deleted file",
     rule: "kept",
     file: "lib/storage/record_writer.ts",

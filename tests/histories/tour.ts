@@ -60,6 +60,8 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "restore", place: "ddd/", step: 4, via: "page" },
   { do: "recover", place: "bbb/", step: 4 },
   { do: "rebuild" },
+  { do: "fillingDisk", percent: 92, days: ["delete", "edit", "film", "add"] },
+  { do: "nights", nights: [{ keep: 1 }, { cleansUp: true }] },
   { do: "lackingBackup", bytesMax: 30, deleted: "bbb/y.txt", keeps: true, events: ["restart", "forget", "gc"] },
   { do: "download", place: "ddd/", to: "eee/" },
   { do: "sync", to: "eee/", changed: { "eee/x.txt": "text11" }, same: [] },

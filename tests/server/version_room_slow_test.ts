@@ -100,6 +100,7 @@ Deno.test("a restarted and a new server know which files have lost versions", pe
   const server = { bytesMax: 100_000, onStore: (store: Store) => void stores.push(store) };
   await using ring = await Ring.start({ size: 2, onDisk: true, server });
   using client = await connect(ring);
+  await eventually(() => stores[1]?.versionsFrom === stores[0]?.versionsFrom, { what: "the second server's history" });
   await client.put("photo", { size: 40_000, body: bytesOf(40_000) });
   await client.delete("photo");
   const deletedAt = stampMillis((await client.newestVersion("photo"))?.stamp ?? "");
@@ -111,9 +112,10 @@ Deno.test("a restarted and a new server know which files have lost versions", pe
   await untilAlive(ring.server(1).address, 2);
   await addServer(ring, server);
   for (const store of stores.slice(2)) {
-    const isKnown = () => store.versionsFrom === stores[0]?.versionsFrom && !store.mayLack(deletedAt, "page");
+    const isKnown = () =>
+      store.mayLack(stores[0]?.versionsFrom ?? Infinity, "dump") && !store.mayLack(deletedAt, "page");
     await eventually(isKnown, { what: "gaps of single files" });
-    assert(store.mayLack(deletedAt, "photo") && store.mayLack(store.versionsFrom, "dump"));
+    assert(store.mayLack(deletedAt, "photo"));
   }
   assertEquals(await droppedAt(ring, 1), ["photo"]);
 });

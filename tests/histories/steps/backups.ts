@@ -1,4 +1,4 @@
-/** A step with backups from a server that lacks files. */
+/** Steps with backups of a new ring: from a server that lacks files, and night after night. */
 import { readBackupList } from "../../../lib/sync/backup/backup_list.ts";
 import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
 import { exists } from "../../../lib/sync/folder/write_file.ts";
@@ -71,6 +71,51 @@ export const lackingBackup: StepKind<LackingBackup> = {
     };
     return { run, mustSucceed: true };
   },
+};
+
+interface Night {
+  readonly keep?: number;
+  /** Whether all files are replaced by others before this backup. */
+  readonly cleansUp?: boolean;
+  readonly yes?: boolean;
+}
+
+/** Makes several kept backups. The newest stay, as the last `--keep` has said, and the last one before each cleanup. */
+export const nights: StepKind<{ readonly nights: readonly Night[] }> = {
+  weight: 1,
+  choose: (dice) => ({
+    nights: [0, 1, 2, 3].map((night) => ({
+      ...((night === 0 || dice.chance(0.3)) && { keep: dice.pick([1, 2]) }),
+      cleansUp: dice.chance(0.3),
+      yes: dice.chance(0.2),
+    })),
+  }),
+  plan: ({ id, nights }, { actor }) => ({
+    async run() {
+      await using ring = await Ring.start({ servers: 1 }, `${Deno.cwd()}/ring${id}`);
+      const [server, folder] = [ring.at(0), `nights${id}/`];
+      const owner = actor.with({ server, person: server.owner });
+      actor.say("# in a new ring:");
+      let [expected, held, kept] = [[] as string[], [] as string[], 0];
+      for (const [night, { keep, cleansUp, yes }] of nights.entries()) {
+        if (cleansUp && night > 0) await owner.ring("delete", "/", "--yes");
+        for (const name of cleansUp || night === 0 ? ["a", "b", "c", "d"] : []) {
+          await server.send(server.owner, { method: "PUT", path: name + night, body: name + night });
+        }
+        const flags = [...keep === undefined ? [] : ["--keep", `${keep}`], ...yes ? ["--yes"] : []];
+        const { isOk } = await owner.ring("backup", folder, ...flags);
+        kept = keep ?? kept;
+        held = yes ? [] : [...held, ...cleansUp ? expected.slice(-1) : []];
+        const found = listBackups(folder);
+        const all = [...expected, found.at(-1) ?? ""];
+        expected = all.filter((path, index) => held.includes(path) || index >= all.length - kept);
+        if (found.join() === expected.join() && isOk === (held.length === 0)) continue;
+        const finding = `backup ${night} ${isOk ? "succeeds" : "fails"}, and leaves ${found} instead of ${expected}`;
+        return { isOk: true, text: "", wrongRotation: [finding] };
+      }
+      return { isOk: true, text: "" };
+    },
+  }),
 };
 
 /** Lets a server join a ring of one, and stops the first server before the newcomer has everything. */

@@ -4,9 +4,10 @@
  */
 import { changeSecret, close, key, link, open, password, revoke } from "./access.ts";
 import { add, resume, upload } from "./additions.ts";
-import { lackingBackup } from "./backups.ts";
+import { lackingBackup, nights } from "./backups.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
+import { fillingDisk } from "./filling_disk.ts";
 import { download, mirror, preview, privateMirror, publish, sync } from "./folders.ts";
 import { guestPut, promote, putHidden } from "./guests.ts";
 import { login, logout } from "./logins.ts";
@@ -74,6 +75,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     recover,
     rebuild,
     lackingBackup,
+    nights,
     wholeRing,
     setSite,
     endSite,
@@ -89,6 +91,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     remount,
     overfill,
     squeeze,
+    fillingDisk,
     damage,
     readRanges,
   }),
