@@ -33,7 +33,6 @@ import {
   type Amount,
   growthOf,
   higherStamp,
-  holdersMax,
   isContent,
   isOutsideQuota,
   isPart,
@@ -178,11 +177,6 @@ export class MemoryStore implements Store {
 
   filesWith(sha256: string): FileRecord[] {
     return this.#records.namesWith(sha256).toArray().flatMap((name) => this.#records.get(name) ?? []);
-  }
-
-  namesWith(sha256: string): string[] {
-    const older = this.#versions.withBody(sha256).slice(0, holdersMax).map(({ record }) => record.name);
-    return [...new Set([...this.#records.namesWith(sha256).take(holdersMax), ...older])].slice(0, holdersMax);
   }
 
   digests(): string {

@@ -35,7 +35,6 @@ import {
   dormantMax,
   firstSortKeyOf,
   higherStamp,
-  holdersMax,
   keptBody,
   privateFact,
   RecordTotals,
@@ -219,7 +218,6 @@ export class RecordTable {
   readonly #indexedTombstoneVersion: StatementSync;
   readonly #findByBody: StatementSync;
   readonly #withBody: RecordQuery;
-  readonly #someWithBody: RecordQuery;
   readonly #countWithBody: StatementSync;
   readonly #sizeByRecord: RecordQuery;
   readonly #unheld: StatementSync;
@@ -273,10 +271,6 @@ export class RecordTable {
     this.#withBody = new RecordQuery(
       database,
       `SELECT ${columns} FROM records WHERE ${withBody} ORDER BY place < 0 LIMIT ${pageRecordsMax}`,
-    );
-    this.#someWithBody = new RecordQuery(
-      database,
-      `SELECT ${columns} FROM records WHERE ${withBody} LIMIT ${holdersMax}`,
     );
     this.#countWithBody = database.prepare(`SELECT count(*) AS count FROM records WHERE ${withBody}`);
     this.#sizeByRecord = new RecordQuery(database, `SELECT ${columns} FROM records WHERE ${withBody} LIMIT 1`);
@@ -467,11 +461,6 @@ export class RecordTable {
   /** Returns up to a page of the rows that refer to a body: files first, then versions. */
   withBody(sha256: string): StoredRecord[] {
     return this.#withBody.all(Uint8Array.fromHex(sha256)).flatMap((row) => storedOf(row) ?? []);
-  }
-
-  /** Returns up to `holdersMax` of these rows, in any order. Its time does not grow with their number. */
-  someWithBody(sha256: string): StoredRecord[] {
-    return this.#someWithBody.all(Uint8Array.fromHex(sha256)).flatMap((row) => storedOf(row) ?? []);
   }
 
   /** Counts the rows that refer to a body. */

@@ -94,9 +94,6 @@ export function needsStoredBody({ record, body }: RecordWrite): boolean {
   return !record.deleted && record.size > 0 && body === undefined;
 }
 
-/** The most records that `Store.namesWith` reads. */
-export const holdersMax = 64;
-
 /** The hash of the body that a store keeps for a record: none for a tombstone or an empty file. */
 export function keptBody(record: FileRecord | undefined): string | undefined {
   return record === undefined || record.deleted || record.size === 0 ? undefined : record.sha256;

@@ -36,7 +36,7 @@ export function testVersions(testWithStore: StoreTest): void {
     assertEquals([...found.values()].map(({ length }) => length), [2, 1, 3, 0]);
   }, still);
 
-  testWithStore("finds the names that have a content, or had it in a version", (store) => {
+  testWithStore("finds the files that have a content, but no versions", (store) => {
     store.keepVersions([], { until: now });
     const [body, other] = [bytesOf(10), bytesOf(11)];
     const writes = [["a", body], ["b", body], ["c", body], ["b", other], ["d", other]] as const;
@@ -44,7 +44,6 @@ export function testVersions(testWithStore: StoreTest): void {
       store.write([{ record: recordOf(name, { stamp: now + at, body }), body }]);
     }
     store.write([tombstone("c", now + 9)]);
-    assertEquals(store.namesWith(sha256Of(body)).sort(), ["a", "b", "c"]);
     assertEquals(store.filesWith(sha256Of(body)).map(({ name }) => name), ["a"]);
   }, still);
 
