@@ -134,6 +134,7 @@ async function foresee(
     return reportVerdict(context, { ...verdict, opensNew: isUnplaced && status.site !== undefined });
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
+    if (error.kind !== "unavailable") return reportVerdict(context, { refusal: error.message });
     context.note(`The ring has not checked this. ${context.explain(error)}`);
     return {};
   }
