@@ -192,3 +192,16 @@ testAsOwner(
   },
   withSite,
 );
+
+testAsOwner("a mirror takes a _headers along with its folder, and moves no file away from it", async (owner) => {
+  await fill(owner, { "www/members/_headers": rulesFor("/*"), "www/members/a.txt": "a", "www/index.html": "start" });
+  await owner.mirrorOnce("~/www --to www/");
+  Deno.renameSync(owner.path("www/members"), owner.path("www/club"));
+  await using mirror = await owner.mirror("~/www");
+  assertEquals(await statusesOf(owner, "/members/a.txt", "/club/a.txt"), [404, 401]);
+  // The old name stays in use, so the ring cannot move the file.
+  Deno.renameSync(owner.path("www/club/a.txt"), owner.path("www/a.txt"));
+  owner.save({ "www/club/a.txt": "next" });
+  await mirror.says(/would lose its password/);
+  assertEquals(await statusesOf(owner, "/a.txt"), [404]);
+}, withSite);
