@@ -257,7 +257,7 @@ function adviceFor(failure: unknown): string {
 }
 
 /** Whether other machines may change the files of a folder. On other systems than Linux, only a scan finds out. */
-function isShare(path: string): boolean {
+export function isShare(path: string): boolean {
   if (system.name !== "Linux" || infoOf(path) === undefined) return false;
   // An import of `node:fs` would make every client start 20 ms later.
   return shareTypes.includes(process.getBuiltinModule("node:fs").statfsSync(path).type >>> 0);

@@ -10,13 +10,15 @@
  * 4. If both sides have changed some of these files, all files of the folder become one conflict copy. Dates do not decide:
  *    closing a database gives it a new one without any commit. For the same reason, a change does not win over a deletion.
  * 5. If `.ringignore` leaves out a database, its logs take no part either (`mirrored_names.ts`).
- * 6. A database is open while it has a log that a program on this machine has made. The mirror then changes none of its
- *    files (`plan.ts`): the program would write its later commits into files that have no name any more.
+ * 6. The mirror changes no file of an open database (`plan.ts`): the program would write its later commits into files that
+ *    have no name any more. SQLite's lock tells (`database_lock.ts`). Where that cannot be asked, a database is open while it
+ *    has a log that a program on this machine has made.
  */
 import { emptySha256 } from "../../ring/file_record.ts";
 import { isMissing } from "../local_error.ts";
 import { shellWord } from "../words.ts";
-import type { MirrorParts } from "./bookkeeping.ts";
+import type { Contents, MirrorParts } from "./bookkeeping.ts";
+import { askLock } from "./database_lock.ts";
 import type { Entry, FolderStep, Plan, Put, RingStep, Step } from "./plan.ts";
 import { type FileFacts, sizeAndDate, type SyncedFile } from "./state.ts";
 
@@ -25,8 +27,11 @@ export const databaseEndings = ["-wal", "-journal", "-shm", ""] as const;
 
 const logEnding = /-(wal|shm|journal)$/;
 
-/** The first bytes of a rollback journal: zeros, until a commit syncs it. Source: SQLite, "Database File Format", section 3. */
-const journalStarts = ["d9d505f920a163d7", "0000000000000000"];
+/** The first bytes of a rollback journal. Source: SQLite, "Database File Format", section 3. */
+const journalStarts = { duringCommit: "d9d505f920a163d7", otherwise: "0000000000000000" };
+
+/** The size of a database is a multiple of this. */
+const pageBytesMin = 512;
 
 /** The first bytes of a database that is not encrypted: "SQLite f". */
 const databaseStart = "53514c6974652066";
@@ -76,14 +81,56 @@ export function isOwnLog(
   return isLog(name) && (synced === undefined || synced.isOwn || sizeAndDate(facts) !== sizeAndDate(synced.facts));
 }
 
-/** The logs which show that the database of a name is open; none if it is closed, or if there is no database. */
-export function findOpenLogs(name: string, { tree, state }: Pick<MirrorParts, "tree" | "state">): readonly string[] {
-  if (tree.findFacts(databaseOf(name)) === undefined) return [];
+/**
+ * The evidence that a program has the database of a name open; `undefined` if there is none. Call this only before a
+ * replacement: the question may disturb that program.
+ */
+export function findOpenSign(name: string, parts: MirrorParts): "lock" | "logs" | undefined {
+  const { tree, writer } = parts;
+  const database = databaseOf(name);
+  const facts = tree.findFacts(database);
+  if (facts === undefined) return undefined;
+  const canAsk = tree.traits.isLocal && facts.size % pageBytesMin === 0 && isSqlite(database, parts);
+  const answer = canAsk ? tree.probe(database, (path) => askLock(path, writer.newTemporaryPath())) : "unknown";
+  if (answer === "unknown") return findOwnLogs(name, parts).length > 0 ? "logs" : undefined;
+  return answer === "locked" ? "lock" : undefined;
+}
+
+function isSqlite(name: string, { tree }: MirrorParts): boolean {
+  return tree.findFacts(name) !== undefined && mayStartWith(tree.pathOf(name), [databaseStart]);
+}
+
+/** Whether a file is a log that its database does not need, such as those that a query leaves. */
+export function isSpentLog(name: string, parts: MirrorParts): boolean {
+  return isLog(name) && !hasRows(name, parts) && isSqlite(databaseOf(name), parts);
+}
+
+/** Whether SQLite would apply this log. */
+function hasRows(log: string, { tree }: MirrorParts): boolean {
+  if (log.endsWith("-shm") || !tree.findFacts(log)?.size) return false;
+  return log.endsWith("-wal") || mayStartWith(tree.pathOf(log), [journalStarts.duringCommit]);
+}
+
+/** Whether a database has rows in a log that the plan of these `contents` has not seen: an ignored one, or a new one. */
+export function hasUnplannedLog(
+  database: string,
+  { contents, parts }: { contents: Contents; parts: MirrorParts },
+): boolean {
+  const { tree, state, selection } = parts;
+  return [`${database}-wal`, `${database}-journal`].some((log) => {
+    if (contents.has(log) || !hasRows(log, parts)) return false;
+    const [facts, synced] = [tree.findFacts(log), state.findFile(log)];
+    const isSynced = facts && synced && sizeAndDate(facts) === sizeAndDate(synced.facts);
+    return !isSynced || selection.reasonForFile(log) !== undefined;
+  });
+}
+
+function findOwnLogs(name: string, { tree, state }: MirrorParts): readonly string[] {
   return filesOfDatabase(name).filter(isLog).filter((log) => {
     const facts = tree.findFacts(log);
     // Some programs leave an empty journal, and people have files such as `travel-journal`.
     return facts !== undefined && isOwnLog(log, { facts, synced: state.findFile(log) }) &&
-      (!log.endsWith("-journal") || mayStartWith(tree.pathOf(log), journalStarts));
+      (!log.endsWith("-journal") || mayStartWith(tree.pathOf(log), Object.values(journalStarts)));
   });
 }
 
@@ -99,17 +146,17 @@ function mayStartWith(path: string, starts: readonly string[]): boolean {
 }
 
 /** Why a database waits, and what to do about it; `undefined` if it is not open. */
-export function findOpenText(
-  database: string,
-  parts: Pick<MirrorParts, "tree" | "state" | "ring">,
-): string | undefined {
-  const logs = findOpenLogs(database, parts);
-  if (logs.length === 0) return undefined;
+export function findOpenText(database: string, parts: MirrorParts): string | undefined {
+  const sign = findOpenSign(database, parts);
+  if (sign === undefined) return undefined;
   const what = parts.ring.find(database)?.deleted ? "was deleted or renamed" : "has changed";
+  const text = `${database} ${what} in the ring, and waits until the program that has it open here closes it`;
+  if (sign === "lock") return text;
   // With a relative name, sqlite3 would succeed in any folder, and leave the rows in the log.
-  return `${database} ${what} in the ring, and waits until the program that has it open here closes it. ` +
-    `If none has, as after a crash, open it once: sqlite3 ${shellWord(parts.tree.pathOf(database))} .tables; ` +
-    `then delete what is left of ${logs.join(" and ")}`;
+  return `${text}. If none has, as after a crash, open it once: sqlite3 ${
+    shellWord(parts.tree.pathOf(database))
+  } .tables; ` +
+    `then delete what is left of ${findOwnLogs(database, parts).join(" and ")}`;
 }
 
 /** Whether a step changes rows. Opening and closing a database makes and removes an index and empty logs. */
@@ -128,21 +175,25 @@ export function isConflict(step: Step): boolean {
 /** The databases that both sides have changed. A database is known by its first bytes, or by a present or last log. */
 export function findDatabaseConflicts(
   plan: Plan,
-  { tree, ring, state }: Pick<MirrorParts, "tree" | "ring" | "state">,
+  { contents, parts }: { contents: Contents; parts: MirrorParts },
 ): readonly string[] {
+  const { tree, ring, state } = parts;
   const isThere = (name: string) => {
     const record = ring.find(name);
     return tree.findFacts(name) !== undefined || (record !== undefined && !record.deleted);
   };
   const isDatabase = (name: string) =>
     [`${name}-wal`, `${name}-journal`].some((log) => isThere(log) || state.findFile(log) !== undefined) ||
-    (tree.findFacts(name) !== undefined && mayStartWith(tree.pathOf(name), [databaseStart]));
-  const all = [...plan.ring, ...plan.folder].filter(changesRows);
+    isSqlite(name, parts);
+  const all = [...plan.ring, ...plan.folder].filter((step) =>
+    changesRows(step) && !plan.open.has(databaseOf(step.name))
+  );
   return [...Map.groupBy(all, ({ name }) => databaseOf(name))].filter(([database, steps]) => {
     const [sent, received] = [["put", "remove"], ["get", "erase"]].map((types) =>
       steps.some(({ type }) => types.includes(type))
     );
-    return (steps.some(isConflict) || (sent && received)) && isThere(database) && isDatabase(database);
+    const hasChangedHere = () => sent || (contents.has(database) && hasUnplannedLog(database, { contents, parts }));
+    return (steps.some(isConflict) || (received && hasChangedHere())) && isThere(database) && isDatabase(database);
   }).map(([database]) => database);
 }
 

@@ -18,7 +18,7 @@ import { sendAll } from "../send/send.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
-import { filesOfDatabase, findOpenLogs, isLog, isOwnLog } from "./database_logs.ts";
+import { filesOfDatabase, findOpenSign, hasUnplannedLog, isLog, isOwnLog } from "./database_logs.ts";
 import { removeEmptied, renameFolders } from "./empty_folders.ts";
 import type { Leaving } from "./folder_writer.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
@@ -212,7 +212,7 @@ export class FolderChanges {
     const source = contents.get(from);
     // Nothing may be awaited while a file is taken away.
     const leaving = source && await findLeaving(step, replacing);
-    if (source !== undefined) this.#assertChangeable(from);
+    if (source !== undefined) this.#assertChangeable(from, contents);
     const taken = source && writer.take(record, { name: from, facts: source.facts });
     const path = taken ?? writer.newTemporaryPath();
     try {
@@ -284,7 +284,7 @@ export class FolderChanges {
   ): boolean {
     const { tree, folder, writer } = this.#parts;
     const { name, record } = step;
-    this.#assertChangeable(name, { isNew: replaces === undefined });
+    this.#assertChangeable(name, contents);
     // A program has written another file of this database during the download.
     const isSaved = (other: string) =>
       other !== name && folder.changed.has(other) && !contents.has(other) && tree.findFacts(other);
@@ -297,11 +297,13 @@ export class FolderChanges {
     return this.#noteGot(step, { facts });
   }
 
-  /** Ends a step if the folder has gone since the plan, or if a program has opened the database of this name. */
-  #assertChangeable(name: string, { isNew = false } = {}): void {
+  /** Ends a step if the folder has gone since the plan, or if a program has opened or written the database of this name. */
+  #assertChangeable(name: string, contents: Contents): void {
+    const parts = this.#parts;
     // A new file needs a free name, so only a log can belong to an open database.
-    const isOpen = (!isNew || isLog(name)) && findOpenLogs(name, this.#parts).length > 0;
-    if (isOpen || !this.#parts.folder.isThere) throw new FileChangedError(name);
+    const isOpen = (contents.has(name) || isLog(name)) && findOpenSign(name, parts) !== undefined;
+    const isWritten = contents.has(name) && hasUnplannedLog(name, { contents, parts });
+    if (isOpen || isWritten || !parts.folder.isThere) throw new FileChangedError(name);
   }
 
   /** Creates the folders of a file. Returns whether nothing is in the way. */
@@ -365,7 +367,7 @@ export class FolderChanges {
     { contents, proven, isAlone }: { contents: Contents; proven: ReadonlySet<string>; isAlone: boolean },
   ): true {
     const { report, tree, writer } = this.#parts;
-    this.#assertChangeable(name);
+    this.#assertChangeable(name, contents);
     const facts = contents.get(name)?.facts;
     const file: Leaving | undefined = facts && { facts, keptIn: proven.has(name) ? "ring" : "nowhere" };
     const isErased = tree.look(name).type !== "file" || (file !== undefined && writer.erase(record, { name, file }));

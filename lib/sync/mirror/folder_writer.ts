@@ -13,6 +13,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import { assertSyncUnsupported, isSystemError, readableNames, syncPath } from "../../runtime/system/files.ts";
 import { system } from "../../runtime/system/system.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { isShare } from "../folder/folder_watcher.ts";
 import { isPartName, keptPathIn, removePartsIn } from "../folder/part_files.ts";
 import { exists, removeIfExists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
@@ -72,7 +73,7 @@ export function prepareDisk(root: string): DiskTraits {
   });
   const ignoresCase = exists(`${folder}/A`);
   Deno.removeSync(probe);
-  return { ignoresCase, keepsModes };
+  return { ignoresCase, keepsModes, isLocal: system.name === "Linux" && !isShare(root) };
 }
 
 /** Finds out without a write what the disk can probably do, for a dry run. */

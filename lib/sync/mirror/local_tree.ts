@@ -7,7 +7,7 @@
 import { parentOf } from "../../protocol/records/name.ts";
 import { system } from "../../runtime/system/system.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
-import { type FileFacts, isSameFile } from "./state.ts";
+import { type FileFacts, isSameFile, sizeAndDate } from "./state.ts";
 
 /** The folder for the state, and for files that are being downloaded or were just replaced. */
 export const ownFolder = ".ring";
@@ -42,6 +42,8 @@ export type Obstacle = keyof typeof obstacles;
 export interface DiskTraits {
   readonly ignoresCase: boolean;
   readonly keepsModes: boolean;
+  /** Whether the disk is known to be no network share, so that the locks of all its users show. */
+  readonly isLocal?: boolean;
 }
 
 /** The files below one folder. */
@@ -59,6 +61,8 @@ export class LocalTree {
   readonly #listings = new Map<string, ReadonlySet<string>>();
   /** One entry of each folder, for {@linkcode hasEntry}. */
   readonly #knownEntries = new Map<string, string | undefined>();
+  /** The files whose change times only the mirror has changed: their real facts, and those from before. */
+  readonly #probed = new Map<string, { readonly real: FileFacts; readonly before: FileFacts }>();
 
   /** `root` is a path without links. */
   constructor(readonly root: string, readonly traits: DiskTraits) {
@@ -96,7 +100,8 @@ export class LocalTree {
       if (this.traits.ignoresCase && !this.#hasSpelling(name)) return { type: "spelling" };
       if (info.isFile) {
         const isExecutable = this.traits.keepsModes ? ((info.mode ?? 0) & 0o100) !== 0 : undefined;
-        return { type: "file", facts: factsOf(info), isExecutable };
+        const [facts, probed] = [factsOf(info), this.#probed.get(name)];
+        return { type: "file", facts: probed && isSameFile(facts, probed.real) ? probed.before : facts, isExecutable };
       }
       if (!info.isDirectory) return { type: "link" };
       // The files of another disk would count as deleted whenever it is not mounted.
@@ -121,6 +126,16 @@ export class LocalTree {
       if (!(error instanceof LocalError)) throw error;
       return undefined;
     }
+  }
+
+  /** Runs `ask`, which gives a file a new change time, and changes nothing else. The file keeps its facts. */
+  probe<Result>(name: string, ask: (path: string) => Result): Result {
+    const before = this.findFacts(name);
+    const result = ask(this.pathOf(name));
+    this.#probed.delete(name);
+    const real = this.findFacts(name);
+    if (before && real && sizeAndDate(before) === sizeAndDate(real)) this.#probed.set(name, { real, before });
+    return result;
   }
 
   /** Whether a name is still as it was: a file with these facts, or nothing. */

@@ -18,15 +18,23 @@ import { LocalError } from "../local_error.ts";
 import { countText, namesText } from "../words.ts";
 import { withAncestry } from "./ancestry.ts";
 import { BacklogProgress } from "./backlog_progress.ts";
-import { Bookkeeping, type Content, type MirrorParts } from "./bookkeeping.ts";
-import { databaseOf, findDatabaseConflicts, findOpenLogs, findOpenText, isLog, isOwnLog } from "./database_logs.ts";
+import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
+import {
+  databaseOf,
+  findDatabaseConflicts,
+  findOpenSign,
+  findOpenText,
+  isLog,
+  isOwnLog,
+  isSpentLog,
+} from "./database_logs.ts";
 import { withDoubts } from "./doubted_files.ts";
 import { type Due, DueNames } from "./due_names.ts";
 import { prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
 import { Evidence } from "./evidence.ts";
 import { FolderChanges } from "./folder_changes.ts";
 import { holdBackLasting } from "./lasting_deletions.ts";
-import { type Entry, type Plan, planMirror } from "./plan.ts";
+import { type Entry, needsClosed, type Plan, planMirror } from "./plan.ts";
 import { closeLost, noteMissingFiles, noteMissingPlaces, notePlacePrivacy, tellPublished } from "./private_folders.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
 import { Reporter } from "./reporter.ts";
@@ -153,21 +161,33 @@ export class Mirror {
   }
 
   /** Plans the due names. Returns their entries as the planner has seen them. */
-  async #plan({ waiting, ...due }: Due): Promise<Planned> {
-    const doubted = await withDoubts(due.entries, { contents: due.contents, books: this.#books, parts: this.#parts });
-    const checked = await withAncestry(doubted, this.#parts);
-    const entries: Entry[] = [];
-    await forEachInTurns(checked, (entry) => {
-      const { name, local, remote } = entry;
-      const isOpen = remote !== undefined && (local !== undefined || isLog(name)) &&
-        findOpenLogs(name, this.#parts).length > 0;
-      entries.push(isOpen ? { ...entry, isOpen } : entry);
+  async #plan({ entries: due, waiting, contents }: Due): Promise<Planned> {
+    const parts = this.#parts;
+    const doubted = await withDoubts(due, { contents, books: this.#books, parts });
+    const checked = (await withAncestry(doubted, parts)).map((entry) =>
+      entry.local && isSpentLog(entry.name, parts) ? { ...entry, isSpent: true } : entry
+    );
+    const options = {
+      copied: parts.state.fact("copied"),
+      waiting: waiting.map((name) => ({ name, synced: parts.state.findFile(name) })),
+    };
+    const plan = planMirror(checked, options);
+    const open = await this.#findOpen(plan, contents);
+    if (open.size === 0) return { plan, entries: checked, contents };
+    const entries = checked.map((entry) => ({ ...entry, isOpen: open.has(databaseOf(entry.name)) }));
+    return { plan: planMirror(entries, options), entries, contents };
+  }
+
+  /** The open databases among the files that a plan would replace. */
+  async #findOpen({ ring, folder }: Plan, contents: Contents): Promise<ReadonlySet<string>> {
+    const steps = [...ring, ...folder].filter((step) =>
+      needsClosed(step) && (contents.has(step.name) || isLog(step.name))
+    );
+    const open = new Set<string>();
+    await forEachInTurns(new Set(steps.map(({ name }) => databaseOf(name))), (name) => {
+      if (findOpenSign(name, this.#parts) !== undefined) open.add(name);
     });
-    const plan = planMirror(entries, {
-      copied: this.#parts.state.fact("copied"),
-      waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),
-    });
-    return { plan, entries, contents: due.contents };
+    return open;
   }
 
   /** Does what is due. Returns after how many milliseconds there is more to do. */
@@ -268,7 +288,7 @@ export class Mirror {
 
   async #carryOut({ plan: whole, entries, contents }: Planned): Promise<void> {
     const { ring, folder, state, alarm } = this.#parts;
-    const databases = findDatabaseConflicts(whole, this.#parts);
+    const databases = findDatabaseConflicts(whole, { contents, parts: this.#parts });
     for (const name of databases) await this.#folderChanges.keepDatabase(name);
     if (databases.length > 0) return alarm.ring();
     const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(whole.ring) };

@@ -46,6 +46,8 @@ export interface Entry {
   readonly remote?: FileRecord | undefined;
   /** Whether the name belongs to a database that a program on this machine has open (`database_logs.ts`). */
   readonly isOpen?: boolean;
+  /** Whether the file is a log that its database does not need. It gives way to any change of the ring. */
+  readonly isSpent?: boolean;
   /** Whether the key of the mirror may only read the file. */
   readonly isReadOnly?: true;
   /**
@@ -185,7 +187,7 @@ function isWithheld({ past }: Entry): boolean {
 }
 
 /** Whether a step must wait for an open database. In a conflict, the folder's database would be renamed. */
-function needsClosed(step: Step): boolean {
+export function needsClosed(step: Step): boolean {
   return step.type === "get" || step.type === "erase" || isConflict(step);
 }
 
@@ -217,7 +219,7 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
   const hasChangedThere = synced === undefined
     ? there !== undefined
     : remote !== undefined && (remote.stamp > synced.stamp || isForgotten(remote, synced));
-  if (!hasChangedHere && remote !== undefined) {
+  if ((!hasChangedHere || (entry.isSpent && hasChangedThere)) && remote !== undefined) {
     if (!hasChangedThere) return undefined;
     if (there !== undefined) {
       const keepsBit = here !== undefined && isExecutableHere !== wasExecutable;

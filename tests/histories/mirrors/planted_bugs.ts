@@ -113,8 +113,8 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror replaces an open database",
     rule: "equal",
     file: "lib/sync/mirror/database_logs.ts",
-    find: "if (tree.findFacts(databaseOf(name)) === undefined) return [];",
-    replace: "return [];",
+    find: "if (facts === undefined) return undefined;",
+    replace: "return undefined;",
   },
   {
     name: "a mirror takes a log that it has downloaded for that of an open database",
@@ -247,7 +247,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror sees no conflict between a database and the log of another machine",
     rule: "equal",
     file: "lib/sync/mirror/mirror.ts",
-    find: "findDatabaseConflicts(whole, this.#parts)",
+    find: "findDatabaseConflicts(whole, { contents, parts: this.#parts })",
     replace: "[] as string[]",
   },
   {

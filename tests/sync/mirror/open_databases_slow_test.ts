@@ -1,8 +1,11 @@
 /** A mirror changes no database that a program has open. These are real ones. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { cpSync } from "node:fs";
+import { basename } from "node:path";
 import { DatabaseSync } from "node:sqlite";
+import { ifFound } from "../../../lib/storage/data_directory.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { replaceMethod } from "../../server/double.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
 /** Opens the database of a folder, and adds a row. */
@@ -50,7 +53,7 @@ for (const [interlude, play] of Object.entries(interludes)) {
       owner.save({ "b/other.txt": "goes on" });
       Deno.mkdirSync(owner.path("a/empty"));
       await mirrors.pass(300_000);
-      assertMatch(a.output, /^.*x\.db has changed in the ring, and waits .* sqlite3 \/\S+\/a\/x\.db \.tables/m);
+      assertMatch(a.output, /^.*x\.db has changed in the ring, and waits until the program .* closes it$/m);
       assertEquals(a.stuckNames, ["x.db"]);
       mirrors.assertTexts({ "a/other.txt": "goes on" });
       assertEquals(mirrors.b.folder.typeOf("empty"), "folder");
@@ -147,17 +150,96 @@ testAsOwner("logs that the mirror has downloaded hold nothing back, until a prog
   assertEquals([rowsIn(owner, "b"), b.stuckNames], [["x.db: 1 2"], ["x.db"]]);
 });
 
-testAsOwner("the log that a crash has left is cleared as the mirror says", async (owner) => {
+/** Puts a database into a folder as a program leaves it that is killed. */
+function crashIn(owner: Owner, folder: string, options: { row: string; mode?: string }): void {
+  const crashed = basename(Deno.makeTempDirSync({ dir: owner.home }));
+  ifFound(() => Deno.copyFileSync(owner.path(`${folder}/x.db`), owner.path(`${crashed}/x.db`)));
+  using _ = openAndAdd(owner, crashed, options);
+  cpSync(owner.path(crashed), owner.path(folder), { recursive: true });
+}
+
+for (const mode of ["WAL", "DELETE", "TRUNCATE", "PERSIST", "MEMORY", "OFF"]) {
+  testAsOwner(`with the journal mode ${mode}, a closed database follows, and a locked one waits`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    const { a } = mirrors;
+    crashIn(owner, "a", { row: "monday", mode });
+    await mirrors.pass(12_000);
+    openAndAdd(owner, "b", { row: "tuesday", mode }).close();
+    await mirrors.pass(12_000);
+    assertEquals([rowsIn(owner, "a"), a.stuckNames, a.folder.replaced], [["x.db: monday tuesday"], [], []]);
+    {
+      using database = new DatabaseSync(owner.path("a/x.db"));
+      database.exec(`PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = ${mode}; SELECT * FROM t`);
+      await mirrors.pass(12_000);
+      const before = a.folder.copy().get("x.db");
+      openAndAdd(owner, "b", { row: "wednesday", mode }).close();
+      await mirrors.pass(12_000);
+      assertEquals([a.folder.copy().get("x.db"), a.stuckNames], [before, ["x.db"]]);
+    }
+    await mirrors.pass(90_000);
+    assertEquals([rowsIn(owner, "a"), a.stuckNames], [["x.db: monday tuesday wednesday"], []]);
+  });
+}
+
+for (const isOff of [false, true]) {
+  testAsOwner(`the logs of a read-only query hold nothing back${isOff ? ", also if unsent" : ""}`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    const { a } = mirrors;
+    openAndAdd(owner, "a", { row: "monday" }).close();
+    await mirrors.pass(12_000);
+    if (isOff) await a.stop();
+    {
+      using database = new DatabaseSync(owner.path("a/x.db"), { readOnly: true });
+      database.exec("SELECT * FROM t");
+    }
+    assertEquals(a.folder.typeOf("x.db-shm"), "file");
+    await mirrors.pass(12_000);
+    using _ = openAndAdd(owner, "b", { row: "tuesday" });
+    await mirrors.pass(12_000);
+    if (isOff) await a.start(0);
+    await mirrors.pass(12_000);
+    assertEquals([rowsIn(owner, "a"), a.stuckNames, /Conflict/.test(a.output)], [["x.db: monday tuesday"], [], false]);
+  });
+}
+
+for (const lines of ["", "*-wal\n*-shm\n"]) {
+  testAsOwner(`a closed database with an ${lines ? "ignored" : "unsent"} log is a conflict`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    owner.save({ "a/.ringignore": lines });
+    openAndAdd(owner, "a", { row: "sunday" }).close();
+    await mirrors.pass(12_000);
+    await mirrors.a.stop();
+    crashIn(owner, "a", { row: "monday" });
+    openAndAdd(owner, "b", { row: "tuesday" }).close();
+    await mirrors.pass(12_000);
+    await mirrors.a.start(0);
+    await mirrors.pass(12_000);
+    assertEquals(rowsIn(owner, "a"), ["x (conflict).db: sunday monday", "x.db: sunday tuesday"]);
+  });
+}
+
+testAsOwner("a database that is only saved is not asked for its lock", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
-  Deno.mkdirSync(owner.path("crashed"));
-  {
-    using _ = openAndAdd(owner, "crashed", { row: "monday" });
-    cpSync(owner.path("crashed"), owner.path("a"), { recursive: true });
+  await mirrors.b.stop();
+  const linked: unknown[] = [];
+  using _ = replaceMethod(Deno, "linkSync", () => (path) => void linked.push(path));
+  for (const row of ["monday", "tuesday"]) {
+    openAndAdd(owner, "a", { row }).close();
+    await mirrors.pass(12_000);
   }
+  assertEquals([linked, mirrors.a.output.match(/put x\.db /g)?.length], [[], 2]);
+});
+
+testAsOwner("without hard links, the log that a crash has left is cleared as the mirror says", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  using _ = replaceMethod(Deno, "linkSync", () => () => {
+    throw new Deno.errors.PermissionDenied();
+  });
+  crashIn(owner, "a", { row: "monday" });
   await mirrors.pass(12_000);
   openAndAdd(owner, "b", { row: "tuesday" }).close();
   await mirrors.pass(30_000);
-  assertEquals(mirrors.a.stuckNames, ["x.db"]);
+  assertMatch(mirrors.a.output, /and waits .* sqlite3 \/\S+\/a\/x\.db \.tables/);
   {
     using database = new DatabaseSync(owner.path("a/x.db"));
     database.exec("SELECT * FROM sqlite_schema");
