@@ -1,10 +1,11 @@
 /** Looks at each name that has changed on one side, and reads what `waiting.ts` and the planner need to know of it. */
 import { hash } from "node:crypto";
+import { basename } from "node:path";
 import { nameError } from "../../protocol/records/name.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { exclusionLines, exclusionSentence, reasonText } from "../folder/excluded_files.ts";
 import { hashFile, textBytesMax } from "../folder/read_file.ts";
-import { isMissing } from "../local_error.ts";
+import { isMissing, LocalError } from "../local_error.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import { makeRoom, respellFolders } from "./empty_folders.ts";
 import { type FoundFile, type Obstacle, obstacles } from "./local_tree.ts";
@@ -15,9 +16,9 @@ import { TaskQueue } from "./task_queue.ts";
 import { batchBytesMax, type Transfers } from "./transfers.ts";
 import { TurnBudget } from "./turn_budget.ts";
 import {
-  beforeStart,
   type Choice,
   chooseDue,
+  emptiedMin,
   endOfTime,
   fileRestLeftMs,
   type Observation,
@@ -26,9 +27,6 @@ import {
   untilEvent,
   waitMsMax,
 } from "./waiting.ts";
-
-/** If at least this many files are gone, and none is left, their deletion is doubted. */
-export const emptiedMin = 10;
 
 /** The names that are due, and the contents of their files. */
 export interface Due extends Choice {
@@ -57,8 +55,6 @@ export class DueNames {
   readonly #books: Bookkeeping;
   readonly #transfers: Transfers;
   readonly #hashQueue = new TaskQueue(1);
-  /** The files that have come or changed while others wait for their deletion. */
-  readonly #arrived = new Set<string>();
   /** The files of the folder that the ring has deleted, in lower case. They are collected once in a turn, if needed. */
   #deletedInRing: ReadonlySet<string> | undefined;
   /** Whether the last turn has found deletions in the folder. */
@@ -82,14 +78,11 @@ export class DueNames {
     const { contents, budget: { isCrowded } } = turn;
     notes.noteNotFetched(turn.missed);
     notes.noteLinks(turn.links);
-    const gone = names.filter((one) => one.type === "gone").map(({ entry }) => entry);
-    this.#hasGone = gone.length > 0;
-    if (gone.length === 0) this.#arrived.clear();
-    else this.#noteArrivals(names.filter((one) => one.type === "ready"), contents);
-    const choice = chooseDue({ names, isCrowded, fileCount: state.fileCount, mayFindMore: folder.mayFindMore }, now);
-    const doubted = new Set(choice.entries.length > 0 && this.#isEmptied(gone, contents) ? gone : []);
-    const entries = choice.entries.map((entry): Entry => doubted.has(entry) ? { ...entry, doubt: "emptied" } : entry);
-    return { ...choice, entries, contents };
+    const goneCount = names.filter(({ type }) => type === "gone").length;
+    this.#hasGone = goneCount > 0;
+    const isEmpty = goneCount >= emptiedMin && !this.#hasVisibleFile("");
+    const observations = { names, isEmpty, isCrowded, fileCount: state.fileCount, mayFindMore: folder.mayFindMore };
+    return { ...chooseDue(observations, now), contents };
   }
 
   async #beginTurn(now: number): Promise<Turn> {
@@ -376,29 +369,18 @@ export class DueNames {
     return true;
   }
 
-  /** Notes the files that come or change while others are gone. Changes from before the start have no order. */
-  #noteArrivals(due: readonly Entry[], contents: Contents): void {
-    const { folder, state } = this.#parts;
-    for (const { name } of due) {
-      const [facts, synced] = [contents.get(name)?.facts, state.findFile(name)];
-      const isSame = facts !== undefined && synced !== undefined && isSameFile(facts, synced.facts);
-      if (!isSame && folder.changed.get(name) !== beforeStart) this.#arrived.add(name);
+  /** Whether a person sees a file below a folder. `rm -rf *` leaves the hidden ones. */
+  #hasVisibleFile(folder: string): boolean {
+    const { tree, selection } = this.#parts;
+    try {
+      return tree.list(folder).some(({ name, isDirectory }) =>
+        !basename(name).startsWith(".") && (isDirectory ? this.#hasVisibleFile(name) : !selection.isLitter(name))
+      );
+    } catch (error) {
+      // The search for files reports a folder that cannot be read.
+      if (error instanceof LocalError) return false;
+      throw error;
     }
-  }
-
-  /**
-   * Whether the folder is suddenly empty. Files that have come after the first one was gone do not count, nor do hidden
-   * ones, which `rm -rf *` leaves. Renamed files are not lost, nor are those that the ring has changed.
-   */
-  #isEmptied(gone: readonly Entry[], contents: Contents): boolean {
-    if (gone.length < emptiedMin) return false;
-    const present = new Set(contents.values().map(({ sha256 }) => sha256));
-    const lost = gone.filter(({ synced, remote }) =>
-      remote?.sha256 === synced?.sha256 && !present.has(synced?.sha256 ?? "")
-    );
-    const names = new Set(gone.map(({ name }) => name));
-    const isLeft = (name: string) => !names.has(name) && !name.startsWith(".") && !this.#arrived.has(name);
-    return lost.length >= emptiedMin && !this.#parts.state.names().some(isLeft);
   }
 }
 

@@ -151,9 +151,9 @@ export function makeRoom(name: string, parts: MirrorParts): boolean {
 }
 
 /** Brings back the marked folders that are missing here: perhaps nobody has deleted them. */
-export function doubtFolders(parts: MirrorParts): void {
+export function doubtFolders(parts: MirrorParts, isDoubted = (_place: string) => true): void {
   for (const name of parts.folder.changedFolders.keys()) {
-    if (parts.state.findFolder(name)?.stamp) receiveAgain(name, parts);
+    if (parts.state.findFolder(name)?.stamp && isDoubted(`${name}/`)) receiveAgain(name, parts);
   }
 }
 

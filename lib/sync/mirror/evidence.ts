@@ -6,8 +6,8 @@
  * | --------- | ----------------------------------------------------- | ------------------------------------ |
  * | `noState` | the state is new                                      | all files that are there at first    |
  * | `copy`    | the file of the state is not the one of the last run  | files that differ from the state     |
- * | `rules`   | `.ringignore` has changed                             | missing files                        |
- * | `emptied` | all files are gone (`due_names.ts`)                   | missing files                        |
+ * | `rules`   | `.ringignore` has changed                             | missing files that a line covers     |
+ * | `emptied` | no visible file is left (`waiting.ts`)                | missing files                        |
  * | `cut`     | a copy or a power failure has left a part of a file   | that file                            |
  *
  * The state keeps the evidence until the doubted files were dealt with, so a restart finds the same doubts.
@@ -40,6 +40,8 @@ interface Circumstances {
   /** The version of `.ringignore`. */
   readonly rules: string;
   readonly hasIgnoreFile: boolean;
+  /** The text of that version, and those that were seen since. Older releases have not noted them. */
+  readonly texts?: readonly string[];
 }
 
 /** The evidence of one mirror. */
@@ -79,13 +81,23 @@ export class Evidence {
     return { stateFile: isOriginal ? this.#stateFile : "", rules, hasIgnoreFile: rules !== "" };
   }
 
+  /** Notes the present lines of `.ringignore`. They may be gone again before the ring answers. */
+  noteRules(): void {
+    const { state, selection: { ignored } } = this.#parts;
+    if (this.#seen.texts?.includes(ignored) !== false) return;
+    const withText = (known: Circumstances) =>
+      known.texts ? { ...known, texts: [...new Set([...known.texts, ignored])] } : known;
+    state.noteFact("trusted", JSON.stringify(withText(JSON.parse(state.fact("trusted")))));
+    this.#seen = withText(this.#seen);
+  }
+
   /**
    * Collects the doubted files after the folder has found its changes.
    *
    * @throws {LocalError} if a copy lacks its `.ringignore`: it would send the files that were listed there.
    */
   async collect(): Promise<void> {
-    const { path, tree, folder, state, selection: { version: rules } } = this.#parts;
+    const { path, tree, state, selection: { version: rules, ignored } } = this.#parts;
     const hasIgnoreFile = tree.look(ignoreFileName).type !== "absent";
     const isCopy = this.#seen.stateFile !== this.#stateFile;
     if (isCopy && this.#seen.hasIgnoreFile && !hasIgnoreFile) {
@@ -95,22 +107,27 @@ export class Evidence {
       );
     }
     if (isCopy) state.noteFact("copied", state.lastWrite());
-    const isDoubted = isCopy || rules !== this.#seen.rules;
-    const doubt = isCopy ? "copy" : "rules";
-    if (isDoubted) doubtFolders(this.#parts);
-    await forEachInTurns(isDoubted ? folder.changed.keys() : [], (name) => {
-      const isMissing = state.findFile(name) !== undefined && tree.findFacts(name) === undefined;
-      if (isCopy || isMissing) this.#books.note(name, { doubt });
+    if (isCopy || rules !== this.#seen.rules) await this.#doubtChanged(isCopy ? "copy" : "rules");
+    if (!this.#hasCollected) await this.#doubtUnknown();
+    this.#hasCollected = true;
+    this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile, texts: [ignored] };
+  }
+
+  async #doubtChanged(doubt: "copy" | "rules"): Promise<void> {
+    const { tree, folder, state, selection } = this.#parts;
+    const texts = [...new Set([...this.#seen.texts ?? [], selection.ignored])];
+    // If the rules have changed, and their text has not, any line may have come and gone.
+    const isCovered = doubt === "rules" && texts.length > 1 ? selection.coverageOf(texts) : () => true;
+    const isMissing = (name: string) => isCovered(name) && tree.findFacts(name) === undefined;
+    doubtFolders(this.#parts, isCovered);
+    await forEachInTurns(folder.changed.keys(), (name) => {
+      if (doubt === "copy" || (state.findFile(name) && isMissing(name))) this.#books.note(name, { doubt });
     });
     // A file that is being sent gets into the state only when its transfer ends.
-    for (const name of isDoubted ? this.#books.namesIn("held") : []) {
-      if (tree.findFacts(name) !== undefined) continue;
+    for (const name of this.#books.namesIn("held").filter(isMissing)) {
       this.#books.note(name, { doubt });
       this.#books.planAgain(name);
     }
-    if (!this.#hasCollected) await this.#doubtUnknown();
-    this.#hasCollected = true;
-    this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
   }
 
   /** Doubts the files that a new state lacks. A first start fills a folder of the ring without files, whatever it has had. */
@@ -135,7 +152,7 @@ export class Evidence {
       const missing = group.filter(({ sha256 }) => sha256 === undefined);
       // The evidence may be gone after a restart: a folder is no longer empty when its first file is back.
       for (const { name } of missing) this.#books.forget(name);
-      if (missing.length > 0) doubtFolders(this.#parts);
+      if (missing.length > 0 && doubt !== "rules") doubtFolders(this.#parts);
       const files = countText(group.length, ["file stays", "files stay"]);
       const names = namesText(group.map(({ name }) => name));
       const advice = missing.length > 0 ? "; to delete them, use ring delete" : "";

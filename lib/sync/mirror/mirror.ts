@@ -123,6 +123,7 @@ export class Mirror {
           nextMs = Math.min(await this.#work(), folder.nextLookMs(clock.now()));
         } else {
           await selection.refresh();
+          this.#evidence.noteRules();
           await folder.watch();
           await this.#unsent.refresh();
         }
@@ -260,6 +261,7 @@ export class Mirror {
   #applyRules(): void {
     const { selection, folder, ring, state } = this.#parts;
     state.noteFact("ignored", selection.ignored);
+    this.#evidence.noteRules();
     if (selection.version === state.fact("rules")) return;
     state.noteFact("digest", "");
     state.noteFact("rules", selection.version);

@@ -4,7 +4,7 @@
  */
 import { basename, dirname } from "node:path";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
-import { foldersOf, isWithin, parentOf } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, isWithin, parentOf } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { confidentialIn, ignoreFileName, readConfidential } from "../folder/excluded_files.ts";
 import { ListedPlaces, privateListName } from "../folder/private_list.ts";
@@ -107,6 +107,15 @@ export class MirroredNames {
   /** The selection that other lines of `.ringignore` would make. */
   withLines(lines: readonly string[]): Selection {
     return new Selection(lines, this.#options);
+  }
+
+  /** Returns a test for a known file, or a folder with its slash: whether one of these texts of `.ringignore` leaves it out. */
+  coverageOf(texts: readonly string[]): (name: string) => boolean {
+    const selections = texts.map((text) => this.withLines(text.split("\n")));
+    return (name) =>
+      [...foldersAbove(name), name, databaseOf(name)].filter((place) => place !== "")
+        .flatMap((place) => selections.map((selection) => selection.reasonForName(place)))
+        .some((reason) => reason !== undefined && !isOnlyIfNew(reason));
   }
 
   /** The facts of `.ringignore`, or of the file that it links to, as a text; empty if there is none. */

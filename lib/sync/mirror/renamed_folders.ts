@@ -13,9 +13,9 @@ import { LocalError } from "../local_error.ts";
 import { shellWord } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ownFolder } from "./local_tree.ts";
-import { emptiedMin } from "./due_names.ts";
 import { undoText } from "./notes.ts";
 import type { FolderStep } from "./plan.ts";
+import { emptiedMin } from "./waiting.ts";
 
 /** The old and the new name of a folder. */
 export interface Renaming {

@@ -8,6 +8,7 @@
  * | saved again       | for the file that had this name before, and is renamed                            |
  * | gone              | for the last deletion, and for each new file that is not read yet: it may be this |
  * | moved             | for each new file that is not read yet: a renamed folder is one change            |
+ * | in an empty tree  | for the deletions, which are doubted: a download would hide that all was gone     |
  * | of a database     | for its other files (`database_logs.ts`)                                          |
  *
  * Times are in milliseconds, by the monotonic clock.
@@ -50,6 +51,9 @@ export const waitMsMax = {
 /** If at least this many files change, they are sent as one change. */
 export const togetherMin = 8;
 
+/** If at least this many files are gone, and none is left, their deletion is doubted. */
+export const emptiedMin = 10;
+
 /** The result of a look at one changed name. */
 export type Observation =
   & { readonly name: string }
@@ -75,6 +79,8 @@ export interface Observations {
   readonly names: readonly Observation[];
   /** How many files the state has. */
   readonly fileCount: number;
+  /** Whether the folder has no visible file. */
+  readonly isEmpty: boolean;
   /** Whether events or a scan may be about to add names. */
   readonly mayFindMore: boolean;
   /** Whether enough files wait for their transfers: see `turn_budget.ts`. */
@@ -91,7 +97,7 @@ export interface Choice {
 }
 
 /** Chooses the names that the planner gets at the time `now`. */
-export function chooseDue({ names, fileCount, mayFindMore, isCrowded }: Observations, now: number): Choice {
+export function chooseDue({ names, fileCount, isEmpty, mayFindMore, isCrowded }: Observations, now: number): Choice {
   const byType = Object.groupBy(names, ({ type }) => type) as { [Type in Observation["type"]]?: Observed<Type>[] };
   const { ready = [], gone: missing = [], unsettled = [], unread = [], queued = [] } = byType;
   const { due, gone } = withDatabaseLogs(
@@ -103,13 +109,18 @@ export function chooseDue({ names, fileCount, mayFindMore, isCrowded }: Observat
   const deleted = new Set(gone);
   const { ripe, leftMs } = findRipe(missing.filter(({ entry }) => deleted.has(entry)), { fileCount, now });
   const expectsMove = unread.length > 0 || unsettled.some(({ mayBeMoved }) => mayBeMoved);
+  const isOver = leftMs <= 0 && !mayFindMore;
   const hasBacklog = isCrowded ? unread.length > 0 && missing.length > 0 : unread.length + queued.length > 0;
   const waitMs = unsettled.reduce((min, { ms }) => Math.min(min, ms), leftMs > 0 ? leftMs : untilEvent);
   const rest = { waiting: unsettled.map(({ name }) => name), nextMs: hasBacklog ? 0 : waitMs };
 
   if (gone.length === 0) return { ...rest, entries: others };
+  if (isEmpty && countLost(gone, due) >= emptiedMin) {
+    const doubted = gone.map((entry): Entry => ({ ...entry, doubt: "emptied" }));
+    return { ...rest, entries: (isOver || ripe.length > 0) && !expectsMove ? [...others, ...doubted] : [] };
+  }
   if (expectsMove) return { ...rest, entries: withoutDeletions(others, { gone, waits: "moves" }) };
-  if (leftMs <= 0 && !mayFindMore) return { ...rest, entries: [...others, ...gone] };
+  if (isOver) return { ...rest, entries: [...others, ...gone] };
   if (ripe.length === 0) return { ...rest, entries: withoutDeletions(others, { gone, waits: "many" }) };
   const unripe = [...deleted.difference(new Set(ripe))];
   return { ...rest, entries: [...withoutDeletions(others, { gone: unripe, waits: "none" }), ...ripe] };
@@ -130,6 +141,12 @@ export function fileRestLeftMs(
 /** The time until any name is looked at, if many files have been changing `since` then, and the last one `at` that time. */
 export function folderRestLeftMs({ since, at }: { since: number; at: number }, now: number): number {
   return since < now && now < since + waitMsMax.manyFiles ? at + restMs.manyFiles - now : 0;
+}
+
+/** How many of the missing files are neither renamed, nor changed in the ring. */
+function countLost(gone: readonly Entry[], others: readonly Entry[]): number {
+  const present = new Set(others.map(({ local }) => local?.sha256));
+  return gone.filter(({ synced, remote }) => remote?.sha256 === synced?.sha256 && !present.has(synced?.sha256)).length;
 }
 
 /** After `mv log log.1`, a new `log` waits for `log.1`: only the state of `log` shows that `log.1` was renamed. */

@@ -2,6 +2,7 @@
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { cpSync } from "node:fs";
 import { testAsOwner } from "../../cli/owner.ts";
+import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
 testAsOwner("an incomplete copy of a folder gets the missing files", async (owner) => {
   owner.save({ "a/1.txt": "1", "a/cut.txt": "whole", "a/photos/1.jpg": "2", "a/tax/a.txt": "3" });
@@ -93,4 +94,41 @@ testAsOwner("an older state that is copied into a folder brings no deleted or pu
   Deno.renameSync(owner.path("state"), owner.path("a/.ring"));
   assertMatch(await owner.mirrorOnce("~/a"), /purged.txt is not sent[^]*is a copy .* 2 files stay as in the ring/);
   assertEquals(await owner.names(), ["kept.txt"]);
+});
+
+testAsOwner("a new line doubts only the missing files that an old or a new line covers", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const { a } = mirrors;
+  owner.save({ "a/culled.jpg": "1", "a/videos/1.mp4": "2", "a/music/1.mp3": "3" });
+  await mirrors.pass(1000);
+  owner.save({ "a/.ringignore": "/videos/\n", "a/videos": undefined });
+  await mirrors.pass(1000);
+  a.isOnline = false;
+  await mirrors.pass(1000);
+  owner.save({ "a/.ringignore": "/music/\n", "a/music": undefined });
+  await mirrors.pass(3000);
+  await a.stop();
+  owner.save({ "a/.ringignore": "*.tmp\n", "a/culled.jpg": undefined });
+  a.isOnline = true;
+  await a.start(0);
+  await mirrors.pass(30_000);
+  assertEquals(await owner.names(), ["music/1.mp3", "videos/1.mp4"]);
+});
+
+testAsOwner("a folder whose files are all replaced by others is not empty", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save(manyTexts("a/logs", 12));
+  await mirrors.pass(1000);
+  owner.save({ "a/logs": undefined, "a/2025/logs.tar.gz": "packed" });
+  await mirrors.pass(30_000);
+  assertEquals(await owner.names(), ["2025/logs.tar.gz"]);
+});
+
+testAsOwner("a folder is empty in spite of hidden files, litter and a new file of the ring", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save(manyTexts("a/many", 12));
+  await mirrors.pass(1000);
+  owner.save({ "b/many": undefined, "b/.git/HEAD": "", "b/sub/Thumbs.db": "", "a/new.txt": "new" });
+  await mirrors.pass(30_000);
+  mirrors.assertTexts({ ...manyTexts("b/many", 12), "b/new.txt": "new" });
 });
