@@ -1,9 +1,10 @@
 /** The bookkeeping of a mirror: one record for each name that is not equal on both sides yet. */
 import type { Remote } from "../../client/remote.ts";
-import { parentOf } from "../../protocol/records/name.ts";
+import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { ignoreFileName } from "../folder/excluded_files.ts";
 import type { WatchFs } from "../folder/folder_events.ts";
 import { localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
@@ -263,10 +264,14 @@ export class Bookkeeping {
     else this.#wait(name, this.#parts.notes.explain(name, error));
   }
 
-  /** Lets a file wait for the user, as it may have been purged or deleted. */
-  withhold(name: string, past: "purged" | "deleted"): void {
+  /** Lets a file wait for the user, as it may have been purged or deleted, or was ignored under its former name. */
+  withhold(name: string, past: "purged" | "deleted" | "ignored"): void {
     this.note(name, { progress: { type: "withheld" } });
-    this.#wait(name, `${name} is not sent, as it was ${past} in the ring: delete it, or save it again to send it`);
+    const reason = past === "ignored"
+      ? `Files in ${foldersOf(name)[0]}/ are not sent, as ${ignoreFileName} left them out before their folder was ` +
+        "renamed: write the new name into that line, or take it out to send them"
+      : `${name} is not sent, as it was ${past} in the ring: delete it, or save it again to send it`;
+    this.#wait(name, reason);
   }
 
   /** Lets a file wait that cannot be saved or deleted in the folder. */

@@ -185,9 +185,7 @@ export function findDatabaseConflicts(
   const isDatabase = (name: string) =>
     [`${name}-wal`, `${name}-journal`].some((log) => isThere(log) || state.findFile(log) !== undefined) ||
     isSqlite(name, parts);
-  const all = [...plan.ring, ...plan.folder].filter((step) =>
-    changesRows(step) && !plan.open.has(databaseOf(step.name))
-  );
+  const all = [...plan.ring, ...plan.folder].filter(changesRows);
   return [...Map.groupBy(all, ({ name }) => databaseOf(name))].filter(([database, steps]) => {
     const [sent, received] = [["put", "remove"], ["get", "erase"]].map((types) =>
       steps.some(({ type }) => types.includes(type))

@@ -40,7 +40,10 @@ export async function withDoubts(entries: readonly Entry[], sources: Sources): P
 }
 
 /** Looks for the content of a file among its versions, and for a later purge or deletion of its name. */
-async function withPast(entry: Entry, { client, parts }: { client: RingClient; parts: MirrorParts }): Promise<Entry> {
+export async function withPast(
+  entry: Entry,
+  { client, parts }: { client: RingClient; parts: MirrorParts },
+): Promise<Entry> {
   const { sha256, modified = 0 } = entry.local ?? {};
   const { ring, state } = parts;
   const name = ring.nameInRing(entry.name);

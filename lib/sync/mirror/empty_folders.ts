@@ -89,7 +89,8 @@ export function removeEmptied(
   // A mirror marks the folders that stay.
   const isByMirror = factOf(record, "series") !== undefined;
   removeUpwards(parentOf(name), parts, (folder) => {
-    if (removes === undefined) return isAlone && !isByMirror;
+    if (isByMirror) return false;
+    if (removes === undefined) return isAlone;
     return removes === 0 || removes > foldersOf(parts.ring.nameInRing(`${folder}/`)).length;
   });
 }

@@ -4,7 +4,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { conflictText, hasWonConflict } from "../../protocol/records/command_kind.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
-import { foldersOf, parentOf } from "../../protocol/records/name.ts";
+import { foldersOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import { ifFound } from "../../storage/data_directory.ts";
@@ -18,12 +18,13 @@ import { sendAll } from "../send/send.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
-import { filesOfDatabase, findOpenSign, hasUnplannedLog, isLog, isOwnLog } from "./database_logs.ts";
-import { removeEmptied, renameFolders } from "./empty_folders.ts";
+import { filesOfDatabase, findOpenSign, hasUnplannedLog, isLog } from "./database_logs.ts";
+import { removeEmptied } from "./empty_folders.ts";
 import type { Leaving } from "./folder_writer.ts";
+import type { Planned } from "./mirror.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
 import { findProven } from "./proofs.ts";
-import { findRenamedFolders } from "./renamed_folders.ts";
+import { RenamedFolders } from "./renamed_folders.ts";
 import { uploadOf } from "./ring_steps.ts";
 import type { FileFacts } from "./state.ts";
 import { TaskQueue } from "./task_queue.ts";
@@ -43,13 +44,6 @@ interface Replacing {
   readonly contents: Contents;
   /** The names whose contents the ring has. */
   findProven(): Promise<ReadonlySet<string>>;
-}
-
-/** A file that has the content of the ring. */
-interface Placed {
-  readonly facts: FileFacts;
-  /** Whether it is the log of an open database, in a folder that was renamed. */
-  readonly isOwn?: boolean;
 }
 
 /** Changes the folder as the ring has changed. */
@@ -80,6 +74,23 @@ export class FolderChanges {
     this.#transfers.add(
       cutBatches(remote).map((batch) => ({ ...batch, to: "folder", run: () => this.#carryOut(batch.steps, contents) })),
     );
+  }
+
+  /** Renames the folders that the ring has renamed. Returns whether that has outdated the plan. */
+  async renameFolders(planned: Planned): Promise<boolean> {
+    const folders = new RenamedFolders(planned, { parts: this.#parts, books: this.#books });
+    let hasChanged = false;
+    try {
+      for (const { renaming, first } of folders.find()) {
+        hasChanged ||= first.length > 0;
+        await this.#carryOut(first, planned.contents);
+        if (await folders.rename(renaming, first)) hasChanged = true;
+      }
+    } catch (error) {
+      // The files are moved one by one.
+      this.#parts.notes.noteFailure(this.#parts.path, error);
+    }
+    return hasChanged;
   }
 
   /** Makes a database of the folder a conflict copy, with its logs. */
@@ -130,7 +141,6 @@ export class FolderChanges {
     // Deleted files go first, as a new folder may need the name of one. The sources of moves go last.
     const { first = [], last = [] } = Object.groupBy(erasures, ({ name }) => sources.has(name) ? "last" : "first");
     await erase(first, { isAlone: erasures.length === 1 });
-    const renamed = await this.#renameFolders(steps, contents);
     const replaced = gets.filter(({ keep, sha256, record }) => !keep && sha256 !== record.sha256);
     let proving: Promise<ReadonlySet<string>> | undefined;
     const replacing = { contents, findProven: () => proving ??= prove(replaced) };
@@ -141,8 +151,6 @@ export class FolderChanges {
     await Promise.all(gets.map((step) =>
       queue.run(() =>
         attempt(step, async () => {
-          const file = renamed.get(step.name);
-          if (file !== undefined) return this.#changeMode(step, file);
           const result = await this.#getHere(step, replacing);
           if (result === "wanted") wanted.push(step);
           return result === true;
@@ -172,35 +180,6 @@ export class FolderChanges {
     }
   }
 
-  /** Renames the folders whose files are all moved. Returns these files by their new names. */
-  async #renameFolders(steps: readonly FolderStep[], contents: Contents): Promise<ReadonlyMap<string, Placed>> {
-    const { writer, folder, state, notes } = this.#parts;
-    const renamed = new Map<string, Placed>();
-    try {
-      for (const { from, to } of findRenamedFolders(steps, { contents, parts: this.#parts, books: this.#books })) {
-        if (writer.makeFolders(to) !== undefined) continue;
-        writer.rename(from, to);
-        for (const name of state.names(from)) {
-          const facts = contents.get(name)?.facts;
-          if (facts === undefined) continue;
-          const isOwn = isOwnLog(name, { facts, synced: state.findFile(name) });
-          renamed.set(to + name.slice(from.length), { facts, isOwn });
-        }
-        // New files that still wait have moved, too.
-        const waiting = [...folder.changed.keys()].filter((name) =>
-          name.startsWith(`${from}/`) && !state.findFile(name)
-        );
-        for (const name of waiting) this.#books.planAgain(to + name.slice(from.length));
-        renameFolders({ from, to }, this.#parts);
-        for (const name of [from, to]) await writer.syncFolder(parentOf(name));
-      }
-    } catch (error) {
-      // The other files are moved one by one.
-      notes.noteFailure(this.#parts.path, error);
-    }
-    return renamed;
-  }
-
   /** Gets a file without a download. Returns whether the folder has it now, or that its content is `wanted` from the ring. */
   async #getHere(step: Get, replacing: Replacing): Promise<boolean | "wanted"> {
     const { contents } = replacing;
@@ -208,7 +187,7 @@ export class FolderChanges {
     const { name, record, keep, from = "" } = step;
     const here = contents.get(name);
     if (keep) await this.#keepLoser(step, contents);
-    if (here?.sha256 === record.sha256) return this.#changeMode(step, { facts: here.facts });
+    if (here?.sha256 === record.sha256) return this.#changeMode(step, here.facts);
     const source = contents.get(from);
     // Nothing may be awaited while a file is taken away.
     const leaving = source && await findLeaving(step, replacing);
@@ -231,9 +210,9 @@ export class FolderChanges {
   }
 
   /** Finishes a step whose content is at its name already. */
-  #changeMode(step: Get, file: Placed): boolean {
-    const facts = this.#parts.writer.changeMode(step.record, { name: step.name, facts: file.facts });
-    return facts !== undefined && this.#noteGot(step, { ...file, facts });
+  #changeMode(step: Get, before: FileFacts): boolean {
+    const facts = this.#parts.writer.changeMode(step.record, { name: step.name, facts: before });
+    return facts !== undefined && this.#noteGot(step, facts);
   }
 
   /** Downloads files, and calls `use` for each. After a failure, waits for all connections: the next plan must not overlap with them. */
@@ -294,7 +273,7 @@ export class FolderChanges {
     const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, { name, path, replaces });
     // Somebody has changed the file meanwhile. The ring still has the other content.
     if (facts === undefined) throw new FileChangedError(name);
-    return this.#noteGot(step, { facts });
+    return this.#noteGot(step, facts);
   }
 
   /** Ends a step if the folder has gone since the plan, or if a program has opened or written the database of this name. */
@@ -314,11 +293,11 @@ export class FolderChanges {
   }
 
   /** Notes that the folder has the file of the ring, and prints it. */
-  #noteGot(step: Get, { facts, isOwn = false }: Placed): true {
+  #noteGot(step: Get, facts: FileFacts): true {
     const { report, state } = this.#parts;
     const { name, record, keep } = step;
     const wasOwn = state.findFile(name)?.isOwn === true;
-    const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), isOwn };
+    const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), isOwn: false };
     this.#books.noteEqual(name, record, file);
     report.printFile(`got ${name} ${sizeText(record.size)}`);
     const { what = "" } = wasOwn && !keep ? originOf(record) : {};

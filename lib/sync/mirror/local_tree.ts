@@ -20,7 +20,7 @@ export interface FoundFile {
   readonly isExecutable: boolean | undefined;
 }
 
-/** The result of {@linkcode LocalTree.look}. */
+/** The result of {@linkcode LocalTree.look}. For the `inode` of a folder, see `folder_identity.ts`. */
 export type Found = FoundFile | { readonly type: "folder"; readonly inode: string } | {
   readonly type: "absent" | Exclude<Obstacle, "folder">;
 };
@@ -108,7 +108,9 @@ export class LocalTree {
       if (info.dev !== this.#device) return { type: "otherDisk" };
       this.#folders.add(name);
       // FAT has other inodes after each mount.
-      return { type: "folder", inode: this.traits.keepsModes ? `${info.ino}` : "" };
+      if (!this.traits.keepsModes) return { type: "folder", inode: "" };
+      const born = info.birthtime?.getTime();
+      return { type: "folder", inode: born ? `${info.ino} ${born}` : `${info.ino}` };
     } catch (error) {
       // A name that is not UTF-8 is listed with replacement characters, and cannot be opened.
       const isUnreadable = name.includes("\ufffd") && this.#hasSpelling(name);

@@ -33,8 +33,9 @@ import { type Due, DueNames } from "./due_names.ts";
 import { prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
 import { Evidence } from "./evidence.ts";
 import { FolderChanges } from "./folder_changes.ts";
+import { withFormerNames } from "./former_names.ts";
 import { holdBackLasting } from "./lasting_deletions.ts";
-import { type Entry, needsClosed, type Plan, planMirror } from "./plan.ts";
+import { needsClosed, type Plan, planMirror } from "./plan.ts";
 import { closeLost, noteMissingFiles, noteMissingPlaces, notePlacePrivacy, tellPublished } from "./private_folders.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
 import { Reporter } from "./reporter.ts";
@@ -55,7 +56,7 @@ const lookMs = { busy: 1000, atRest: 30_000 };
 const retryMs = 1000;
 
 /** A plan, and what it was made of. */
-interface Planned extends Pick<Due, "entries" | "contents"> {
+export interface Planned extends Pick<Due, "entries" | "contents"> {
   readonly plan: Plan;
 }
 
@@ -165,7 +166,7 @@ export class Mirror {
   async #plan({ entries: due, waiting, contents }: Due): Promise<Planned> {
     const parts = this.#parts;
     const doubted = await withDoubts(due, { contents, books: this.#books, parts });
-    const checked = (await withAncestry(doubted, parts)).map((entry) =>
+    const checked = (await withAncestry(await withFormerNames(doubted, parts), parts)).map((entry) =>
       entry.local && isSpentLog(entry.name, parts) ? { ...entry, isSpent: true } : entry
     );
     const options = {
@@ -290,6 +291,8 @@ export class Mirror {
 
   async #carryOut({ plan: whole, entries, contents }: Planned): Promise<void> {
     const { ring, folder, state, alarm } = this.#parts;
+    // The next plan has the other changes, under their new names.
+    if (await this.#folderChanges.renameFolders({ plan: whole, entries, contents })) return alarm.ring();
     const databases = findDatabaseConflicts(whole, { contents, parts: this.#parts });
     for (const name of databases) await this.#folderChanges.keepDatabase(name);
     if (databases.length > 0) return alarm.ring();
@@ -309,9 +312,8 @@ export class Mirror {
     const planned = new Set(
       [...plan.ring, ...plan.folder, ...plan.notes].map(({ name }) => name).concat(plan.withheld),
     );
-    const withheld = new Set(plan.withheld);
     for (const { name, past } of entries) {
-      if (withheld.has(name)) this.#books.withhold(name, past === "deleted" ? past : "purged");
+      if (past !== undefined && past !== "had") this.#books.withhold(name, past);
     }
     for (const { name, remote } of entries) {
       if (!planned.has(name) && !plan.open.has(databaseOf(name))) {
@@ -323,7 +325,6 @@ export class Mirror {
     await prepareFolders(plan.ring, this.#parts);
     await this.#folderChanges.begin(plan.folder, contents);
     for (const name of plan.open) {
-      // The database may have moved with its folder. If not, the next plan downloads the file of its new name.
       const text = findOpenText(name, this.#parts);
       if (text !== undefined) this.#books.postpone(name, new LocalError(text));
     }

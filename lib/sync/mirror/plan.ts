@@ -12,8 +12,7 @@
  * 5. The side that has changed the executable bit decides about it, also if the other side has changed the content.
  * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names its
  *    `Series`. If the ring's record was written without knowing this folder's last write, that write counts as a change again.
- * 7. The files of an open database get no steps if one of them would be replaced, deleted, or in a conflict. Only their
- *    moves stay: these succeed if the whole folder is renamed (`renamed_folders.ts`), which keeps the files open.
+ * 7. The files of an open database get no steps if one of them would be replaced, deleted, or in a conflict.
  * 8. A doubted name deletes nothing in the ring. A content that the ring has had loses; any other is a conflict.
  *
  * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does nothing,
@@ -57,10 +56,10 @@ export interface Entry {
   readonly descent?: "unrelated" | "deleted";
   readonly doubt?: Doubt | undefined;
   /**
-   * Only with a doubt: the ring has had the content of the file under this name. Or it has purged or deleted the name after
-   * the date of the file, and has no content to compare with.
+   * With a doubt: the ring has had the content of the file under this name. Or it has purged or deleted the name after
+   * the date of the file, and has no content to compare with. A file in a renamed folder may have the past of its old name.
    */
-  readonly past?: "had" | "purged" | "deleted";
+  readonly past?: "had" | "purged" | "deleted" | "ignored";
 }
 
 /** A step that changes the ring. */
@@ -164,18 +163,16 @@ export function planMirror(
     const step = sent.has(entry.synced?.sha256 ?? "") ? usual : withDoubt(usual, entry);
     if (entry.isOpen && step !== undefined && needsClosed(step)) open.add(databaseOf(entry.name));
     return step ?? [];
-  }).filter((step) => step.type === "erase" || !waits(step));
+  }).filter((step) => !waits(step));
   const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(steps, ({ type }) => type) as {
     [Type in Step["type"]]?: Extract<Step, { type: Type }>[];
   };
-  const gets = withMoves(get, erase);
-  const sources = new Set(gets.map(({ from }) => from));
   return {
     ring: [
       ...withOldNames(withMoves(put, remove), [...waiting, ...all]),
       ...remove,
     ],
-    folder: [...gets, ...erase.filter((step) => !waits(step) || sources.has(step.name))],
+    folder: [...withMoves(get, erase), ...erase],
     notes: note,
     withheld: all.filter(isWithheld).map(({ name }) => name),
     open,
@@ -183,7 +180,7 @@ export function planMirror(
 }
 
 function isWithheld({ past }: Entry): boolean {
-  return past === "purged" || past === "deleted";
+  return past !== undefined && past !== "had";
 }
 
 /** Whether a step must wait for an open database. In a conflict, the folder's database would be renamed. */
@@ -238,6 +235,8 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
   if (there === undefined) return synced?.sha256 === undefined ? put : { ...put, undeletes: true };
   const hasOnlyNewBit = there.sha256 === synced?.sha256 && isExecutable(there) !== wasExecutable;
   if (hasOnlyNewBit) return { ...put, isExecutable: isExecutable(there) };
+  // The file was moved away and back, or its deletion was undone: the save here has started from this content.
+  if (there.sha256 === synced?.sha256 && here !== emptySha256 && !entry.isReadOnly) return put;
   const mayWin = here !== emptySha256 && !entry.isReadOnly;
   const isNewer = mayWin && (local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
   return isNewer ? { ...put, loser: there } : { type: "get", name, sha256: here, record: there, keep: true };
@@ -294,7 +293,7 @@ export function isExecutable(record: Pick<FileRecord, "more">): boolean {
 }
 
 /** Moves files whose content the plan would delete at one place, and transfer to another. */
-function withMoves<Transfer extends Put | Get>(
+export function withMoves<Transfer extends Put | Get>(
   transfers: readonly Transfer[],
   deletions: readonly { readonly name: string; readonly sha256: string }[],
 ): readonly Transfer[] {

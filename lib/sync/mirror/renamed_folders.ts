@@ -1,6 +1,15 @@
 /**
  * Handles folders that are renamed or deleted in the ring as a whole. The ring has only files, but a folder here has more:
  * its permissions, and files that take no part.
+ *
+ * A renamed folder is one step, which comes before all others. The state moves with it, so the next plan finds the changes
+ * of both sides under their new names:
+ *
+ * | the file here | the new folder of the ring has | result                                                   |
+ * | ------------- | ------------------------------ | -------------------------------------------------------- |
+ * | any, or none  | the last common content        | it moves with its state; a save or a deletion follows    |
+ * | unchanged     | another content, or none       | it is deleted, or moved elsewhere, before the rename     |
+ * | changed       | another content, or none       | it moves without a state: it is a conflict or a new file |
  */
 import { effectOf } from "../../files/place_end.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
@@ -9,62 +18,184 @@ import { foldersOf, isWithin, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { forEachInTurns } from "../../runtime/turn.ts";
+import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
 import { shellWord } from "../words.ts";
-import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
+import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
+import { filesOfDatabase, isLog } from "./database_logs.ts";
+import { removeEmptied, renameFolders } from "./empty_folders.ts";
 import { ownFolder } from "./local_tree.ts";
+import type { Planned } from "./mirror.ts";
 import { undoText } from "./notes.ts";
-import type { FolderStep } from "./plan.ts";
+import { type Entry, type FolderStep, type Get, isExecutable, type RingStep, withMoves } from "./plan.ts";
+import { unknownChangeTime } from "./state.ts";
 import { emptiedMin } from "./waiting.ts";
 
-/** The old and the new name of a folder. */
+/** The old and the new name of a folder or a file. */
 export interface Renaming {
   readonly from: string;
   readonly to: string;
 }
 
-/**
- * The folders that some steps would move file by file, and that can be renamed instead. Each is yielded when the ones
- * before it have been renamed.
- */
-export function* findRenamedFolders(
-  steps: readonly FolderStep[],
-  { contents, parts, books }: { contents: Contents; parts: MirrorParts; books: Bookkeeping },
-): Generator<Renaming, void, void> {
-  const { tree, state, ring } = parts;
-  const byName = new Map(steps.map((step) => [step.name, step]));
-  const isMoved = (name: string, { from, to }: Renaming) => {
-    const [old, next] = [byName.get(name), byName.get(to + name.slice(from.length))];
-    return old?.type === "erase" && next?.type === "get" && next.sha256 === undefined &&
-      next.record.sha256 === old.sha256 && tree.isUnchanged(name, contents.get(name)?.facts);
-  };
-  // A deleted folder and a new one may have an equal file, such as a licence.
-  const erased = steps.filter(({ type }) => type === "erase").map(({ name }) => name);
-  const areMostMoved = ({ from }: Renaming) =>
-    2 * [...state.names(from)].length >= erased.filter((name) => name.startsWith(`${from}/`)).length;
-  const tried = new Set<string>();
-  for (const step of steps) {
-    const source = step.type === "get" ? byName.get(step.from ?? "") : undefined;
-    if (source === undefined) continue;
-    const removes = factOf(source.record, "removes");
-    for (const from of foldersOf(source.name)) {
-      const rest = source.name.slice(from.length);
-      if (!step.name.endsWith(rest)) continue;
-      const renaming = { from, to: step.name.slice(0, -rest.length) };
-      if (tried.has(JSON.stringify(renaming))) continue;
-      tried.add(JSON.stringify(renaming));
-      // Older mirrors and S3 do not say whether the folder is gone. Mirrors mark a folder that stays.
-      const isGone = removes === undefined
-        ? !state.findFolder(from)?.stamp && areMostMoved(renaming)
-        : removes > 0 && removes <= depthOf(ring.nameInRing(`${from}/`));
-      const isRenamed = isGone && isFree(renaming, parts) &&
-        state.names(from).every((name) => isMoved(name, renaming)) &&
-        // Under its new name, a purged file would be sent.
-        !books.namesIn("withheld").some((name) => name.startsWith(`${from}/`)) &&
-        staysLeftOut(renaming, parts);
-      if (isRenamed) yield renaming;
+/** The renamed folders in one plan. */
+export class RenamedFolders {
+  readonly #parts: MirrorParts;
+  readonly #books: Bookkeeping;
+  readonly #planned: Planned;
+  readonly #entries: ReadonlyMap<string, Entry>;
+  readonly #steps: ReadonlyMap<string, FolderStep | RingStep>;
+
+  constructor(planned: Planned, { parts, books }: { parts: MirrorParts; books: Bookkeeping }) {
+    this.#parts = parts;
+    this.#books = books;
+    const { plan, entries } = this.#planned = planned;
+    this.#entries = new Map(entries.map((entry) => [entry.name, entry]));
+    this.#steps = new Map([...plan.ring, ...plan.folder].map((step) => [step.name, step]));
+  }
+
+  /** Yields the folders that can be renamed after the `first` steps; each when those before it have been renamed. */
+  *find(): Generator<{ renaming: Renaming; first: readonly FolderStep[] }, void, void> {
+    const tried = new Set<string>();
+    for (const move of this.#findMoves()) {
+      for (const from of foldersOf(move.from)) {
+        const rest = move.from.slice(from.length);
+        if (!move.to.endsWith(rest)) continue;
+        const renaming = { from, to: move.to.slice(0, -rest.length) };
+        if (tried.has(JSON.stringify(renaming))) continue;
+        tried.add(JSON.stringify(renaming));
+        if (!isFree(renaming, this.#parts) || !this.#isRenamedInRing(renaming, move)) continue;
+        const first = this.#findFirstSteps(renaming);
+        if (first !== undefined && this.#sendsNothingNew(renaming)) yield { renaming, first };
+      }
     }
   }
+
+  /** Renames a folder, unless one of its `first` steps has failed. Returns whether it has. */
+  async rename(renaming: Renaming, first: readonly FolderStep[]): Promise<boolean> {
+    const { writer, folder, state, ring, report } = this.#parts;
+    const { from, to } = renaming;
+    if (first.some(({ type, name }) => type === "erase" && state.findFile(name))) return false;
+    if (!folder.isThere || !isFree(renaming, this.#parts) || writer.makeFolders(to) !== undefined) return false;
+    const names = this.#namesIn(from);
+    const added = [...folder.changed.keys()].filter((name) => name.startsWith(`${from}/`) && !state.findFile(name));
+    const record = ring.find(names[0] ?? "");
+    writer.rename(from, to);
+    renameFolders(renaming, this.#parts);
+    await forEachInTurns(names, (name) => this.#moveState(name, renaming));
+    for (const name of added) this.#books.planAgain(newName(name, renaming));
+    if (record !== undefined) removeEmptied({ name: from, record, isAlone: false }, this.#parts);
+    for (const name of [from, to]) await writer.syncFolder(parentOf(name));
+    report.print(`renamed ${from}/ to ${to}/`);
+    return true;
+  }
+
+  /** Pairs the new files of the ring with its deleted ones, whatever has happened to these here. */
+  #findMoves(): readonly Renaming[] {
+    const { ring, state } = this.#parts;
+    const gets = this.#planned.plan.folder.flatMap(({ type, name, sha256, record }): Get | [] =>
+      type === "get" && sha256 === undefined ? { type, name, record } : []
+    );
+    if (gets.length === 0) return [];
+    const deletions: { name: string; sha256: string }[] = [];
+    ring.changed.forEach(({ deleted }, name) => {
+      const synced = deleted && state.findFile(name);
+      if (synced) deletions.push({ name, sha256: synced.sha256 });
+    });
+    return withMoves(gets, deletions).flatMap(({ from, name }) => from === undefined ? [] : { from, to: name });
+  }
+
+  #isRenamedInRing(renaming: Renaming, move: Renaming): boolean {
+    const { ring, state } = this.#parts;
+    const deletion = ring.changed.get(move.from);
+    if (deletion === undefined) return false;
+    const removes = factOf(deletion, "removes");
+    // Older mirrors and S3 do not say whether the folder is gone. Mirrors mark a folder that stays.
+    const isGone = removes === undefined
+      ? !state.findFolder(renaming.from)?.stamp
+      : removes > 0 && removes <= depthOf(ring.nameInRing(`${renaming.from}/`));
+    if (!isGone) return false;
+    const names = this.#namesIn(renaming.from);
+    if (!names.every((name) => ring.changed.get(name)?.deleted)) return false;
+    // A deleted folder and a new one may have an equal file, such as a licence. A move is one change.
+    const isMove = removes !== undefined && deletion.stamp === ring.changed.get(move.to)?.stamp;
+    return isMove || 2 * names.filter((name) => this.#findMoved(name, renaming)).length >= names.length;
+  }
+
+  /** The steps that take the files out of a folder which do not move with it; `undefined` if one can do neither. */
+  #findFirstSteps(renaming: Renaming): readonly FolderStep[] | undefined {
+    const { tree, folder, ring, place } = this.#parts;
+    const names = this.#namesIn(renaming.from);
+    if (names.some((name) => [name, newName(name, renaming)].some((one) => this.#books.is(one, "held")))) {
+      return undefined;
+    }
+    const others = names.filter((name) => !this.#findMoved(name, renaming) && tree.findFacts(name));
+    const typeOf = (name: string) => this.#steps.get(name)?.type;
+    const canLeave = (name: string) =>
+      filesOfDatabase(name).every((file) => typeOf(file) === "erase" || !tree.findFacts(file));
+    // In a public mirror, the old name of a deleted file may be all that keeps it private.
+    const canFollow = (name: string) =>
+      ring.hasNew(newName(name, renaming)) ? folder.changed.has(name) : place.isPrivate && typeOf(name) === "put";
+    if (!others.every((name) => canLeave(name) || canFollow(name))) return undefined;
+    const leaving = new Set(others.filter(canLeave));
+    const { first = [], within = [] } = Object.groupBy(
+      this.#planned.plan.folder.filter((step) => leaving.has(step.type === "get" ? step.from ?? "" : step.name)),
+      ({ name }) => name.startsWith(`${renaming.to}/`) ? "within" : "first",
+    );
+    // Files that have moved within the folder would be downloaded again. A move onto another file may be a conflict.
+    const isCostly = 2 * within.length > names.length;
+    return isCostly || first.some(({ type, sha256 }) => type === "get" && sha256) ? undefined : first;
+  }
+
+  /** Whether a folder has nothing that only its old name holds back: a doubted, a withheld or an ignored file. */
+  #sendsNothingNew(renaming: Renaming): boolean {
+    const { from, to } = renaming;
+    const isHeldBack = (name: string) =>
+      name.startsWith(`${from}/`) &&
+      ((this.#entries.get(name) ?? this.#books.of(name)).doubt !== undefined || this.#books.is(name, "withheld"));
+    if (this.#entries.keys().some(isHeldBack) || this.#books.pending.keys().some(isHeldBack)) return false;
+    if (staysLeftOut(renaming, this.#parts)) return true;
+    this.#parts.notes.note(
+      `${from}/ was renamed to ${to}/. Its files that are not mirrored stay in ${from}/, ` +
+        `as ${ignoreFileName} would not leave out all of them under the new name`,
+    );
+    return false;
+  }
+
+  #moveState(name: string, renaming: Renaming): void {
+    const { state, ring, folder, tree } = this.#parts;
+    const [to, synced, deletion] = [newName(name, renaming), state.findFile(name), ring.find(name)];
+    const [record, changedAt] = [this.#findMoved(name, renaming), folder.changed.get(name)];
+    if (synced === undefined || deletion === undefined) return;
+    // On FAT, a saved file may have its old facts.
+    const isSaved = folder.rewritten.has(name) || this.#steps.get(name)?.type === "put";
+    const facts = isSaved ? { ...synced.facts, changed: unknownChangeTime } : synced.facts;
+    const { sha256, isExecutable, isOwn } = synced;
+    if (record) this.#books.noteEqual(to, record, { sha256, facts, isExecutable, isOwn: isOwn && isLog(name) });
+    if (changedAt !== undefined) folder.noteChanged(to, changedAt);
+    else if (!record || !tree.isUnchanged(to, facts)) this.#books.planAgain(to);
+    // The old name may have got a new file meanwhile.
+    if (deletion.deleted) this.#books.noteEqual(name, deletion);
+    else this.#books.forget(name);
+  }
+
+  /** The ring's record under the new name of a file, if that is the file of the state. */
+  #findMoved(name: string, renaming: Renaming): FileRecord | undefined {
+    const { state, ring } = this.#parts;
+    const [synced, record] = [state.findFile(name), ring.changed.get(newName(name, renaming))];
+    if (synced === undefined || record === undefined || record.deleted) return undefined;
+    return record.sha256 === synced.sha256 && isExecutable(record) === synced.isExecutable ? record : undefined;
+  }
+
+  /** The files of the state below a folder that take part. */
+  #namesIn(folder: string): readonly string[] {
+    const { state, selection } = this.#parts;
+    return state.names(folder).filter((name) => selection.reasonForFile(name) === undefined).toArray();
+  }
+}
+
+function newName(name: string, { from, to }: Renaming): string {
+  return to + name.slice(from.length);
 }
 
 function isFree({ from, to }: Renaming, { tree }: MirrorParts): boolean {

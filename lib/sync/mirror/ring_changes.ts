@@ -22,6 +22,7 @@ import { countText, namesText, numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { databaseOf, filesOfDatabase, isLog, isOwnLog, rewritesOfDatabases } from "./database_logs.ts";
+import { FolderIdentities } from "./folder_identity.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import { resolveClash } from "./name_clashes.ts";
 import { undoText } from "./notes.ts";
@@ -85,7 +86,11 @@ export class RingChanges {
     const batchOf = (group: Group<RingStep>, mode: SendOptions["mode"]): Batch => ({
       ...group,
       to: "ring",
-      run: () => this.#carryOut(group.steps, { ...command, mode }),
+      run: async () => {
+        for (const steps of new FolderIdentities(this.#parts).divide(group.steps)) {
+          await this.#carryOut(steps, { ...command, mode });
+        }
+      },
     });
     this.#transfers.add([
       ...databases.map((group) => batchOf(group, "whole")),

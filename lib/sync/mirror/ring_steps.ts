@@ -5,12 +5,11 @@ import { optional } from "../../protocol/field.ts";
 import { storedContentType } from "../../protocol/records/content_type.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import { factsWithoutOrigin } from "../../protocol/records/origin.ts";
-import { foldersOf } from "../../protocol/records/name.ts";
-import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { Deletion, FileFields, Step, Upload } from "../send/step.ts";
 import type { Content, Contents, MirrorParts } from "./bookkeeping.ts";
+import { FolderIdentities } from "./folder_identity.ts";
 import type { KeptContents } from "./kept_contents.ts";
 import type { Put, RingStep } from "./plan.ts";
 
@@ -25,28 +24,19 @@ export async function stepsToSend(
     readonly kept: KeptContents;
   },
 ): Promise<SentSteps> {
-  const { tree, ring, state, hasKey } = parts;
+  const { ring, hasKey } = parts;
   const puts = steps.filter((step) => step.type === "put");
   const removals = new Map(steps.flatMap((step) => step.type === "remove" ? [[step.name, step]] : []));
   const sources = await findSources(puts, parts);
-  const deletionFor = ({ name, replaces, series }: RingStep): Deletion => ({
+  const deletionFor = ({ name, replaces, series }: RingStep, more: string | undefined): Deletion => ({
     type: "delete",
     name: ring.nameInRing(name),
     replaces,
     mirrored: { series },
+    ...optional("more", more),
   });
-  const inodeOf = (folder: string) => {
-    const found = tree.look(folder);
-    return found.type === "folder" ? found.inode : undefined;
-  };
-  // Other mirrors rename a folder, and its links end, only if it is gone here. A new folder may have taken its name.
-  const factsOfMove = ({ name }: RingStep, to: string) => {
-    const isRenamed = (folder: string) =>
-      state.formerInodes.has(folder) &&
-      foldersOf(to).some((other) => other !== folder && inodeOf(other) === state.formerInodes.get(folder));
-    const gone = foldersOf(name).find((folder) => inodeOf(folder) === undefined || isRenamed(folder));
-    return removalFacts(ring.nameInRing(gone === undefined ? name : `${gone}/`));
-  };
+  const folders = new FolderIdentities(parts);
+  const removed = new Set(removals.keys());
   const moves = new Map<Step, readonly RingStep[]>();
   const others = new Map<Step, readonly RingStep[]>();
   const turns = new Turns();
@@ -68,7 +58,7 @@ export async function stepsToSend(
       mirrored: { series },
       // The step fails if another mirror has moved the file first. The next plan then names it as the source.
       ...(removal &&
-        { old: { ...deletionFor(removal), more: factsOfMove(removal, put.name), isMoved: true } }),
+        { old: { ...deletionFor(removal, folders.factsOfMove({ from: removal.name, to: put.name })), isMoved: true } }),
     };
     // The ring accepts only contents that a client with a key has sent.
     const step: Step = source !== undefined && !hasKey
@@ -83,7 +73,8 @@ export async function stepsToSend(
     if (removal === undefined) others.set(step, [put]);
     else moves.set(step, [put, removal]);
   }
-  for (const removal of removals.values()) others.set(deletionFor(removal), [removal]);
+  const facts = removals.size === 0 ? undefined : folders.factsOfLast(removed);
+  for (const removal of removals.values()) others.set(deletionFor(removal, facts?.get(removal.name)), [removal]);
   return new Map([...moves, ...others]);
 }
 

@@ -23,6 +23,9 @@ export interface FileFacts {
   readonly changed: number;
 }
 
+/** The change time in the state of a file that may be another one now, as its folder was replaced. It is read again. */
+export const unknownChangeTime = 0;
+
 /** A file as it was when both sides were equal last. */
 export interface SyncedFile {
   readonly sha256: string;
@@ -124,8 +127,6 @@ export class MirrorState {
   readonly #getInode: StatementSync;
   readonly #putInode: StatementSync;
   readonly #unsavedInodes = new Map<string, string>();
-  /** The former inodes of the folders that others have replaced since the start. */
-  readonly formerInodes = new Map<string, string>();
   /** `undefined` stands for a name that was forgotten. */
   readonly #unsaved = new Map<string, SyncedFile | SyncedDeletion | undefined>();
   /** The unsaved names below each folder. Each event asks for one folder, and thousands of names may be unsaved. */
@@ -283,16 +284,33 @@ export class MirrorState {
    * all their facts as they are, and two folders may have files of the same names, sizes and dates.
    */
   noteInode(folder: string, inode: string): void {
-    const before = this.#unsavedInodes.get(folder) ?? this.#getInode.get(folder)?.inode;
+    const before = this.#findInode(folder);
     if (before === inode) return;
     this.#unsavedInodes.set(folder, inode);
-    if (before !== undefined) this.formerInodes.set(folder, String(before));
-    for (const name of before === undefined ? [] : [...this.names(folder)]) {
+    // Older releases have noted no time of creation.
+    if (before === undefined || inode.startsWith(`${before} `)) return;
+    this.#unsavedInodes.set(`${folder}/`, before);
+    for (const name of [...this.names(folder)]) {
       const file = this.findFile(name);
-      if (file !== undefined) {
-        this.noteFile(name, { ...file, facts: { ...file.facts, changed: 0 } });
-      }
+      if (file !== undefined) this.noteFile(name, { ...file, facts: { ...file.facts, changed: unknownChangeTime } });
     }
+  }
+
+  /** The inodes of the last two folders of this name. The row of the earlier one has a slash at the end of its name. */
+  inodesOf(folder: string): readonly string[] {
+    return [folder, `${folder}/`].flatMap((name) => this.#findInode(name) ?? []);
+  }
+
+  /** The names that the folders with these inodes have, or have had. Reads all rows. */
+  findInodes(inodes: ReadonlySet<string>): readonly { readonly folder: string; readonly inode: string }[] {
+    const rows = this.#database.prepare("SELECT * FROM inodes WHERE inode IN (SELECT value FROM json_each(?))")
+      .all(JSON.stringify([...inodes])).map(({ name, inode }) => [String(name), String(inode)] as const);
+    return [...rows, ...this.#unsavedInodes].filter(([, inode]) => inodes.has(inode))
+      .map(([name, inode]) => ({ folder: name.replace(/\/$/, ""), inode }));
+  }
+
+  #findInode(name: string): string | undefined {
+    return this.#unsavedInodes.get(name) ?? this.#getInode.get(name)?.inode?.toString();
   }
 
   /** Reads a fact about the whole folder; empty if it is not known. */

@@ -7,7 +7,7 @@
  * | one of many saved | until the whole folder has rested, and for deletions: they are all one change     |
  * | saved again       | for the file that had this name before, and is renamed                            |
  * | gone              | for the last deletion, and for each new file that is not read yet: it may be this |
- * | moved             | for each new file that is not read yet: a renamed folder is one change            |
+ * | moved             | for those files, and for deletions beside it: a renamed folder is one change      |
  * | in an empty tree  | for the deletions, which are doubted: a download would hide that all was gone     |
  * | of a database     | for its other files (`database_logs.ts`)                                          |
  *
@@ -198,7 +198,9 @@ function withoutDeletions(
   const folders = new Set(deleted.flatMap(({ name }) => foldersOf(name)));
   const isBlocked = ({ name }: Entry) => folders.has(name) || foldersOf(name).some((folder) => files.has(folder));
   if (entries.some(isBlocked)) return [];
-  if (waits !== "moves") return [...entries, ...moved];
+  // A file that was changed in a renamed folder looks like a deleted one.
+  const isSplit = waits === "many" && moved.some(({ name }) => foldersOf(name).some((folder) => folders.has(folder)));
+  if (waits !== "moves" && !isSplit) return [...entries, ...moved];
   // A new file in a renamed private folder must not be there before the others.
   const contents = new Set(moved.map(({ synced }) => synced?.sha256));
   const isMoved = ({ local, synced }: Entry) =>

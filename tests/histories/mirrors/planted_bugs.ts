@@ -133,9 +133,9 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror leaves an open database behind when its folder is renamed",
     rule: "equal",
-    file: "lib/sync/mirror/plan.ts",
-    find: " || sources.has(step.name)",
-    replace: "",
+    file: "lib/sync/mirror/renamed_folders.ts",
+    find: "if (synced) deletions",
+    replace: "if (synced && this.#steps.has(name)) deletions",
   },
   {
     name: "a mirror is silent about unsent files that a new line ignores",
@@ -261,8 +261,8 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror makes a renamed folder again",
     rule: "equal",
     file: "lib/sync/mirror/renamed_folders.ts",
-    find: "if (isRenamed) yield renaming;",
-    replace: "",
+    find: "yield { renaming, first };",
+    replace: "continue;",
   },
   {
     name: "a mirror leaves out the hidden files of a renamed folder",

@@ -106,10 +106,11 @@ class Folder {
       case "put": {
         if (here?.sha256 !== step.sha256) return;
         const { sha256, replaces, loser, series } = step;
+        const replacesBase = this.view.get(name)?.sha256 === synced?.sha256;
         const record = this.ring.write({ name, sha256, modified: here.modified, replaces, series });
         if (loser) this.copies.push(loser.sha256);
         const isSeen = replaces <= (synced?.stamp ?? "");
-        assert(!record || isSeen || loser, `a conflict in ${name} is not told`);
+        assert(!record || isSeen || replacesBase || loser, `a conflict in ${name} is not told`);
         assert(here.modified > (loser?.modified ?? -Infinity), `the older ${name} wins`);
         return note(record);
       }

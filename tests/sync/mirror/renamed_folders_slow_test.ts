@@ -1,5 +1,5 @@
 /** Folders that are renamed, swapped, or gone in the ring. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
@@ -77,6 +77,7 @@ testAsOwner("a folder is not renamed if it stays, or if an ignored file would be
   await mirrors.pass(30_000);
   mirrors.assertTexts({ "b/old/diary.txt": "x", "b/stays/.env": "y", "b/other/b.txt": "b" });
   assertEquals(await owner.names(), ["new/a.txt", "other/b.txt"]);
+  assertMatch(mirrors.b.output, /old\/ was renamed to new\/\. Its files that are not mirrored stay in old\//);
 });
 
 testAsOwner("a deleted folder is not renamed to a new one that has one equal file", async (owner) => {
@@ -122,3 +123,71 @@ for (const fate of ["moved", "deleted"]) {
     assert(!/^deleted/m.test(mirror.output), mirror.output);
   });
 }
+
+// deno-fmt-ignore
+const meetings = [
+  // the changes of the machine that is off; those in the renamed folder; the result, besides the unchanged files
+  [{ "1": "train" }, {}, { "1": "train", "2": "two" }],
+  [{ "1": undefined, "new": "new" }, {}, { "2": "two", "new": "new" }],
+  [{ "1": undefined, "intro": "one" }, { "2": "desk" }, { "intro": "one", "2": "desk" }],
+  [{ "1": "train" }, { "2": undefined, "end": "two" }, { "1": "train", "end": "two" }],
+  [{ "1": "train" }, { "1": "desk", "2": undefined }, { "1": "train", "1 (conflict)": "desk" }],
+] as const;
+
+for (const [here, there, expected] of meetings) {
+  const below = (folder: string, texts: Readonly<Record<string, string | undefined>>) =>
+    Object.fromEntries(Object.entries(texts).map(([name, text]) => [`${folder}/${name}`, text]));
+  testAsOwner(
+    `${Deno.inspect(here)} and .git follow a folder that is renamed with ${Deno.inspect(there)}`,
+    async (owner) => {
+      await using mirrors = await PlayedMirrors.start(owner);
+      const { b } = mirrors;
+      const unchanged = { "sub/3": "three", ".git/HEAD": "history" };
+      owner.save(below("b/thesis", { "1": "one", "2": "two", ...unchanged }));
+      await mirrors.pass(3000);
+      await b.stop();
+      Deno.renameSync(owner.path("a/thesis"), owner.path("a/book"));
+      owner.save(below("a/book", there));
+      await mirrors.pass(30_000);
+      owner.save(below("b/thesis", here));
+      await b.start(0);
+      await mirrors.pass(30_000);
+      assertEquals(folderTexts(owner, "b"), below("book", { ...unchanged, ...expected }));
+      assertEquals([[...b.folder.replaced], b.folder.typeOf("thesis")], [[], undefined]);
+      const sent = Object.entries(folderTexts(owner, "b")).filter(([name]) => !/git|conflict/.test(name));
+      assertEquals(folderTexts(owner, "a"), Object.fromEntries(sent));
+    },
+  );
+}
+
+testAsOwner("an edit is no conflict with a folder that was moved out and back", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "a/work/plan": "old" });
+  await mirrors.pass(3000);
+  await mirrors.b.stop();
+  for (const [from, to] of [["a/work", "out"], ["out", "a/work"]] as const) {
+    Deno.renameSync(owner.path(from), owner.path(to));
+    await mirrors.pass(30_000);
+  }
+  owner.save({ "b/work/plan": "new" });
+  await mirrors.b.start(0);
+  await mirrors.pass(3000);
+  for (const name of ["a", "b"]) assertEquals(folderTexts(owner, name), { "work/plan": "new" });
+});
+
+testAsOwner("a folder that is renamed here sends no file that was ignored or withheld in it", async (owner) => {
+  await owner.send({ method: "PUT", target: "/old/purged", body: "password" });
+  await owner.run("purge old/purged");
+  owner.save({ "a/old/sent": "1", "a/old/purged": "password", "a/old/raw/1": "2", "a/.ringignore": "/old/raw/" });
+  Deno.utimeSync(owner.path("a/old/purged"), 1e9, 1e9);
+  await owner.mirrorOnce("~/a");
+  Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
+  owner.save({ "a/old/other": "3" });
+  for (const _ of ["start", "restart"]) {
+    assertMatch(await owner.mirrorOnce("~/a"), /Files in new\/ are not sent, as .ringignore left them out/);
+    assertEquals(await owner.names(), ["new/sent", "old/other"]);
+  }
+  owner.save({ "a/.ringignore": "" });
+  await owner.mirrorOnce("~/a");
+  assertEquals(await owner.names(), ["new/raw/1", "new/sent", "old/other"]);
+});

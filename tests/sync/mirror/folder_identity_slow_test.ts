@@ -1,0 +1,55 @@
+/** The link to an album, while a person changes the album in a mirror. */
+import { assertEquals } from "@std/assert";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { folderTexts } from "./folder_texts.ts";
+import { PlayedMirrors } from "./played_mirrors.ts";
+
+/** Makes a link, and opens it. Returns a function for the folder that it opens; `undefined` if it has ended. */
+async function share(owner: Owner, folder: string): Promise<() => Promise<string | undefined>> {
+  const send = (path: string, init: RequestInit) => fetch(`${owner.ring.server().web}${path}`, init);
+  const headers = { authorization: `Bearer ${owner.secret?.reveal()}` };
+  const made = await send(`_ring/share?name=Oma&folder=${folder}&kind=read&private`, { method: "POST", headers });
+  const opened = await send((await made.json()).link, { redirect: "manual" });
+  await opened.body?.cancel();
+  const cookie = opened.headers.getSetCookie().map((cookie) => cookie.split(";")[0]).join("; ");
+  return async () => (await (await send("_ring/status.json", { headers: { cookie } })).json()).rights?.read[0];
+}
+
+/** Carries out commands such as `mv a b` in the folder of the first mirror. */
+function type(owner: Owner, commands: string): void {
+  for (const [verb, name = "", to] of commands.split("; ").map((command) => command.split(" "))) {
+    if (verb === "mv") Deno.renameSync(owner.path(`a/${name}`), owner.path(`a/${to}`));
+    else if (verb === "mkdir") Deno.mkdirSync(owner.path(`a/${name}`));
+    else owner.save({ [`a/${name}`]: verb === "save" ? `saved as ${name}` : undefined });
+  }
+}
+
+const cases = [
+  ["mv album trip; save trip/3; mv loose trip/4", "trip/"],
+  ["mv album trip; save trip/1", "trip/"],
+  ["mv album trip; mkdir album; save album/tax", "trip/"],
+  ["mv album trip; rm trip/1", undefined],
+  ["mkdir tax; mv album/1 tax/1; mv album/sub/2 2; mkdir tax/sub; mv 2 tax/sub/2; rm album", undefined],
+  // On ext4, the new folder gets the inode of the album.
+  ["mv album/1 1; mv album/sub sub; rm album; mkdir tax; mv 1 tax/1; mv sub tax/sub", undefined],
+  ["rm album/1; rm album/sub/2", "album/"],
+  ["rm album/1; rm album/sub", "album/"],
+  ["rm album", undefined],
+  ["rm album; mkdir album", undefined],
+] as const;
+
+for (const [commands, place] of cases) {
+  testAsOwner(`a link ${place ? `opens ${place}` : "ends"} after: ${commands}`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    type(owner, "save album/1; save album/sub/2; save loose");
+    await mirrors.pass(1000);
+    const findPlace = await share(owner, "album/");
+    await mirrors.pass(1000);
+    await mirrors.a.stop();
+    type(owner, commands);
+    await mirrors.a.start(0);
+    await mirrors.pass(15_000);
+    assertEquals(await findPlace(), place, mirrors.a.output);
+    assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"));
+  });
+}
