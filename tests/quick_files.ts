@@ -301,6 +301,7 @@ export const quickFiles = {
   "sync/mirror/saves_test.ts": () => import("./sync/mirror/saves_test.ts"),
   "sync/mirror/state_test.ts": () => import("./sync/mirror/state_test.ts"),
   "sync/mirror/stuck_files_test.ts": () => import("./sync/mirror/stuck_files_test.ts"),
+  "sync/mirror/waiting_test.ts": () => import("./sync/mirror/waiting_test.ts"),
   "sync/past_time_test.ts": () => import("./sync/past_time_test.ts"),
   "sync/receive_test.ts": () => import("./sync/receive_test.ts"),
   "sync/send/packs_test.ts": () => import("./sync/send/packs_test.ts"),

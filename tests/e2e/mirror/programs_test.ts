@@ -68,3 +68,16 @@ testOnMachine("a checkout of git is one change, and rsync leaves no temporary fi
   assertEquals((await listNames(first)).length, 3 * 64 + 1);
   assertEquals((await versionsOf(first, "both/large.txt")).length, 1);
 }, needsProgram("git", "rsync"));
+
+testOnMachine("photos that exiftool tags and sorts do not come back", async (machine) => {
+  const [server] = await machine.startRing(1);
+  assert(server);
+  await using a = new MirroredFolder(machine, "a");
+  const names = Array.from({ length: 12 }, (_, index) => `${10 + index}.pgm`);
+  a.save(Object.fromEntries(names.map((name, index) => [name, `P2\n1 1\n255\n${index}\n`])));
+  await a.start(server);
+  await a.isEqual();
+  await a.run("exiftool -q -overwrite_original -Comment=Ada -Directory=2025 *.pgm");
+  await a.says(/12 deleted in the ring/);
+  assertEquals(await listNames(server), names.map((name) => `2025/${name}`));
+}, needsProgram("exiftool"));

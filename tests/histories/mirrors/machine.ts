@@ -64,6 +64,8 @@ export class Machine implements Host {
   readonly lacking = new Map<string, Content>();
   /** The names that the person has renamed, with the contents that they had. */
   readonly renamed = new Map<string, Content>();
+  /** The folders that the person has renamed, the last one first. */
+  readonly renamedFolders: { readonly from: string; readonly to: string }[] = [];
   readonly #ring: MirroredRing;
   #mirror: MirrorProcess | undefined;
   /** How much of the output was taken. */
@@ -254,12 +256,23 @@ export class Machine implements Host {
     const database = name.replace(/-wal$/, "");
     if (here.includes(database) && here.includes(`${database}-wal`)) return "openDatabase";
     // A mirror in doubt holds back a file that may be one of these.
-    if (this.#ring.hasLostPast?.(name)) return "olderThanPurge";
+    const former = this.#namesOf(name);
+    if (former.some((one) => this.#ring.hasLostPast?.(one))) return "olderThanPurge";
+    if (former.slice(1).some((one) => this.folder.isIgnored(one))) return "ignoredBefore";
     // No disk can have a file and a folder with one name. S3 lets the ring have both.
     const isClash = (one: string) =>
       this.#ring.hasFolder?.(one) || here.some((other) => other.startsWith(`${one}/`) && this.#leavesOut(other));
     const names = [name, ...foldersOf([name]).map((folder) => folder.slice(0, -1))];
     return names.some((one) => files.has(one) && isClash(one)) ? "nameClash" : undefined;
+  }
+
+  /** A name, and those that it had before the renames of its folders. */
+  #namesOf(name: string): readonly string[] {
+    const names = [name];
+    for (const { from, to } of this.renamedFolders) {
+      names.push(...names.filter((one) => one.startsWith(to)).map((one) => from + one.slice(to.length)));
+    }
+    return names;
   }
 
   /** Whether a file may wait for the person. Under an exception, the mirror has to report that. */

@@ -285,4 +285,32 @@ export const mirrorBugs: readonly PlantedBug[] = [
     find: "weight <= bytesMax) ?? lanes[2]",
     replace: "bytesMax === batchBytesMax) ?? lanes[2]",
   },
+  {
+    name: "a mirror renames a folder without its state",
+    rule: "equal",
+    file: "lib/sync/mirror/renamed_folders.ts",
+    find: "if (record) this.#books.noteEqual",
+    replace: "if (record && changedAt === undefined) this.#books.noteEqual",
+  },
+  {
+    name: "a mirror sends an ignored file when its folder is renamed",
+    rule: "equal",
+    file: "lib/sync/mirror/former_names.ts",
+    find: "renamings.length === 0",
+    replace: "true",
+  },
+  {
+    name: "a mirror doubts a deletion that no line covers",
+    rule: "equal",
+    file: "lib/sync/mirror/evidence.ts",
+    find: "texts.length > 1",
+    replace: "false",
+  },
+  {
+    name: "a mirror calls a folder with a new file empty",
+    rule: "saves",
+    file: "lib/sync/mirror/due_names.ts",
+    find: ' && !this.#hasVisibleFile("")',
+    replace: "",
+  },
 ];

@@ -154,6 +154,7 @@ export const rename: MachineKind<{ readonly place: string; readonly to: string }
     return locally(() => {
       say(scene, step, `mv ${on}/${place} ${on}/${to}`);
       machines.change(machine, { act: () => folder.move(place, to), events });
+      if (isFolder(place)) machine.renamedFolders.unshift({ from: place, to });
     });
   },
 };

@@ -347,6 +347,84 @@ const renameFolder: MachineKind<{ readonly contents: readonly Content[]; readonl
   },
 };
 
+/** Renames a folder while another machine is off, and changes it. Those changes have to arrive under the new name. */
+const renameWhileOff: MachineKind<{ readonly contents: readonly Content[] }> = {
+  weight: 2,
+  choose: (dice) => ({ contents: Array.from({ length: 4 }, () => dice.content()) }),
+  plan({ id, on, contents }, scene) {
+    const { machines } = scene;
+    const [from, to] = [`thesis${id}/`, `book${id}/`];
+    const save = (index: number) =>
+      act({ id, on, do: "save", name: `${from}${index % 3}`, content: contents[index] }, scene);
+    async function* turns() {
+      for (const index of [0, 1, 2]) await save(index);
+      if (!(yield* comeToRest(scene))) return;
+      await act({ id, on, do: "stop" }, scene);
+      await act({ id, on: otherThan(on), do: "rename", place: from, to }, scene);
+      yield* machines.rest();
+      await save(3);
+      await act({ id, on, do: "unlink", place: `${from}1` }, scene);
+      if (yield* comeToRest(scene)) {
+        expectInRing(scene, { [`${from}0`]: undefined, [`${to}0`]: contents[3], [`${to}1`]: undefined });
+      }
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Renames a folder with an ignored file, and deletes a file beside a new line of `.ringignore` that does not cover it. */
+const renameIgnored: MachineKind<{ readonly contents: readonly Content[] }> = {
+  weight: 2,
+  choose: (dice) => ({ contents: Array.from({ length: 3 }, () => dice.content()) }),
+  plan({ id, on, contents: [kept, culled, raw] }, scene) {
+    const [from, to] = [`shoot${id}/`, `album${id}/`];
+    async function* turns() {
+      await act({ id, on, do: "save", name: `${from}kept`, content: kept }, scene);
+      await act({ id, on, do: "save", name: `${from}culled`, content: culled }, scene);
+      if (!(yield* comeToRest(scene))) return;
+      const { ignored } = scene.machine.folder;
+      await act({ id, on, do: "ignore", places: [...ignored, `${from}raw`] }, scene);
+      await act({ id, on, do: "unlink", place: `${from}culled` }, scene);
+      await act({ id, on, do: "save", name: `${from}raw`, content: raw }, scene);
+      yield* restAll(scene);
+      await act({ id, on, do: "rename", place: from, to }, scene);
+      yield* restAll(scene);
+      expectInRing(scene, { [`${to}kept`]: kept, [`${to}culled`]: undefined, [`${to}raw`]: undefined });
+      await act({ id, on, do: "ignore", places: ignored }, scene);
+      yield* restAll(scene);
+      expectInRing(scene, { [`${to}raw`]: raw });
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Replaces all files of a folder by one archive. The folder is never empty, so none of them may come back. */
+const packAll: MachineKind<{ readonly contents: readonly Content[] }> = {
+  weight: 1,
+  choose: (dice) => ({ contents: Array.from({ length: 11 }, () => dice.shortContent()) }),
+  plan({ id, on, contents: [archive, ...contents] }, scene) {
+    async function* turns() {
+      for (const content of contents) await act({ id, on, do: "save", name: `logs${id}/${content}`, content }, scene);
+      if (!(yield* comeToRest(scene))) return;
+      const { files } = scene.machine.folder;
+      await act({ id, on, do: "save", name: `all${id}.tar`, content: archive }, scene);
+      for (const place of files.keys()) await act({ id, on, do: "unlink", place }, scene);
+      yield* restAll(scene);
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Checks some files of the ring, unless a mirror waits; `undefined` stands for none. */
+function expectInRing({ machines }: MachineScene, files: Readonly<Record<string, Content | undefined>>): void {
+  for (const [name, content] of machines.all.every(({ isWorking }) => isWorking) ? Object.entries(files) : []) {
+    const found = machines.files.get(name)?.content;
+    if (found !== content) {
+      machines.noteUnequal(`the ring has ${found ?? "nothing"} as ${name}, and not ${content ?? "nothing"}`);
+    }
+  }
+}
+
 /**
  * Opens a database on one machine, which writes a log, and changes it on another. The log must never meet the other
  * database, and the open one must stay as it is. The fourth content is a later log from elsewhere. With a fifth, the program closes it at the end.
@@ -615,6 +693,9 @@ export const situations: Readonly<Record<string, MachineKind>> = {
   fileAndFolder,
   renamePrivate,
   renameFolder,
+  renameWhileOff,
+  renameIgnored,
+  packAll,
   database,
   staleDatabase,
   renameDatabase,
