@@ -50,7 +50,7 @@ function locally(act: () => void | Promise<void>): Plan {
  * A plan that is run again after each change of the ring, until the turns of the mirrors are over. It expects no writes:
  * it only tells the model of files which ones have happened. The rules `saves` and `equal` judge them (`machines.ts`).
  */
-export function inTurns(turns: AsyncGenerator<void>, { machines, model }: MachineScene): Plan {
+export function inTurns(turns: AsyncGenerator<void>, { machines, model, setup }: MachineScene): Plan {
   const writes: Write[] = [];
   let isOver = false;
   const run = async () => {
@@ -67,9 +67,21 @@ export function inTurns(turns: AsyncGenerator<void>, { machines, model }: Machin
       // A renamed file may be private.
       model.guard(name, "closedByMirror");
     }
+    // A private mirror makes its folder private, unless that has public files.
+    const closes = setup.mirrors === "private" && model.privacy.site !== undefined && before.size === 0 &&
+      after.values().some(({ isByMirror }) => isByMirror) && !model.privacy.hides(machines.prefix);
+    if (closes) plan.closes = machines.prefix;
+    else delete plan.closes;
     return done;
   };
-  return { isByMirror: true, writes, mayClose: "closedByMirror", run, continues: () => !isOver };
+  const plan: Omit<Plan, "closes"> & { closes?: string } = {
+    isByMirror: true,
+    writes,
+    mayClose: "closedByMirror",
+    run,
+    continues: () => !isOver,
+  };
+  return plan;
 }
 
 /** Adds a command of a person to the transcript. */

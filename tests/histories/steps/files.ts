@@ -108,7 +108,8 @@ export const put: StepKind<Put> = {
     }
     if (via === "site" && !(setup.hasDomain && isWithin(name, site.folder))) return undefined;
     if (via === "page" && content.startsWith("large")) return undefined;
-    const isInTheWay = name.endsWith("sub") || foldersOf([name]).some((folder) => files.has(folder.slice(0, -1)));
+    const isInTheWay = name.endsWith("sub") || foldersOf(files.keys()).includes(`${name}/`) ||
+      foldersOf([name]).some((folder) => files.has(folder.slice(0, -1)));
     return {
       writes: [{ name, content, isOverS3: isS3 }],
       // An object in a mounted bucket has no ACL of its own.
