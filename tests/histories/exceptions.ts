@@ -86,6 +86,7 @@ const aboutMirrors = {
   olderThanPurge:
     "A file that is older than a purge of its name, or than a deletion over 30 days ago, stays in the folder, and is not sent until you save it again.",
   ignoredBefore: "A file that a line left out before you renamed its folder is stuck until you change that line.",
+  deletedBefore: "So does a file whose content the ring has had under a name that is now deleted.",
   nameClash: "A file with the name of a folder stays only in the ring, and is reported as stuck",
   openDatabase: "It moves with a renamed folder; any other change from the ring is stuck until it is closed.",
   openedFolder: "If somebody opens the folder later, uploads stop until it is closed.",

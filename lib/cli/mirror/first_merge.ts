@@ -36,6 +36,7 @@ export async function confirmMerge(
       `names on both sides: ${numberText(there.filter((name) => here.has(name)).length)}.`,
   );
   context.print("Yes: both get all files, and so does every other mirror of that folder.");
+  context.print("     A file that was deleted in the ring stays only here. An older version of a file is replaced.");
   context.print(`No: change nothing. To keep the files apart, choose another folder of the ring: ${command}`);
   if (/^y(es)?$/i.test(ask("Merge them? [y/N]")?.trim() ?? "")) return;
   throw new LocalError(`Nothing was mirrored. To use another folder of the ring: ${command}`);

@@ -45,12 +45,15 @@ export async function withPast(
   { client, parts }: { client: RingClient; parts: MirrorParts },
 ): Promise<Entry> {
   const { sha256, modified = 0 } = entry.local ?? {};
-  const { ring, state } = parts;
+  const { ring, state, clock } = parts;
   const name = ring.nameInRing(entry.name);
   // `ring gc` may have dropped the tombstone.
   const remote = entry.remote ?? await findNewest(client, name);
   if (remote === undefined) return entry;
-  const mayLose = remote.deleted ? state.fact("restored") !== firstMerge.filling : entry.remote !== undefined;
+  const isSavedSince = Number(state.fact("doubted")) < modified && modified <= clock.date();
+  const mayLose = remote.deleted
+    ? state.fact("restored") !== firstMerge.filling && !isSavedSince
+    : entry.remote !== undefined;
   const contents = mayLose ? (await listVersions(client, name))?.filter(({ deleted }) => !deleted) : undefined;
   if (contents?.some((version) => version.sha256 === sha256)) return { ...entry, remote, past: "had" };
   const isOlderThan = (record: FileRecord | undefined) => record !== undefined && modified <= stampMillis(record.stamp);

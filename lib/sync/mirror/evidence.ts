@@ -97,7 +97,7 @@ export class Evidence {
    * @throws {LocalError} if a copy lacks its `.ringignore`: it would send the files that were listed there.
    */
   async collect(): Promise<void> {
-    const { path, tree, state, selection: { version: rules, ignored } } = this.#parts;
+    const { path, tree, state, clock, selection: { version: rules, ignored } } = this.#parts;
     const hasIgnoreFile = tree.look(ignoreFileName).type !== "absent";
     const isCopy = this.#seen.stateFile !== this.#stateFile;
     if (isCopy && this.#seen.hasIgnoreFile && !hasIgnoreFile) {
@@ -107,6 +107,7 @@ export class Evidence {
       );
     }
     if (isCopy) state.noteFact("copied", state.lastWrite());
+    if (isCopy || state.fact("doubted") === "") state.noteFact("doubted", String(clock.date()));
     if (isCopy || rules !== this.#seen.rules) await this.#doubtChanged(isCopy ? "copy" : "rules");
     if (!this.#hasCollected) await this.#doubtUnknown();
     this.#hasCollected = true;
@@ -141,6 +142,17 @@ export class Evidence {
     await forEachInTurns(folder.changed.keys(), (name) => {
       if (state.find(name) === undefined) this.#books.note(name, { doubt: "noState" });
     });
+  }
+
+  /** Lets the withheld files of a copy count as unknown ones. They may stay for years, and the copy is trusted meanwhile. */
+  noteWithheld(names: readonly string[]): void {
+    const { state, ring } = this.#parts;
+    for (const name of names.filter((name) => this.#books.of(name).doubt === "copy")) {
+      state.noteFact("restored", firstMerge.merging);
+      ring.repeat(name);
+      state.forget(name);
+      this.#books.note(name, { doubt: "noState" });
+    }
   }
 
   /** Tells the user which of these steps a doubt has decided. Call this before they are carried out. */

@@ -30,7 +30,7 @@ export async function withFormerNames(entries: readonly Entry[], parts: MirrorPa
       ({ entry: { local }, name }) => withPast({ name, local, doubt: "noState" }, { client, parts }),
     );
     for await (const [{ entry }, { past }] of found) {
-      if (past === "purged" || past === "deleted") corrected.set(entry, { ...entry, past });
+      if (past !== undefined) corrected.set(entry, { ...entry, past: past === "had" ? "deleted" : past });
     }
   });
   return entries.map((entry) => corrected.get(entry) ?? entry);

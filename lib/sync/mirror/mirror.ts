@@ -289,10 +289,13 @@ export class Mirror {
     for (const line of writer.aside.takeLines(path)) report.note(line);
   }
 
-  async #carryOut({ plan: whole, entries, contents }: Planned): Promise<void> {
+  async #carryOut({ plan: whole, entries, contents: read }: Planned): Promise<void> {
+    const contents = new Map(read);
     const { ring, folder, state, alarm } = this.#parts;
     // The next plan has the other changes, under their new names.
     if (await this.#folderChanges.renameFolders({ plan: whole, entries, contents })) return alarm.ring();
+    // A withheld log is one that the ring lacks.
+    for (const name of whole.withheld) contents.delete(name);
     const databases = findDatabaseConflicts(whole, { contents, parts: this.#parts });
     for (const name of databases) await this.#folderChanges.keepDatabase(name);
     if (databases.length > 0) return alarm.ring();
@@ -312,14 +315,16 @@ export class Mirror {
     const planned = new Set(
       [...plan.ring, ...plan.folder, ...plan.notes].map(({ name }) => name).concat(plan.withheld),
     );
-    for (const { name, past } of entries) {
-      if (past !== undefined && past !== "had") this.#books.withhold(name, past);
+    const withheld = new Set(plan.withheld);
+    for (const { name, past = "had" } of entries) {
+      if (withheld.has(name)) this.#books.withhold(name, past === "had" ? "deleted" : past);
     }
     for (const { name, remote } of entries) {
       if (!planned.has(name) && !plan.open.has(databaseOf(name))) {
         this.#settle(name, { content: contents.get(name), stamp: remote?.stamp });
       }
     }
+    this.#evidence.noteWithheld(plan.withheld);
     this.#evidence.noteSteps(plan.folder);
     await tellPublished(plan.ring, this.#parts);
     await prepareFolders(plan.ring, this.#parts);

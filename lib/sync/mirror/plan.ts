@@ -13,7 +13,8 @@
  * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names its
  *    `Series`. If the ring's record was written without knowing this folder's last write, that write counts as a change again.
  * 7. The files of an open database get no steps if one of them would be replaced, deleted, or in a conflict.
- * 8. A doubted name deletes nothing in the ring. A content that the ring has had loses; any other is a conflict.
+ * 8. A doubted name deletes nothing in the ring. A content that the ring has had loses; any other is a conflict. If the
+ *    ring has deleted that content, and not only moved it, the file stays in the folder, and is withheld.
  *
  * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does nothing,
  * and the name is planned again. The three trees are from Dropbox's Nucleus, and so are the random histories that test them.
@@ -167,16 +168,25 @@ export function planMirror(
   const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(steps, ({ type }) => type) as {
     [Type in Step["type"]]?: Extract<Step, { type: Type }>[];
   };
+  const gets = withMoves(get, erase);
+  const kept = findKept(erase, gets);
   return {
     ring: [
       ...withOldNames(withMoves(put, remove), [...waiting, ...all]),
       ...remove,
     ],
-    folder: [...withMoves(get, erase), ...erase],
+    folder: [...gets, ...erase.filter(({ name }) => !kept.has(name))],
     notes: note,
-    withheld: all.filter(isWithheld).map(({ name }) => name),
+    withheld: [...all.filter(isWithheld).map(({ name }) => name), ...kept],
     open,
   };
+}
+
+/** The doubted files that would leave the folder. A log stays only with its database: it would damage a newer one. */
+function findKept(erasures: readonly Erase[], gets: readonly Get[]): ReadonlySet<string> {
+  const moved = new Set(gets.map(({ from }) => from));
+  const names = new Set(erasures.filter(({ name, doubt }) => doubt && !moved.has(name)).map(({ name }) => name));
+  return new Set(names.keys().filter((name) => names.has(databaseOf(name))));
 }
 
 function isWithheld({ past }: Entry): boolean {

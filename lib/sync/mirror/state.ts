@@ -83,6 +83,8 @@ type FactName =
   | "trusted"
   /** The stamp of the last write that the original had made when this folder was copied from it. */
   | "copied"
+  /** When the state was found to be new or a copy, in milliseconds since 1970. A file with a later date was saved since. */
+  | "doubted"
   /** One of the {@linkcode firstMerge} values. */
   | "restored";
 

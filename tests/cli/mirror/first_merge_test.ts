@@ -12,6 +12,7 @@ testAsOwner("two folders with files are merged only after a clear yes", async (o
   const answer = (text: string | null) => confirmMerge(context, { folder: owner.path("b"), place, ask: () => text });
   for (const text of ["", "n", "what?", null]) await assertRejects(() => answer(text), Error, "--to NAME/ --private");
   await answer("y");
+  assertMatch(context.output, /deleted in the ring stays only here/);
   assertMatch(
     context.output,
     /b has 3 files, and the folder Documents\/ of the ring has 2 files; names on both sides: 1/,

@@ -90,6 +90,7 @@ export class LastActions {
   followDoubts(hasHad: (name: string, content: Content) => boolean): void {
     for (const [machine, { isDoubted }] of this.#lags) {
       const files: Files = isDoubted ? machine.folder.files : new Map();
+      for (const content of files.values()) machine.doubted.add(content);
       // An empty folder of the ring gets everything.
       const unknown = [...files].filter(([name, content]) => this.#ring.files.size === 0 || !hasHad(name, content));
       this.noteAction(unknown.map(([name]) => name.normalize()), { after: files, machine });

@@ -25,6 +25,8 @@ export interface MirroredRing {
   readonly files: RingFiles;
   /** Whether a file of this name was ever purged, or deleted so long ago that its contents are dropped. */
   hasLostPast?(name: string): boolean;
+  /** Whether the ring has had this content under a name that is deleted now. */
+  hasDeleted?(name: string, content: Content | undefined): boolean;
   /** Whether the ring has a folder of this name, which has no slash at its end. */
   hasFolder?(name: string): boolean;
   /** Whether the owner has ever made the mirrored folder public. */
@@ -64,6 +66,8 @@ export class Machine implements Host {
   readonly lacking = new Map<string, Content>();
   /** The names that the person has renamed, with the contents that they had. */
   readonly renamed = new Map<string, Content>();
+  /** The contents that the folder has had while its mirror was in doubt. */
+  readonly doubted = new Set<Content | undefined>();
   /** The folders that the person has renamed, the last one first. */
   readonly renamedFolders: { readonly from: string; readonly to: string }[] = [];
   readonly #ring: MirroredRing;
@@ -258,11 +262,17 @@ export class Machine implements Host {
     // A mirror in doubt holds back a file that may be one of these.
     const former = this.#namesOf(name);
     if (former.some((one) => this.#ring.hasLostPast?.(one))) return "olderThanPurge";
+    const content = this.folder.files.get(name);
+    if (this.doubted.has(content) && former.some((one) => this.#ring.hasDeleted?.(one, content))) {
+      return "deletedBefore";
+    }
     if (former.slice(1).some((one) => this.folder.isIgnored(one))) return "ignoredBefore";
     // No disk can have a file and a folder with one name. S3 lets the ring have both.
     const isClash = (one: string) =>
       this.#ring.hasFolder?.(one) || here.some((other) => other.startsWith(`${one}/`) && this.#leavesOut(other));
     const names = [name, ...foldersOf([name]).map((folder) => folder.slice(0, -1))];
+    const inTheWay = names.slice(1).find((one) => here.includes(one) && !files.has(one));
+    if (inTheWay !== undefined) return this.#findWait(inTheWay);
     return names.some((one) => files.has(one) && isClash(one)) ? "nameClash" : undefined;
   }
 

@@ -123,6 +123,10 @@ export class Machines implements MirroredRing, AsyncDisposable {
     return this.#withoutPast.values().some((place) => isWithin((this.prefix + name).normalize(), place));
   }
 
+  hasDeleted(name: string, content: Content | undefined): boolean {
+    return !this.files.has(name) && [name, twinOf(name)].some((one) => this.#everInRing.has(`${content} ${one}`));
+  }
+
   hasFolder(name: string): boolean {
     return this.files.keys().some((other) => other.startsWith(`${name}/`)) ||
       this.emptyFolders.isMarked(this.prefix + name);

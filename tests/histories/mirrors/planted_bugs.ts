@@ -313,4 +313,11 @@ export const mirrorBugs: readonly PlantedBug[] = [
     find: ' && !this.#hasVisibleFile("")',
     replace: "",
   },
+  {
+    name: "a mirror in doubt takes a file out of the folder that the ring has deleted",
+    rule: "equal",
+    file: "lib/sync/mirror/plan.ts",
+    find: "doubt && !moved.has(name)",
+    replace: "false",
+  },
 ];

@@ -194,7 +194,7 @@ interface OldFiles {
 
 /**
  * Copies a folder, then changes, deletes and renames its files, and brings the copy back with its dates. With the state of
- * the mirror, the copy is the last action of a person. At a first start, it loses.
+ * the mirror, the copy is the last action of a person. At a first start, it loses, but keeps the deleted file.
  */
 const oldFiles: MachineKind<OldFiles> = {
   weight: 4,
@@ -222,13 +222,18 @@ const oldFiles: MachineKind<OldFiles> = {
       if (how === "install") await act({ id, on, do: "restoreFolder", step: id, how: "bare" }, scene);
       else await act({ id, on, do: "copyBack", step: id, ...how === "unpack" && { place } }, scene);
       yield;
+      if (how === "install") {
+        yield* restAll(scene);
+        if (machine.folder.files.get(nameAt(2)) !== contents[2]) machines.noteUnequal(`${on} has lost ${nameAt(2)}`);
+        await act({ id, on, do: "unlink", place: nameAt(2) }, scene);
+      }
       if (!(yield* comeToRest(scene))) return;
       if (how !== "install" && !machine.output.includes("ring undo", printed)) {
         machines.noteUnequal(`${on} offers no undo for the older files in ${place}`);
       }
-      for (const loser of how === "install" ? contents.slice(0, 4) : []) {
+      for (const loser of how === "install" ? contents.slice(0, 2) : []) {
         if (machine.folder.replaced.some(({ content }) => content === loser)) continue;
-        if (loser !== contents[3]) machines.noteUnequal(`${on} has not set ${loser} aside`);
+        machines.noteUnequal(`${on} has not set ${loser} aside`);
       }
     }
     return inTurns(turns(), scene);

@@ -92,8 +92,12 @@ testAsOwner("an older state that is copied into a folder brings no deleted or pu
   for (const line of ["delete changed.txt", "delete deleted.txt", "purge purged.txt"]) await owner.run(line);
   owner.save({ "a/.ring": undefined });
   Deno.renameSync(owner.path("state"), owner.path("a/.ring"));
-  assertMatch(await owner.mirrorOnce("~/a"), /purged.txt is not sent[^]*is a copy .* 2 files stay as in the ring/);
+  assertMatch(await owner.mirrorOnce("~/a"), /3 that are stuck: "changed.txt", "deleted.txt", "purged.txt"/);
   assertEquals(await owner.names(), ["kept.txt"]);
+  // They stay, and the copy is trusted from now on.
+  owner.save({ "a/kept.txt": undefined });
+  const { put, deleted, deletedInRing } = (await owner.run("mirror ~/a --dry-run")).json;
+  assertEquals([put, deleted, deletedInRing], [[], [], ["kept.txt"]]);
 });
 
 testAsOwner("a new line doubts only the missing files that an old or a new line covers", async (owner) => {

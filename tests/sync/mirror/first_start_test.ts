@@ -23,11 +23,18 @@ for (const hasTombstones of [true, false]) {
     // A copy may give its files new dates.
     owner.save({ "old/changed": "old", "old/own": "own" });
     const output = await owner.mirrorOnce("~/old --to docs/");
-    assertMatch(output, /has no state from an earlier run, so .* as in the ring: .*"deleted"/);
+    assertMatch(output, /has no state from an earlier run, so .* as in the ring: .*"changed"/);
     assertEquals(await owner.names(), ["docs/changed", "docs/own", "docs/there"]);
-    assertEquals(folderTexts(owner, "old"), { changed: "newer", own: "own", purged: "password", there: "moved" });
-    assertEquals(asideTexts(owner.path("old")), ["changed: old", "deleted: deleted"]);
-    // The purged file waits also after a restart. A file that is copied back now is a save.
+    assertEquals(folderTexts(owner, "old"), {
+      changed: "newer",
+      deleted: "deleted",
+      own: "own",
+      purged: "password",
+      there: "moved",
+    });
+    assertEquals(asideTexts(owner.path("old")), ["changed: old"]);
+    assertMatch(await owner.mirrorOnce("~/old"), /deleted is not sent, as it was deleted in the ring/);
+    // The purged file goes on waiting. A file that is saved again is sent, also with the same content.
     owner.save({ "old/deleted": "deleted" });
     assertMatch(await owner.mirrorOnce("~/old"), /purged is not sent, as it was purged/);
     assertEquals(await owner.names(), ["docs/changed", "docs/deleted", "docs/own", "docs/there"]);

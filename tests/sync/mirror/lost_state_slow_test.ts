@@ -23,7 +23,7 @@ testAsOwner("a backup that is restored while the mirror runs takes nothing back"
   await mirror.says(/is not sent[^]*equal with the ring/);
   assertEquals(await owner.names(), ["added.txt", "plan.txt", "same.txt"]);
   const files = [...Deno.readDirSync(owner.path("a"))].map(({ name }) => name).sort();
-  assertEquals(files, [".ring", "added.txt", "plan.txt", "same.txt"]);
+  assertEquals(files, [".ring", "added.txt", "deleted.txt", "plan.txt", "same.txt"]);
   assertEquals(Deno.readTextFileSync(owner.path("a/plan.txt")), "newer");
   assert(!/Conflict/.test(mirror.output), mirror.output);
 });
