@@ -227,7 +227,9 @@ async function isFirstStart(folder: string): Promise<boolean> {
 
 function abortAtSignal(): AbortSignal {
   const end = new AbortController();
-  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+  // SIGHUP means that the terminal was closed. Under `nohup`, the output is a file, and the signal stays ignored.
+  const hangUp = Deno.stdout.isTerminal() ? ["SIGHUP"] as const : [];
+  for (const signal of ["SIGINT", "SIGTERM", ...hangUp] as const) {
     Deno.addSignalListener(signal, () => end.abort());
   }
   return end.signal;

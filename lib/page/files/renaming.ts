@@ -1,4 +1,5 @@
 /** Renames, moves and copies files and folders. A name includes the folder. */
+import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl } from "../addresses.ts";
 import { type beginCommand, send } from "../command.ts";
@@ -13,6 +14,7 @@ import {
 import { mayWrite } from "../login/log_in.ts";
 import { lastPart, parentOf } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
+import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 import { formatCount } from "../../status/units.ts";
 
@@ -47,7 +49,18 @@ export async function rename(
   const stays = parentOf(to) === parentOf(from) && (parentOf(to) !== "" || context.ring.status?.site === undefined);
   const prepared = stays ? { note: "" } : await prepareMoves([{ from, to }], { ...context, headers, verb: "Move" });
   if (prepared === undefined || "error" in prepared) return prepared;
-  return await transfer("MOVE", { from, to, headers }) ?? { command: id, note: prepared.note };
+  const note = [prepared.note, await describeMirrors([from], context)].filter(Boolean).join(" ");
+  return await transfer("MOVE", { from, to, headers }) ?? { command: id, note };
+}
+
+/** A sentence about the mirrors that lose their folders when these names move; empty if there are none. */
+async function describeMirrors(names: readonly string[], { ring }: Context): Promise<string> {
+  const folders = names.filter((name) => name.endsWith("/"));
+  if (folders.length === 0 || !ring.isOwner || ring.status?.mirrorDigest === undefined) return "";
+  const list: MirrorList | undefined = await readJson("mirrors.json");
+  const mirrors = list?.mirrors.filter(({ folder }) => folders.some((name) => folder.startsWith(name))) ?? [];
+  const machines = [...new Set(mirrors.map(({ machine }) => machine))].join(", ");
+  return machines && `A mirror on ${machines} uses the old name, and waits until you undo this or set it up again.`;
 }
 
 /**
@@ -73,7 +86,7 @@ export async function moveTo(
   if (prepared === undefined) return undefined;
   if ("error" in prepared) return { text: `Not ${past}: ${prepared.error}` };
   const errors: string[] = [];
-  const notes = [prepared.note];
+  const notes = [prepared.note, isCopy ? "" : await describeMirrors(moves.map(({ from }) => from), context)];
   const carryOut = async (move: typeof moves[number]) => {
     const answer = await transfer(method, move);
     if (answer !== undefined) errors.push(answer.error);

@@ -18,6 +18,8 @@ import {
   type MirrorList,
   mirrorsMax,
 } from "../../protocol/own_files/mirror_list.ts";
+import { undoneBy } from "../../protocol/records/command_kind.ts";
+import { originOf } from "../../protocol/records/origin.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import type { BackupReport, MirrorReport } from "../../ring/request.ts";
 import { withoutDismissed } from "../../status/health.ts";
@@ -60,7 +62,7 @@ export class MirrorKeeper implements Job {
   #events: readonly ListedEvent[] = [];
   /** The times of the last `writesMax` writes, in milliseconds of `performance.now()`. The newest is the first. */
   #writtenAt: readonly number[] = [];
-  /** The count of changes of the ring's own files when the list had no mirror of this server. */
+  /** The count of changes of the ring's own files when the list had no mirror of this server, and nothing to undo. */
   #cleanAt: number | undefined;
 
   constructor(
@@ -117,6 +119,11 @@ export class MirrorKeeper implements Job {
   }
 
   /** The list to store. Takes over the entries that an older release still shows. */
+  /** Whether the undo of an event has written its first file. */
+  #isUndone({ name, command }: ListedEvent): boolean {
+    return command !== undefined && undoneBy(originOf(this.#backend.look(name) ?? {})) === command;
+  }
+
   #current(list: MirrorList): MirrorList {
     const now = Date.now();
     const current = currentList(list, { members: this.#backend.status().members, now });
@@ -151,14 +158,17 @@ export class MirrorKeeper implements Job {
     const stored = await this.#file.read();
     const listed = stored.mirrors.filter(isOwn);
     const isOlder = !stored.isLasting && stored.mirrors.length + stored.backups.length > 0;
-    this.#cleanAt = listed.length === 0 && !isOlder ? ownFiles : undefined;
+    const undoable = stored.events.filter(({ command }) => command !== undefined);
+    const isOutdated = isOlder || undoable.some((event) => this.#isUndone(event));
+    this.#cleanAt = listed.length + undoable.length === 0 && !isOlder ? ownFiles : undefined;
     const [connected, left, events] = [[...this.#connected.values()], this.#left, this.#events];
-    if (!isOlder && left.length + events.length === 0 && summaryOf(listed) === summaryOf(connected)) return;
+    if (!isOutdated && left.length + events.length === 0 && summaryOf(listed) === summaryOf(connected)) return;
     this.#writtenAt = [performance.now(), ...this.#writtenAt].slice(0, writesMax);
     await this.#file.change((list) => {
       const others = list.mirrors.map((mirror) => isOwn(mirror) ? asAway(mirror) : mirror);
       const mirrors = [...connected, ...left, ...others];
-      return this.#current({ ...list, mirrors, events: withEvents(list.events, events) });
+      const kept = withEvents(list.events, events).filter((event) => !this.#isUndone(event));
+      return this.#current({ ...list, mirrors, events: kept });
     });
     this.#left = this.#left.filter((mirror) => !left.includes(mirror));
     this.#events = this.#events.filter((event) => !events.includes(event));

@@ -35,6 +35,7 @@ import { Evidence } from "./evidence.ts";
 import { FolderChanges } from "./folder_changes.ts";
 import { withFormerNames } from "./former_names.ts";
 import { holdBackLasting } from "./lasting_deletions.ts";
+import { tellLinked } from "./linked_folders.ts";
 import { needsClosed, type Plan, planMirror } from "./plan.ts";
 import { closeLost, noteMissingFiles, noteMissingPlaces, notePlacePrivacy, tellPublished } from "./private_folders.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
@@ -327,6 +328,7 @@ export class Mirror {
     this.#evidence.noteWithheld(plan.withheld);
     this.#evidence.noteSteps(plan.folder);
     await tellPublished(plan.ring, this.#parts);
+    await tellLinked(plan.ring, this.#parts);
     await prepareFolders(plan.ring, this.#parts);
     await this.#folderChanges.begin(plan.folder, contents);
     for (const name of plan.open) {

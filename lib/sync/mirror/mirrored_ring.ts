@@ -22,7 +22,7 @@ import type { Alarm } from "./alarm.ts";
 import { checkRing, type RingCheck, serversOf } from "./known_servers.ts";
 import type { Notes } from "./notes.ts";
 import { type Entry, isExecutable, seriesOf } from "./plan.ts";
-import { newestVersions } from "./ring_versions.ts";
+import { findForbidden, newestVersions } from "./ring_versions.ts";
 import type { MirrorState } from "./state.ts";
 
 /** The pause before another try to reach a server, in milliseconds: the first, and the longest. */
@@ -307,6 +307,16 @@ export class MirroredRing {
     }
     for (const [name, record] of outdated) {
       if (this.#changed.get(name) === record) this.#changed.delete(name);
+    }
+    // The state keeps these files, so that their deletions arrive when the key may read them again.
+    const forbidden = await findForbidden(client, [...missing].map((name) => this.nameInRing(name)));
+    for (const name of forbidden) missing.delete(this.localName({ name }));
+    if (forbidden.length > 0) {
+      this.#notes.note(
+        `The key may no longer read ${countText(forbidden.length, ["file, which stays", "files, which stay"])} here${
+          namesText(forbidden)
+        }`,
+      );
     }
     const lost: string[] = [];
     // The mirror may have written these files since they were listed.

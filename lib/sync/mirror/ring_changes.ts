@@ -20,6 +20,7 @@ import { type Changed, type Result, send, type SendOptions } from "../send/send.
 import type { Step } from "../send/step.ts";
 import { countText, namesText, numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
+import { hasSwitchedBranch } from "./branch_switch.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { databaseOf, filesOfDatabase, isLog, isOwnLog, rewritesOfDatabases } from "./database_logs.ts";
 import { FolderIdentities } from "./folder_identity.ts";
@@ -271,7 +272,7 @@ export class RingChanges {
     const found = await remote.ask((client) => Array.fromAsync(askEach(puts, (put) => findOlder(client, put))));
     const names = found.flatMap(([{ name }, version]) => version ? [name] : []).sort();
     const { length: count, 0: name = "" } = names;
-    if (count < revertedMin) return;
+    if (count < revertedMin || names.every((name) => hasSwitchedBranch(name, this.#parts))) return;
     const command = remote.commandId;
     notes.noteEvent({ type: "revert", name, count, ...optional("command", command) });
     report.note(
@@ -286,7 +287,7 @@ export class RingChanges {
     const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
     const deleted = steps.filter(({ type, name }) => type === "remove" && !moved.has(name) && !state.findFile(name));
     const [first] = deleted;
-    if (first !== undefined) {
+    if (first !== undefined && !deleted.every(({ name }) => hasSwitchedBranch(name, this.#parts))) {
       notes.noteEvent({ type: "deletion", name: first.name, count: deleted.length, ...optional("command", command) });
     }
   }

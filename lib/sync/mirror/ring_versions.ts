@@ -66,6 +66,23 @@ export async function hasDroppedRecords(client: RingClient, prefix: string): Pro
   return !(await ifAllowed(() => client.list(purgedFolder + prefix).next()))?.done;
 }
 
+/** The names among these that the client's key may not read. In a list they are missing, like lost files. */
+export async function findForbidden(client: RingClient, names: readonly string[]): Promise<readonly string[]> {
+  const isForbidden = async (name: string) => {
+    try {
+      for await (const _ of (await client.get(name, { brief: true })).body);
+      return false;
+    } catch (error) {
+      if (error instanceof RingError && ["forbidden", "notFound"].includes(error.kind)) {
+        return error.kind === "forbidden";
+      }
+      throw error;
+    }
+  };
+  const answers = await Array.fromAsync(askEach(client.secret?.user === undefined ? [] : names, isForbidden));
+  return answers.flatMap(([name, isForbidden]) => isForbidden ? name : []);
+}
+
 /** A key that may only read a file does not get its versions. */
 async function ifAllowed<Result>(ask: () => Promise<Result>): Promise<Result | undefined> {
   try {

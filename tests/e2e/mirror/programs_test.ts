@@ -1,5 +1,6 @@
 /** Real programs change many files in a mirror. */
 import { assert, assertEquals } from "@std/assert";
+import { existsSync } from "node:fs";
 import { listNames } from "../direct_client.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { needsProgram } from "../web_front.ts";
@@ -36,7 +37,7 @@ testOnMachine("an unpacked archive arrives, and a renamed folder is not sent aga
   assertEquals([inodeOf("moved/7.txt"), inodeOf("moved/large.txt")], inodes);
 });
 
-testOnMachine("a checkout of git is one change, and rsync leaves no temporary files", async (machine) => {
+testOnMachine("a checkout of git is one change and no event, and rsync leaves no temporary files", async (machine) => {
   const [first, second] = await machine.startRing(2);
   assert(first && second);
   await using a = new MirroredFolder(machine, "a");
@@ -61,12 +62,15 @@ testOnMachine("a checkout of git is one change, and rsync leaves no temporary fi
     await a.run("git checkout -q old");
     await b.gets({ ...old, "new": undefined });
   }
+  await a.run("git checkout -q old");
+  await b.gets({ ...old, "new": undefined });
   const copied = { ...manyTexts("both", 64, "copied "), "both/large.txt": "large".repeat(100_000) };
   new MirroredFolder(machine, "source").save(copied);
   await a.run("rsync -a --bwlimit=1000 ../source/both .");
   await b.gets(copied);
   assertEquals((await listNames(first)).length, 3 * 64 + 1);
   assertEquals((await versionsOf(first, "both/large.txt")).length, 1);
+  assertEquals(JSON.parse((await machine.run(["status", "--json", ...first.clientFlags])).stdout).mirrorEvents, []);
 }, needsProgram("git", "rsync"));
 
 testOnMachine("photos that exiftool tags and sorts do not come back", async (machine) => {
@@ -81,3 +85,14 @@ testOnMachine("photos that exiftool tags and sorts do not come back", async (mac
   await a.says(/12 deleted in the ring/);
   assertEquals(await listNames(server), names.map((name) => `2025/${name}`));
 }, needsProgram("exiftool"));
+
+testOnMachine("a mirror whose terminal is closed ends in order", async (machine) => {
+  const [server] = await machine.startRing(1);
+  assert(server);
+  const wrapper = ["bash", "-c", 'SHELL=$BASH exec script -qfec "exec ${*@Q}" /dev/null', "bash"];
+  await using a = await MirroredFolder.start(machine, "a", { server, wrapper, flags: ["--to", "/"] });
+  await a.isEqual();
+  await a.stop("SIGKILL");
+  // The next start would take this log for the sign of a power failure.
+  await a.until(() => !existsSync(a.path(".ring/mirror.db-wal")), "the closed state");
+}, needsProgram("script"));

@@ -91,3 +91,17 @@ testAsOwner("a write into a file that the mirror has replaced is kept", async (o
   const versions = await owner.context().ask((client) => Array.fromAsync(client.versions("text.txt")));
   assertEquals(versions.map(({ size }) => size), [3, 12, 3]);
 });
+
+testAsOwner("a key that loses a folder for a while reports no loss, and sends no deleted file again", async (owner) => {
+  const mirrorWith = async (write: string[]) => {
+    owner.logIn(await owner.addKey({ name: "ada", write, read: [] }));
+    return await owner.mirrorOnce("~/a --to /").finally(() => owner.logIn());
+  };
+  owner.save({ "a/own/1": "1", "a/club/2": "2" });
+  await owner.mark("club/");
+  await mirrorWith(["own/", "club/"]);
+  const output = await mirrorWith(["own/"]);
+  assert(/may no longer read 1 file, .*"club\/2"/.test(output) && !/lacks/.test(output), output);
+  await owner.run("delete club/2");
+  assertMatch(await mirrorWith(["own/", "club/"]), /^deleted club\/2$/m);
+});

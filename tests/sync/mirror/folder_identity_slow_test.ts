@@ -1,5 +1,5 @@
 /** The link to an album, while a person changes the album in a mirror. */
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
@@ -50,6 +50,17 @@ for (const [commands, place] of cases) {
     await mirrors.a.start(0);
     await mirrors.pass(15_000);
     assertEquals(await findPlace(), place, mirrors.a.output);
+    assert(!mirrors.a.output.includes("what was moved"));
     assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"));
   });
 }
+
+testAsOwner("a mirror says that a moved folder is open to a link", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save album/1; save tax/1; save tax/2");
+  await mirrors.pass(1000);
+  await share(owner, "album/");
+  type(owner, "mv tax album/tax");
+  await mirrors.pass(3000);
+  assertMatch(mirrors.a.output, /The link "Oma" now opens what was moved: .*"album\/tax\/1"/);
+});

@@ -91,7 +91,8 @@ testAsOwner("files whose versions have ended are set aside, and become no copies
   await owner.run("purge a/purged.txt");
   // New files need the room.
   const versions = (name: string) => owner.context().ask((client) => Array.fromAsync(client.versions(name)));
-  for (let count = 0; (await versions("a/deleted.txt")).some(({ deleted }) => !deleted); count++) {
+  const isKept = async (name: string) => (await versions(name)).some(({ size }) => size === 5000);
+  for (let count = 0; await isKept("a/deleted.txt") || await isKept("a/sub/changed.txt"); count++) {
     assert(count < 90);
     const body = new Uint8Array(1000).fill(count);
     await owner.context().another("put").ask((client) => client.put(`x${count}`, { size: 1000, body }));
