@@ -10,7 +10,14 @@ export function nameMirror({ machine, key }: Pick<ListedMirror, "machine" | "key
 }
 
 /** For example `up to date`, or `last seen today at 07:43`. */
-export function describeMirror({ state, waiting, stuckCount, seenAt, folderGoneAt }: ListedMirror): string {
+export function describeMirror(mirror: ListedMirror): string {
+  if (mirror.unsent === undefined) return describeProgress(mirror);
+  const { count, names } = mirror.unsent;
+  const named = [...names, ...count > names.length ? ["…"] : []].join(", ");
+  return `${describeProgress(mirror)}; ${formatCount(count, "ignored file")} only there, never sent: ${named}`;
+}
+
+function describeProgress({ state, waiting, stuckCount, seenAt, folderGoneAt }: ListedMirror): string {
   if (folderGoneAt !== undefined) return `its folder is gone, noticed ${formatPast(folderGoneAt)}`;
   const counts = [
     ...(waiting === 0 ? [] : [`${formatCount(waiting, "file")} to transfer`]),

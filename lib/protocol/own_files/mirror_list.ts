@@ -45,7 +45,8 @@ interface Source {
 }
 
 /** A mirror with its last report. */
-export interface ListedMirror extends Source, Pick<MirrorReport, "waiting" | "stuck" | "stuckCount" | "folderGoneAt"> {
+export interface ListedMirror
+  extends Source, Pick<MirrorReport, "waiting" | "stuck" | "stuckCount" | "unsent" | "folderGoneAt"> {
   /** The folder of the ring: empty for all files, or with a slash at its end. */
   readonly folder: string;
   readonly state: MirrorReport["state"] | "away";
@@ -83,6 +84,7 @@ const reported = {
   stuck: listOf(objectOf({ name: readText, reason: readText }), stuckNamedMax),
   stuckCount: readCount,
 };
+const readUnsent = objectOf({ count: readCount, names: listOf(readText, stuckNamedMax) });
 const eventTypes = ["conflict", "deletion", "exposure", "revert"] as const;
 const event = { id: readLabel, type: oneOf(eventTypes), count: readCount, name: readText };
 const readReportedEvents = listOf(objectOf(event, { command: readLabel }), mirrorEventsMax);
@@ -96,7 +98,7 @@ export const readMirrorReport = objectOf(
     ...reported,
     events: readReportedEvents,
   },
-  { machine: readText, laterEvents: readReportedEvents, folderGoneAt: readDate },
+  { machine: readText, laterEvents: readReportedEvents, folderGoneAt: readDate, unsent: readUnsent },
 );
 
 /** Decodes the report of a backup in a WATCH. */
@@ -122,7 +124,7 @@ const readBackup = objectOf(
 
 const readMirror = objectOf(
   { ...source, folder: readText, state: oneOf([...states, "away"]), ...reported, seenAt: readDate },
-  { key: readText, server: readId, folderGoneAt: readDate, secretMark: readText },
+  { key: readText, server: readId, folderGoneAt: readDate, unsent: readUnsent, secretMark: readText },
 );
 
 const readEvent = objectOf(

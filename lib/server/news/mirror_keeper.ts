@@ -182,7 +182,7 @@ function withEvents(known: readonly ListedEvent[], fresh: readonly ListedEvent[]
 
 /** A text that is equal for the same reports, in any order. */
 function summaryOf(mirrors: readonly ListedMirror[]): string {
-  return mirrors.map(({ machine, path, state, waiting, stuck, stuckCount, seenAt }) =>
-    JSON.stringify([machine, path, state, waiting, stuck, stuckCount, seenAt])
+  return mirrors.map(({ machine, path, state, waiting, stuck, stuckCount, unsent, seenAt }) =>
+    JSON.stringify([machine, path, state, waiting, stuck, stuckCount, unsent, seenAt])
   ).sort().join();
 }

@@ -93,8 +93,8 @@ export class Mirror {
     this.#ringChanges = new RingChanges(parts, shared);
     this.#folderChanges = new FolderChanges(parts, shared);
     this.#unsent = new UnsentFiles(parts);
-    this.#stuck = new StuckFiles(parts, { books: this.#books, unsent: this.#unsent });
-    this.#reporter = new Reporter(parts);
+    this.#stuck = new StuckFiles(parts, this.#books);
+    this.#reporter = new Reporter(parts, this.#unsent);
     this.#progress = new BacklogProgress(parts, this.#books);
   }
 

@@ -10,6 +10,7 @@ import { fitText, mirrorEventsMax, splitEvents, stuckNamedMax } from "../../prot
 import type { MirrorEvent, MirrorReport } from "../../ring/request.ts";
 import { hostName } from "../host_name.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
+import type { UnsentFiles } from "./unsent_files.ts";
 
 /** A mirror is behind when it has had work for so long, in milliseconds. */
 const behindMs = 5000;
@@ -27,6 +28,7 @@ interface Sent {
 /** The reports of one mirror. */
 export class Reporter {
   readonly #parts: MirrorParts;
+  readonly #unsent: UnsentFiles;
   #stuck: ReadonlyMap<string, string> = new Map();
   /** The time at which the present work began; `undefined` while there is none. */
   #busySince: number | undefined;
@@ -34,7 +36,8 @@ export class Reporter {
   #events: readonly MirrorEvent[] = [];
   #sent: Sent | undefined;
 
-  constructor(parts: MirrorParts) {
+  constructor(parts: MirrorParts, unsent: UnsentFiles) {
+    this.#unsent = unsent;
     this.#parts = parts;
     this.#busySince = parts.clock.now();
   }
@@ -61,7 +64,8 @@ export class Reporter {
     this.#events = [...this.#events, ...fresh].slice(-mirrorEventsMax);
     const state = this.#stateAt(now, { before: sent?.report.state, isUrgent: this.#events.length > 0 });
     if (state === undefined) return;
-    const isNews = state !== sent?.report.state || fresh.length > 0;
+    const isNews = state !== sent?.report.state || fresh.length > 0 ||
+      this.#unsent.report?.count !== sent.report.unsent?.count;
     if (!isNews && now - (sent?.at ?? 0) < pauseMs) return;
     const report = this.#describe(state);
     if (!isNews && isSame(report, sent?.report)) return;
@@ -102,6 +106,7 @@ export class Reporter {
       waiting: state === "current" ? 0 : waiting,
       stuck: [...stuck],
       stuckCount: this.#stuck.size,
+      ...optional("unsent", this.#unsent.report),
       events: this.#events,
     };
   }

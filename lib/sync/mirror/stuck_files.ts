@@ -8,7 +8,6 @@ import { exclusionSentence, ignoreFileName } from "../folder/excluded_files.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { obstacles, ownFolder } from "./local_tree.ts";
 import { choiceFor } from "./notes.ts";
-import type { UnsentFiles } from "./unsent_files.ts";
 
 /** After this time, a file that keeps changing is stuck, and so is a download that has stopped, in milliseconds. */
 const stuckMs = 10_000;
@@ -24,12 +23,10 @@ export class StuckFiles {
   hasUndecided = false;
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
-  readonly #unsent: UnsentFiles;
   /** The files of the folder that wait for their rest, and since when. */
   #waitingSince = new Map<string, number>();
 
-  constructor(parts: MirrorParts, { books, unsent }: { books: Bookkeeping; unsent: UnsentFiles }) {
-    this.#unsent = unsent;
+  constructor(parts: MirrorParts, books: Bookkeeping) {
     this.#parts = parts;
     this.#books = books;
   }
@@ -44,10 +41,7 @@ export class StuckFiles {
       if (folder.changedAt(name) - since < stuckMs) continue;
       found.set(name, `${name} is not sent yet, as a program keeps writing it: it goes at the next pause`);
     }
-    const { reason: unsent } = this.#unsent;
-    if (unsent !== undefined) found.set(ignoreFileName, unsent);
-    // Ignored folders are not watched.
-    this.hasUndecided = unsent !== undefined;
+    this.hasUndecided = false;
     for (const name of folder.passedOver.union(tree.twins)) {
       const verdict = this.#judge(name);
       if (verdict === "free") folder.noteFree(name);

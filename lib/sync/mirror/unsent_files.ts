@@ -1,11 +1,13 @@
 /**
  * Finds the files that new lines of `.ringignore` leave out before the ring has them. People ignore a folder in order to
- * delete it, so the mirror is not up to date while there are such files.
+ * delete it, so the mirror and the status name them. They are no problem: people also ignore what is to stay here.
  *
  * The state has the checked lines: those that left out no such file. The report ends when the files are gone, when their line
  * is gone, or when a comment in `.ringignore` says that they belong only here.
  */
+import { fitText } from "../../protocol/own_files/mirror_list.ts";
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
+import type { MirrorReport } from "../../ring/request.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { hashFile } from "../folder/read_file.ts";
@@ -27,7 +29,7 @@ const namedMax = 3;
 /** The ignored files of one mirror that the ring lacks. */
 export class UnsentFiles {
   /** The report about them; `undefined` if there are none. */
-  reason: string | undefined;
+  report: MirrorReport["unsent"];
   readonly #parts: MirrorParts;
   /** The lines of `.ringignore` at the last search, and the first files that it has found, with their stamps in the state. */
   #searched: { readonly lines: string; readonly named: string[]; readonly status: string } | undefined;
@@ -55,13 +57,14 @@ export class UnsentFiles {
     state.noteFact("checked", JSON.stringify(names.length === 0 ? now : stillChecked));
     const named = names.slice(0, namedMax);
     this.#searched = { lines, named, status: this.#statusOf(named) };
-    this.reason = names.length === 0 ? undefined : `A new line in ${ignoreFileName} leaves out ` +
-      `${countText(names.length, ["file", "files"])} whose content is not in the ring yet${
-        namesText(named, names.length)
-      }. ` +
-      "Before you delete anything, take the line out until the mirror is up to date. " +
-      `If that is meant, add the line "${onlyHere}PATTERN"`;
-    if (this.reason !== undefined) notes.note(this.reason);
+    this.report = names.length === 0 ? undefined : { count: names.length, names: named.map(fitText) };
+    if (names.length === 0) return;
+    notes.note(
+      `${ignoreFileName} leaves out ${
+        countText(names.length, ["file", "files"])
+      } whose content is not in the ring yet` +
+        `${namesText(named, names.length)}. Before you delete them to make room, take the line out until they are sent`,
+    );
   }
 
   /** The checked lines. Those of a first start are not new, nor are those that an older release has applied. */

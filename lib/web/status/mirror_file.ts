@@ -59,6 +59,8 @@ export async function listMirrors(backend: Backend, isClosed: (name: string) => 
       mirrors: mirrors.filter(({ folder }) => !isClosed(folder)).map((mirror) => ({
         ...mirror,
         stuck: mirror.stuck.filter(({ name }) => !isClosed(mirror.folder + name)),
+        unsent: mirror.unsent &&
+          { ...mirror.unsent, names: mirror.unsent.names.filter((name) => !isClosed(mirror.folder + name)) },
       })),
       events: events.filter(({ name }) => !isClosed(name)),
       backups,

@@ -135,6 +135,11 @@ export class Machine implements Host {
     return this.#mirror?.report?.stuck.map(({ name }) => name) ?? [];
   }
 
+  /** The first of the ignored files that its mirror has reported as never sent. */
+  get unsentNames(): readonly string[] {
+    return this.#mirror?.report?.unsent?.names ?? [];
+  }
+
   /** All that the last mirror has printed. */
   get output(): string {
     return this.#mirror?.output ?? "";
@@ -256,7 +261,7 @@ export class Machine implements Host {
   #findWait(name: string): Exception | undefined {
     const { files } = this.#ring;
     const here = [...this.folder.files.keys()];
-    // The situations `database` and `makeRoom` check when these are reported, and when not.
+    // The situation `database` checks when these are reported, and when not.
     const database = name.replace(/-wal$/, "");
     if (here.includes(database) && here.includes(`${database}-wal`)) return "openDatabase";
     // A mirror in doubt holds back a file that may be one of these.
@@ -290,13 +295,7 @@ export class Machine implements Host {
     const wait = this.#findWait(name);
     if (wait === "openDatabase" && this.reportsStuck(name.replace(/-wal$/, ""))) return true;
     if (wait !== undefined && this.reportsStuck(name)) return true;
-    const here = [...this.folder.files.keys()];
-    if (name === ignoreFile) {
-      return [...this.folder.files].some(([name, content]) =>
-        this.folder.isIgnored(name) && this.#ring.files.get(name)?.content !== content
-      );
-    }
-    return hasTwin(name, here);
+    return hasTwin(name, [...this.folder.files.keys()]);
   }
 }
 

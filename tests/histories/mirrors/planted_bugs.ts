@@ -140,9 +140,9 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror is silent about unsent files that a new line ignores",
     rule: "equal",
-    file: "lib/sync/mirror/stuck_files.ts",
-    find: "if (unsent !== undefined) found",
-    replace: "if (false) found",
+    file: "lib/sync/mirror/unsent_files.ts",
+    find: "this.report = names.length === 0",
+    replace: "this.report = true",
   },
   {
     name: "a mirror says that it is equal while saves wait",

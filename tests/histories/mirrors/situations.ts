@@ -7,7 +7,6 @@ import { visitors } from "../people.ts";
 import type { Step } from "../script.ts";
 import type { Server } from "../servers.ts";
 import { NoChoice } from "../steps/step.ts";
-import { ignoreFile } from "./folder.ts";
 import { type MachineName, machineNames } from "./machines.ts";
 import { inTurns, type MachineKind, type MachineScene, type OnMachine, restAll, singleKinds } from "./single_steps.ts";
 import type { Fate } from "./watched_disk.ts";
@@ -612,7 +611,7 @@ const makeRoom: MachineKind<MakeRoom> = {
     const { machines, machine } = scene;
     const place = `films${id}/`;
     const expect = (isReported: boolean) => {
-      if (!machine.isWorking || machine.stuckNames.includes(ignoreFile) === isReported) return;
+      if (!machine.isWorking || machine.unsentNames.some((name) => name.startsWith(place)) === isReported) return;
       machines.noteUnequal(`${on} ${isReported ? "does not report" : "reports"} unsent files in the ignored ${place}`);
     };
     async function* turns() {

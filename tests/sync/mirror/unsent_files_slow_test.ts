@@ -11,7 +11,7 @@ async function ignoreUnsent(owner: Owner, mirrors: PlayedMirrors): Promise<void>
   owner.save({ "a/videos/2026/new.mp4": "new", "a/.ringignore": "/videos/\n" });
   await mirrors.pass(1000);
   assertMatch(mirrors.a.output, /leaves out 1 file whose content is not in the ring yet: "videos\/2026\/new.mp4"/);
-  assertEquals(mirrors.a.stuckNames, [".ringignore"]);
+  assertEquals([mirrors.a.unsentNames, mirrors.a.isCurrent], [["videos/2026/new.mp4"], true]);
 }
 
 const endings = {
@@ -26,7 +26,7 @@ for (const [ending, [texts, inRing]] of Object.entries(endings)) {
     await ignoreUnsent(owner, mirrors);
     owner.save(texts);
     await mirrors.pass(3000);
-    assert(mirrors.a.isCurrent);
+    assertEquals([mirrors.a.unsentNames, mirrors.a.isCurrent], [[], true]);
     assertEquals(await owner.names(), [...inRing]);
   });
 }
@@ -43,7 +43,7 @@ testAsOwner("a restart, another line and a rename do not end the report", async 
   for (const change of changes) {
     await change();
     await mirrors.pass(60_000);
-    assertEquals(a.stuckNames, [".ringignore"]);
+    assertEquals(a.unsentNames.length, 1);
   }
 });
 
@@ -57,7 +57,7 @@ testAsOwner("a line over files that are sent, or that take no part, is not repor
   // This file comes after its line.
   owner.save({ "a/videos/3.mp4": "5", "a/.ringignore": "/videos/\n/music/\n" });
   await mirrors.pass(60_000);
-  assert(mirrors.a.isCurrent && !mirrors.a.output.includes("A new line"), mirrors.a.output);
+  assert(mirrors.a.isCurrent && !mirrors.a.output.includes("leaves out"), mirrors.a.output);
 });
 
 testAsOwner("a mirror without a network says it at once, also of a changed file", async (owner) => {
@@ -76,6 +76,16 @@ testAsOwner("ring status shows a line that came while the mirror was off, and no
   assertMatch(await owner.mirrorOnce("~/a"), /equal with the ring$/m);
   owner.save({ "a/videos/1.mp4": "3", "a/.ringignore": "build/\nvideos/\n" });
   await using _ = await owner.mirror("~/a");
-  const shown = /: behind, 1 stuck\n {2}stuck {2}A new line in .ringignore leaves out 1 file .*"videos\/1.mp4"/;
+  const shown = /: up to date; 1 ignored file only there, never sent: videos\/1.mp4$/m;
   await eventually(async () => shown.test((await owner.run("status")).output));
+});
+
+testAsOwner("one line ends the report of a stuck file", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "a/film.part": "1" });
+  await mirrors.pass(60_000);
+  assertEquals(mirrors.a.stuckNames, ["film.part"]);
+  owner.save({ "a/.ringignore": "film.part\n" });
+  await mirrors.pass(3000);
+  assert(mirrors.a.isCurrent);
 });
