@@ -1,6 +1,7 @@
 /** The bookkeeping of a mirror: one record for each name that is not equal on both sides yet. */
 import type { Remote } from "../../client/remote.ts";
 import { foldersOf, parentOf } from "../../protocol/records/name.ts";
+import { databaseOf, filesOfDatabase, isLog } from "../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -10,7 +11,6 @@ import { localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { FileChangedError } from "../send/put_file.ts";
 import type { Alarm } from "./alarm.ts";
-import { databaseOf, filesOfDatabase, isLog } from "./database_logs.ts";
 import type { FolderWriter } from "./folder_writer.ts";
 import { KeptContents } from "./kept_contents.ts";
 import type { LocalBodies } from "./local_bodies.ts";

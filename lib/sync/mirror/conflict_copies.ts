@@ -9,6 +9,7 @@ import { basename, extname } from "node:path";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { isLongerThan, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
+import { databaseEndings } from "../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { syncPath } from "../../runtime/system/files.ts";
@@ -22,7 +23,6 @@ import { sendAll } from "../send/send.ts";
 import type { Upload } from "../send/step.ts";
 import { dateText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
-import { databaseEndings } from "./database_logs.ts";
 import { copyChecked } from "./local_bodies.ts";
 import { noteCopy } from "./private_folders.ts";
 

@@ -14,6 +14,7 @@
  *    have no name any more. SQLite's lock tells (`database_lock.ts`). Where that cannot be asked, a database is open while it
  *    has a log that a program on this machine has made.
  */
+import { databaseOf, databaseStart, filesOfDatabase, isLog } from "../../protocol/records/sqlite_files.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { isMissing } from "../local_error.ts";
 import { shellWord } from "../words.ts";
@@ -22,19 +23,11 @@ import { askLock } from "./database_lock.ts";
 import type { Entry, FolderStep, Plan, Put, RingStep, Step } from "./plan.ts";
 import { type FileFacts, sizeAndDate, type SyncedFile } from "./state.ts";
 
-/** The endings of the files of a database, the logs first. The index `-shm` has no rows. */
-export const databaseEndings = ["-wal", "-journal", "-shm", ""] as const;
-
-const logEnding = /-(wal|shm|journal)$/;
-
 /** The first bytes of a rollback journal. Source: SQLite, "Database File Format", section 3. */
 const journalStarts = { duringCommit: "d9d505f920a163d7", otherwise: "0000000000000000" };
 
 /** The size of a database is a multiple of this. */
 const pageBytesMin = 512;
-
-/** The first bytes of a database that is not encrypted: "SQLite f". */
-const databaseStart = "53514c6974652066";
 
 /** The entries that are due, and the deleted files that wait. */
 interface Entries {
@@ -57,20 +50,6 @@ export function withDatabaseLogs({ due, gone }: Entries, waiting: readonly strin
     ({ name }) => isLog(name) && changed.has(databaseOf(name)) ? "logs" : "others",
   );
   return { due: [...due.filter(isComplete), ...logs], gone: others };
-}
-
-/** The name of the database that a log belongs to; any other name as it is. */
-export function databaseOf(name: string): string {
-  return name.replace(logEnding, "");
-}
-
-export function isLog(name: string): boolean {
-  return logEnding.test(name);
-}
-
-/** The names that belong together with this one, and itself. */
-export function filesOfDatabase(name: string): readonly string[] {
-  return databaseEndings.map((ending) => databaseOf(name) + ending);
 }
 
 /** Whether a file is a log that a program here has made or written, and not one that the mirror has downloaded. */

@@ -12,6 +12,7 @@
  *
  * `empty_folders.ts` does all this for folders without files.
  */
+import { databaseOf, isLog } from "../../protocol/records/sqlite_files.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
@@ -19,15 +20,7 @@ import { countText, namesText } from "../words.ts";
 import { withAncestry } from "./ancestry.ts";
 import { BacklogProgress } from "./backlog_progress.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
-import {
-  databaseOf,
-  findDatabaseConflicts,
-  findOpenSign,
-  findOpenText,
-  isLog,
-  isOwnLog,
-  isSpentLog,
-} from "./database_logs.ts";
+import { findDatabaseConflicts, findOpenSign, findOpenText, isOwnLog, isSpentLog } from "./database_logs.ts";
 import { withDoubts } from "./doubted_files.ts";
 import { type Due, DueNames } from "./due_names.ts";
 import { prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";

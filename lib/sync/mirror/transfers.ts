@@ -6,8 +6,8 @@
  * 3. No other plan has the names of a batch until it ends. A batch that has not begun is dropped if one of its files changes.
  */
 import { foldersOf } from "../../protocol/records/name.ts";
+import { databaseOf } from "../../protocol/records/sqlite_files.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
-import { databaseOf } from "./database_logs.ts";
 import type { FolderStep, RingStep } from "./plan.ts";
 
 /** The limits of a batch. A larger file is a batch by itself. */

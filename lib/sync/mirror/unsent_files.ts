@@ -7,6 +7,7 @@
  */
 import { fitText } from "../../protocol/own_files/mirror_list.ts";
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
+import { databaseOf } from "../../protocol/records/sqlite_files.ts";
 import type { MirrorReport } from "../../ring/request.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
@@ -15,7 +16,6 @@ import type { Selection } from "../folder/selection.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import { countText, namesText } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
-import { databaseOf } from "./database_logs.ts";
 import { ownFolder } from "./local_tree.ts";
 import { isMirror } from "./nested_mirrors.ts";
 import { isSameFile } from "./state.ts";
