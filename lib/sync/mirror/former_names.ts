@@ -17,11 +17,13 @@ export async function withFormerNames(entries: readonly Entry[], parts: MirrorPa
   const byNewName = Map.groupBy(renamings, ({ to }) => to);
   const corrected = new Map<Entry, Entry>();
   const unknown: { entry: Entry; name: string }[] = [];
+  const doubtedAt = Number(state.fact("doubted"));
   for (const entry of added) {
+    const mayBeWithheld = (entry.local?.modified ?? 0) <= doubtedAt;
     const above = foldersOf(entry.name).flatMap((folder) => byNewName.get(folder) ?? []);
     for (const name of new Set(above.map(({ from, to }) => from + entry.name.slice(to.length)))) {
       if (selection.reasonForFile(name) === "ignored") corrected.set(entry, { ...entry, past: "ignored" });
-      else if (state.find(name) === undefined) unknown.push({ entry, name });
+      else if (mayBeWithheld && state.find(name) === undefined) unknown.push({ entry, name });
     }
   }
   await remote.ask(async (client) => {

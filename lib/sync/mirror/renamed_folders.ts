@@ -56,18 +56,10 @@ export class RenamedFolders {
 
   /** Yields the folders that can be renamed after the `first` steps; each when those before it have been renamed. */
   *find(): Generator<{ renaming: Renaming; first: readonly FolderStep[] }, void, void> {
-    const tried = new Set<string>();
-    for (const move of this.#findMoves()) {
-      for (const from of foldersOf(move.from)) {
-        const rest = move.from.slice(from.length);
-        if (!move.to.endsWith(rest)) continue;
-        const renaming = { from, to: move.to.slice(0, -rest.length) };
-        if (tried.has(JSON.stringify(renaming))) continue;
-        tried.add(JSON.stringify(renaming));
-        if (!isFree(renaming, this.#parts) || !this.#isRenamedInRing(renaming, move)) continue;
-        const first = this.#findFirstSteps(renaming);
-        if (first !== undefined && this.#sendsNothingNew(renaming)) yield { renaming, first };
-      }
+    for (const { renaming, move } of findCandidates(this.#findMoves())) {
+      if (!isFree(renaming, this.#parts) || !this.#isRenamedInRing(renaming, move)) continue;
+      const first = this.#findFirstSteps(renaming);
+      if (first !== undefined && this.#sendsNothingNew(renaming)) yield { renaming, first };
     }
   }
 
@@ -192,6 +184,20 @@ export class RenamedFolders {
     const { state, selection } = this.#parts;
     return state.names(folder).filter((name) => selection.reasonForFile(name) === undefined).toArray();
   }
+}
+
+/** For each folder that files leave, the new name that most of them get, with one of these moves. Outer folders come first. */
+function findCandidates(moves: readonly Renaming[]): readonly { renaming: Renaming; move: Renaming }[] {
+  const all = moves.flatMap((move) =>
+    foldersOf(move.from).flatMap((from) => {
+      const rest = move.from.slice(from.length);
+      return move.to.endsWith(rest) ? { renaming: { from, to: move.to.slice(0, -rest.length) }, move } : [];
+    })
+  );
+  return [...Map.groupBy(all, ({ renaming }) => renaming.from).values()].flatMap((ofFolder) => {
+    const groups = Map.groupBy(ofFolder, ({ renaming }) => renaming.to).values();
+    return groups.reduce((most, group) => group.length > most.length ? group : most).slice(0, 1);
+  }).sort((a, b) => a.renaming.from.length - b.renaming.from.length);
 }
 
 function newName(name: string, { from, to }: Renaming): string {
