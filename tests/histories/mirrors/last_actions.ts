@@ -2,7 +2,8 @@
  * The rule that a person's last action on a file stands: no mirror takes back a save, a rename or a deletion, whatever its
  * date and its content. There are two exceptions:
  *
- * 1. Somebody else has changed the file: later, or earlier if one of the two mirrors has not rested since.
+ * 1. Somebody else has changed the file: later, or earlier if one of the two mirrors has not rested since. A change
+ *    follows a renamed folder.
  * 2. The history has caused a doubt on the machine, and its mirror has not rested since. The files that a doubted folder
  *    has count as changes, except those whose contents the ring has had under their names: these lose.
  *
@@ -54,9 +55,9 @@ export class LastActions {
       const action = this.#actions.get(place);
       return machine !== undefined && action?.machine === machine ? action.places : [];
     });
-    const rivals = [...own?.unseen ?? [], ...others.flatMap(({ unsent }) => [...unsent])];
+    const rivals = [...own?.unseen ?? [], ...others.flatMap(({ unsent, unseen }) => withNewNames([...unsent], unseen))];
     const stands = !own?.isDoubted && !overlap(places, rivals);
-    this.#end(places, { except: stands ? machine : undefined });
+    this.#end(withNewNames(places, own?.unseen), { except: stands ? machine : undefined });
     for (const place of places) {
       own?.unsent.add(place);
       for (const { unseen } of others) unseen.add(place);
@@ -147,6 +148,17 @@ export function changedPlaces(before: Files, after: Files): string[] {
   const names = [...before.keys(), ...after.keys()].filter((name) => before.get(name) !== after.get(name));
   const gone = new Set(foldersOf(before.keys())).difference(new Set(foldersOf(after.keys())));
   return [...new Set([...names, ...gone].map((place) => place.normalize()))];
+}
+
+/** Some places, and the names that they may have got with a folder whose rename is `unseen`. */
+function withNewNames(places: readonly string[], unseen: ReadonlySet<string> = new Set()): string[] {
+  const gone = [...unseen].filter((place) => place.endsWith("/"));
+  const ends = gone.flatMap((folder) =>
+    places.filter((place) => place !== folder && place.startsWith(folder)).map((place) =>
+      place.slice(folder.length - 1)
+    )
+  );
+  return [...places, ...unseen.values().filter((name) => ends.some((end) => name.endsWith(end)))];
 }
 
 /** Whether two lists share a place: the same name, a folder and a name in it, or a database and its log. */
