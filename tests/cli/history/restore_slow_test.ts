@@ -12,7 +12,7 @@ async function lastCommand(owner: Owner): Promise<string> {
 }
 
 testAsOwner("a restore keeps the new name of a file if the old one cannot come back", async (owner) => {
-  owner.save({ a: "the only copy".repeat(100), b: "b".repeat(20_000) });
+  owner.save({ a: "the only copy".repeat(300), b: "b".repeat(20_000) });
   await owner.run("put ~/a --to d/old/");
   // As if it was edited and renamed in a mirror.
   await owner.run("delete d/old/");
