@@ -69,19 +69,10 @@ export function inTurns(turns: AsyncGenerator<void>, { machines, model, setup }:
     }
     // A private mirror makes its folder private, unless that has public files.
     const closes = setup.mirrors === "private" && model.privacy.site !== undefined && before.size === 0 &&
-      after.values().some(({ isByMirror }) => isByMirror) && !model.privacy.hides(machines.prefix);
-    if (closes) plan.closes = machines.prefix;
-    else delete plan.closes;
-    return done;
+      after.values().some(({ isByMirror }) => isByMirror);
+    return closes ? { ...done, privacy: model.privacy.after({ closes: machines.prefix }) } : done;
   };
-  const plan: Omit<Plan, "closes"> & { closes?: string } = {
-    isByMirror: true,
-    writes,
-    mayClose: "closedByMirror",
-    run,
-    continues: () => !isOver,
-  };
-  return plan;
+  return { isByMirror: true, writes, mayClose: "closedByMirror", run, continues: () => !isOver };
 }
 
 /** Adds a command of a person to the transcript. */
