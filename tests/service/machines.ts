@@ -179,7 +179,12 @@ export class DebianMachine implements AsyncDisposable {
     await runCommand(["install", "-D", "-m", "755", source, `/proc/${this.#systemd}/root${path}`]);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.cutPower();
+  }
+
+  /** Ends all its processes at once. */
+  async cutPower(): Promise<void> {
     if (this.#running === undefined) return;
     Deno.writeTextFileSync(`${this.#group}/cgroup.kill`, "1");
     await this.#untilOff();

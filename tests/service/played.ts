@@ -10,6 +10,7 @@ import { makeProgramFiles } from "../../lib/build/program_files.ts";
 import { runCommand } from "../chaos/command.ts";
 import { unpackProgram } from "../e2e/released/release.ts";
 import { TempDirectory } from "../temp_directory.ts";
+import { backUpWithoutDisk, cutPower, loseFlag, startWebhook } from "./alarms.ts";
 import { type DebianMachine, Town } from "./machines.ts";
 import { correctSlips } from "./slips.ts";
 import { liveThroughYears } from "./years.ts";
@@ -74,6 +75,7 @@ Deno.test("a ring at home, by the manual", async (t) => {
     assertEquals(await backups(), 1);
     const [, installed = ""] = [...outputs].find(([line]) => line.includes("--domain")) ?? [];
     assertMatch(installed, /There is no certificate for 203\.0\.113\.7/);
+    assertMatch(installed, /the test message has failed/);
     await home.type("sudo ring verify && sudo ring login && sudo ring get www/index.html -o /dev/null");
   });
 
@@ -190,7 +192,20 @@ Deno.test("a ring at home, by the manual", async (t) => {
   await spare.type(`sudo apt install -y ./${deb} && ! systemctl is-active ring`);
   const away = await add("away", "203.0.113.20");
   await away.type(`sudo apt install -y ./${deb}`);
+  await startWebhook(away);
   await liveThroughYears(t, { town, rented, spare, home, laptop, away });
+
+  await t.step("the server that has replaced another one reports a power cut at home", () => cutPower({ home, away }));
+  await t.step("a lost flag is a problem, unless --install ends it", () => loseFlag(spare));
+  await t.step("a backup whose disk is not mounted fails, and writes nothing", () => backUpWithoutDisk(spare));
+
+  await t.step("`ring site` works on both servers, although one is behind the router", async () => {
+    await spare.until(`[ "$(sudo ring status | grep -cw alive)" = 2 ]`);
+    await spare.type("sudo ring site --off --yes");
+    for (const machine of [spare, home]) {
+      assertStringIncludes(await machine.type("sudo ring site www/ --dry-run"), "private  everything else");
+    }
+  });
 
   await t.step("a server that has left stays away after a reboot, and a purge keeps its data", async () => {
     await rented.reboot();

@@ -1,6 +1,7 @@
 /** The events of some years in a ring at home, in a random order, while two mirrors save a file every second. */
 import { assert, assertStringIncludes } from "@std/assert";
 import { Random } from "../../lib/simulator/random.ts";
+import { joinByGuide } from "./alarms.ts";
 import type { DebianMachine, Town } from "./machines.ts";
 
 /** The machines after the manual was typed. `spare` has only the package, and so has the laptop `away`. */
@@ -48,7 +49,7 @@ export async function liveThroughYears(t: Deno.TestContext, household: Household
       await town.runIn("router", "ip link set eth0 up");
     },
     "the rented machine is replaced, and then the server at home is off": async () => {
-      await spare.type(`sudo ring service --install --join ${invitationIn(await rented.type("sudo ring invite"))}`);
+      await joinByGuide(spare, invitationIn(await rented.type("sudo ring invite")));
       await untilAlive(spare, 3);
       await rented.until("sudo ring leave --ip 203.0.113.7");
       await rented.until("sudo test -e /var/lib/ring/left");
