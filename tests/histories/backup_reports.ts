@@ -5,18 +5,17 @@ import type { Server } from "./servers.ts";
 
 const dayMs = 86_400_000;
 
-/** A backup is late after two and a half days, and is forgotten after a hundred. */
-const ageMs = { late: 2.5 * dayMs, forgotten: 100 * dayMs };
+/** A backup is late after two and a half days. */
+const lateMs = 2.5 * dayMs;
 
 const path = "_ring/mirrors.json";
 
-/** Whether the newest backup is late. `undefined` if one has failed, which is a warning of its own, or may be forgotten. */
+/** Whether the newest backup is late. `undefined` if one has failed, which is a warning of its own. */
 export function isBackupLate(model: Model): boolean | undefined {
   const tries = triesIn(model);
   const [, { time = Date.now() } = {}] = tries.at(-1) ?? [];
   const hasFailed = tries.some(([id, step]) => step.do === "backup" && !model.backups.has(id));
-  const age = Date.now() - time;
-  return hasFailed || age > ageMs.forgotten - dayMs ? undefined : age > ageMs.late;
+  return hasFailed ? undefined : Date.now() - time > lateMs;
 }
 
 function triesIn({ steps }: Model) {

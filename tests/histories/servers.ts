@@ -51,6 +51,25 @@ function ownerWith(secret: Secret): Person {
   return personWithKey("owner", { user: "ring", password: secret.reveal(), grant: { place: "", kind: "write" } });
 }
 
+/** The `--keep-versions` of servers in histories with troubles, in milliseconds. */
+export const yearMs = 365 * 86_400_000;
+
+/** The options of a start without some lasting flags. */
+function leaveOut({ notify, keepVersionsMs, ...options }: ServerOptions, names: readonly string[]): ServerOptions {
+  const hasNotify = notify !== undefined && !names.includes("notify");
+  const hasTime = keepVersionsMs !== undefined && !names.includes("keep-versions");
+  const given = [
+    ...hasNotify ? [{ name: "notify", texts: [notify.url] }] : [],
+    ...hasTime ? [{ name: "keep-versions", texts: [`${keepVersionsMs}ms`] }] : [],
+  ];
+  return {
+    ...options,
+    ...(hasNotify && { notify }),
+    ...(hasTime && { keepVersionsMs }),
+    ...(notify && { lastingFlags: { given, ended: [] } }),
+  };
+}
+
 /** One server, which can be stopped and started again. */
 export class Server {
   /** The answers with status 500, and the reasons why the server has stopped by itself. */
@@ -61,6 +80,8 @@ export class Server {
   /** When it was last started, in milliseconds since 1970. */
   startedAt = 0;
   owner: Person;
+  /** The lasting flags that its starts leave out. */
+  withoutFlags: readonly string[] = [];
   /** Whether it was started with `--private` since this was last reset. */
   hasFlaggedStart = false;
   #options: ServerOptions;
@@ -147,7 +168,7 @@ export class Server {
       this.#page = page;
     };
     const server = await startServer({
-      ...this.#options,
+      ...leaveOut(this.#options, this.withoutFlags),
       ...(previous !== undefined && { previous }),
       onStore,
       onPage,
@@ -158,6 +179,12 @@ export class Server {
     this.#options = { ...this.#options, port: Number(server.address.split(":")[1]) };
     const url = new URL(server.web ?? "");
     this.#running = { server, store: await store, url, web: new WebService(url) };
+  }
+
+  /** Gives its next starts another URL of the webhook. */
+  changeWebhookUrl(): void {
+    const { notify } = this.#options;
+    if (notify !== undefined) this.#options = { ...this.#options, notify: { url: `${notify.url}&other` } };
   }
 
   /** Waits until the server is `joining`, in a ring with so many live members. */
@@ -336,6 +363,11 @@ export class Ring implements AsyncDisposable {
     return this.servers.filter(({ isRunning }) => isRunning);
   }
 
+  /** Whether a message can arrive: a running server has `--notify`, and the webhook is up. */
+  get canSend(): boolean {
+    return this.webhook?.isDown === false && this.live.some(({ withoutFlags }) => !withoutFlags.includes("notify"));
+  }
+
   /** One of the running servers; any number names one. */
   at(index: number): Server {
     const { live } = this;
@@ -372,14 +404,15 @@ export class Ring implements AsyncDisposable {
 
   /** Starts a new, empty server, and does not wait for it. With `isAlone`, it starts a ring of its own. */
   async startNewcomer(
-    { isAlone = false, stall, ...options }: {
+    { isAlone = false, stall, withoutFlags = [], ...options }: {
+      withoutFlags?: readonly string[];
       isAlone?: boolean;
       bytesMax?: number;
       port?: number;
       stall?: Stall | undefined;
     } = {},
   ): Promise<Server> {
-    const server = await this.#startServer(options, { isAlone, stall });
+    const server = await this.#startServer(options, { isAlone, stall, withoutFlags });
     this.servers.push(server);
     return server;
   }
@@ -404,8 +437,12 @@ export class Ring implements AsyncDisposable {
 
   async #startServer(
     options: Partial<Pick<ServerOptions, "bytesMax" | "port">> = {},
-    { hasFlag = false, isAlone = false, stall }: { hasFlag?: boolean; isAlone?: boolean; stall?: Stall | undefined } =
-      {},
+    { hasFlag = false, isAlone = false, stall, withoutFlags = [] }: {
+      withoutFlags?: readonly string[];
+      hasFlag?: boolean;
+      isAlone?: boolean;
+      stall?: Stall | undefined;
+    } = {},
   ): Promise<Server> {
     const { hasDomain, hasLittleRoom, hasHidden } = this.#setup;
     const members = isAlone ? [] : this.live;
@@ -425,6 +462,7 @@ export class Ring implements AsyncDisposable {
       },
       ...(this.#folder !== undefined && { dataDirectory: () => `${this.#folder}/data${number}` }),
       ...(this.#setup.hasSeparatePage && { separatesPage: (isNewRing) => isNewRing }),
+      ...(this.#setup.hasTroubles && { keepVersionsMs: yearMs }),
       ...(hasLittleRoom && { bytesMax: littleRoomBytes }),
       ...(previous !== undefined && { previous: previous.address }),
       ...(hasHidden && reachable !== undefined && { isHidden: true }),
@@ -433,6 +471,7 @@ export class Ring implements AsyncDisposable {
       ...options,
     });
     server.faults.stall = stall;
+    server.withoutFlags = withoutFlags;
     await server.start({ hasFlag });
     return server;
   }

@@ -40,8 +40,8 @@ export interface Truth {
 /** How long a status may be wrong on the safe side, in milliseconds. A lost body is tried again after 30 s. */
 const noticeMs = 100_000;
 
-/** The time after which a trouble has to be sent, in milliseconds. A server may take longer to catch up. */
-const dueMs = { usual: 10 * 60_000, behind: 70 * 60_000 };
+/** The time after which a trouble has to be sent, in milliseconds. A mirror, and a server that catches up, have longer. */
+const dueMs = { usual: 10 * 60_000, long: 70 * 60_000 };
 
 /** How long a message that is due may take, in milliseconds. */
 const sendMs = 180_000;
@@ -52,7 +52,7 @@ const everyFile = /(?<!whether [^.]*|until [^.]*|when [^.]*|[Nn]o [^.]*)\b(has|h
 /** A trouble that was sent. */
 interface Sent {
   /** The keys of its problems that must not be sent again, each with its message. */
-  readonly keys: Map<string, { readonly sender: string; readonly at: number }>;
+  readonly keys: Map<string, { readonly sender: string; readonly at: number; readonly mayForget: boolean }>;
 }
 
 /** Follows the status and the messages of one ring. */
@@ -65,6 +65,8 @@ export class StatusModel {
   readonly #messages: { readonly message: Message; readonly at: number; readonly lacking: Truth["lacking"] }[] = [];
   /** The troubles of which a message may come: those since the last time that has passed. */
   readonly #recent = new Map<string, Trouble>();
+  /** When each trouble last became worse. A message from earlier in that step is read only at its end. */
+  readonly #worseAt = new Map<string, number>();
   #truthOf: () => Truth = () => ({ troubles: [], lacking: new Map() });
   #before: readonly Trouble[] = [];
 
@@ -80,6 +82,7 @@ export class StatusModel {
   /** Lets a trouble be sent again, as it has become worse. */
   noteWorse(text: string): void {
     this.#sent.get(text)?.keys.clear();
+    this.#worseAt.set(text, Date.now());
   }
 
   /** Returns what is wrong after a step. `lastedMs` is the time that the step has let pass. */
@@ -117,7 +120,7 @@ export class StatusModel {
     const findUnsent = () =>
       this.#truthOf().troubles.filter((trouble) =>
         trouble.isSure && wasSure(trouble) && !trouble.isDismissed && !this.#sent.has(trouble.text) &&
-        lastedMs >= (trouble.kinds.includes("behind") ? dueMs.behind : dueMs.usual) && !this.#ring.webhook?.isDown
+        lastedMs >= (isOf(trouble, "behind", "mirror") ? dueMs.long : dueMs.usual) && this.#ring.canSend
       );
     const wrong = [...this.#readMessages()];
     for (let waitedMs = 0; findUnsent().length > 0 && waitedMs < sendMs; waitedMs += 5000) {
@@ -125,13 +128,13 @@ export class StatusModel {
       wrong.push(...this.#readMessages());
     }
     const { troubles } = this.#truthOf();
-    for (const [text, { kinds }] of this.#recent) {
+    for (const [text, recent] of this.#recent) {
       const trouble = troubles.find((one) => one.text === text);
       // It may be news again if it was over, or unknown, for a moment. It has to be if it was over for long.
       if (!trouble?.isSure) this.noteWorse(text);
-      // A disk at its limit is full again and again.
-      const overMs = kinds.includes("full") ? dueMs.behind : dueMs.usual;
-      if (trouble !== undefined || lastedMs < overMs || this.#ring.webhook?.isDown) continue;
+      // A disk at its limit is full again and again, and each reboot hides who has --notify.
+      const overMs = isOf(recent, "full", "room", "unwatched") ? dueMs.long : dueMs.usual;
+      if (trouble !== undefined || lastedMs < overMs || !this.#ring.canSend) continue;
       this.#sent.delete(text);
       this.#recent.delete(text);
     }
@@ -139,7 +142,7 @@ export class StatusModel {
   }
 
   *#readMessages(): Generator<string> {
-    const { mayForget } = this.#truthOf();
+    const { mayForget = false } = this.#truthOf();
     for (const { message: { sender, text, events }, at, lacking } of this.#messages.splice(0)) {
       for (const claim of falseSentences(text, lacking)) yield `a message says that ${claim}`;
       for (const { kind, key = "", title } of events) {
@@ -152,13 +155,18 @@ export class StatusModel {
           const { keys } = this.#sent.getOrInsertComputed(text, () => ({ keys: new Map() }));
           const first = keys.get(key);
           const { startedAt = 0 } = this.#ring.servers.find(({ name }) => name === sender) ?? {};
-          const isExcused = mayForget && first !== undefined && (first.sender !== sender || startedAt > first.at);
+          const isExcused = first !== undefined && (mayForget || first.mayForget) &&
+            (first.sender !== sender || startedAt > first.at);
           if (first !== undefined && isSure && !isExcused) yield `a second message says that ${text}`;
-          keys.set(key, { sender, at });
+          if (at >= (this.#worseAt.get(text) ?? 0)) keys.set(key, { sender, at, mayForget });
         }
       }
     }
   }
+}
+
+function isOf({ kinds }: Trouble, ...some: readonly ProblemKind[]): boolean {
+  return kinds.some((kind) => some.includes(kind));
 }
 
 /** Asks a server for the health of its ring, as `ring status` does. */

@@ -6,8 +6,11 @@ import type { Setup } from "../script.ts";
 import type { Ring, Server } from "../servers.ts";
 import { findAway, type Trouble, type Truth } from "../status_model.ts";
 
-/** A backup is late after so many milliseconds, or after one and a half of its intervals (docs/reference/backups.md). */
+/** A backup is late after so many milliseconds, or after one and a half of its usual intervals (docs/reference/backups.md). */
 const lateMsMin = 2.5 * 86_400_000;
+
+/** A mirror may be away for so many milliseconds (docs/reference/mirror.md). */
+const awayMsMax = 14 * 86_400_000;
 
 /** The texts of the troubles that a step can make worse. */
 export const texts = {
@@ -15,6 +18,9 @@ export const texts = {
   missing: "files were only on a forgotten server",
   backup: "the backup is late, or has failed",
   rebuilt: ({ name }: Server) => `the database of ${name} was rebuilt`,
+  flags: ({ name }: Server) => `${name} has lost its flags`,
+  unwatched: ({ name }: Server) => `only ${name} has --notify`,
+  mirror: "the mirror transfers nothing",
 };
 
 /** The state of one history. Steps change its fields. */
@@ -34,8 +40,14 @@ export class Household implements Disposable {
   full: { readonly server: Server; readonly disk: Disposable } | undefined;
   /** Present if a forgotten server had files that no other has; `isSure` if another server has seen their records. */
   missing: { readonly isSure: boolean } | undefined;
+  /** The servers from which another one was fetching when they last ran. It knows how many files it lacked, not which. */
+  readonly unfinishedSources = new Set<Server>();
   /** The backups. `doneAt` is the time of the last complete one, or of the last try if there was none. */
-  backup: { doneAt: number; intervalMs: number; hasFailed: boolean; hasSucceeded: boolean } | undefined;
+  backup: { doneAt: number; intervalsMs: readonly number[]; hasFailed: boolean; hasSucceeded: boolean } | undefined;
+  /** The mirror of a laptop that sleeps. It `isBroken` without its folder, or with a former secret. */
+  mirror: { readonly seenAt: number; isBroken: boolean } | undefined;
+  /** The servers that were started without flags that they had. */
+  readonly forgetful = new Set<Server>();
   /** Whether servers have taken turns, and may know different things. */
   isSplit = false;
   /** Whether a forgotten server may have been the only one with the reports of backups, and with the dismissals. */
@@ -52,8 +64,15 @@ export class Household implements Disposable {
     return !hasFault && this.full === undefined && !this.isSplit;
   }
 
+  /** Whether the ring is calm, and no server is off. */
+  get isWhole(): boolean {
+    return this.isCalm && this.ring.live.length === this.ring.servers.length;
+  }
+
   get isBackupLate(): boolean {
-    const { doneAt = Infinity, intervalMs = 0 } = this.backup ?? {};
+    const { doneAt = Infinity, intervalsMs = [] } = this.backup ?? {};
+    const last = intervalsMs.slice(-5).sort((a, b) => a - b);
+    const intervalMs = last[Math.ceil(last.length / 2) - 1] ?? 0;
     return Date.now() - doneAt > Math.max(lateMsMin, 1.5 * intervalMs);
   }
 
@@ -83,6 +102,8 @@ export class Household implements Disposable {
     if (!hasLatest && live.length < servers.length) this.isSplit = true;
     const lacks = live.map((server) => ({ server, names: this.lackedBy(server) }));
     for (const { server, names } of lacks) {
+      if (lacks.some((other) => other.server !== server && other.names.length > 0)) this.unfinishedSources.add(server);
+      else if (live.length === servers.length) this.unfinishedSources.delete(server);
       for (const name of this.damaged.get(server) ?? []) {
         if (!names.includes(name)) this.damaged.get(server)?.delete(name);
       }
@@ -106,7 +127,7 @@ export class Household implements Disposable {
     const knowDismissals = this.#hasNotes && live.every((server) => this.#hasCaughtUp(server));
     const troubles = [
       ...findAway(ring),
-      ...this.#lasting(lacks, nowhere).map((trouble) =>
+      ...[...this.#lasting(lacks, nowhere), ...this.#ofSetup()].map((trouble) =>
         this.dismissed.has(trouble.text)
           ? { ...trouble, isDismissed: true, isSure: trouble.isSure && knowDismissals }
           : trouble
@@ -120,7 +141,7 @@ export class Household implements Disposable {
     return { troubles, lacking, mayForget: !this.#canNote };
   }
 
-  /** All troubles but the absence of servers. `nowhere` has the files that no running server has. */
+  /** The troubles of files, disks, clocks and backups. `nowhere` has the files that no running server has. */
   #lasting(lacks: ReadonlyMap<Server, readonly string[]>, nowhere: readonly string[]): Trouble[] {
     const { ring: { live }, full, missing, backup } = this;
     const troubles: Trouble[] = [];
@@ -147,12 +168,6 @@ export class Household implements Disposable {
     for (const server of this.rebuilt) {
       troubles.push({ text: texts.rebuilt(server), kinds: ["rebuilt"], server, isSure: server.isRunning });
     }
-    for (const server of this.ring.servers) {
-      const refusedAt = this.ring.webhook?.refusedAt.get(server.name);
-      if (refusedAt === undefined) continue;
-      const isSure = server.isRunning && refusedAt >= server.startedAt && this.ring.webhook?.isDown === true;
-      troubles.push({ text: `the webhook refuses ${server.name}`, kinds: ["webhook"], server, isSure });
-    }
     if (missing) troubles.push({ text: texts.missing, kinds: ["missing"], isSure: missing.isSure });
     if (this.setup.lacksCertificate) {
       troubles.push({ text: "the certificate is missing", kinds: ["certificate"], isSure: true });
@@ -163,6 +178,27 @@ export class Household implements Disposable {
       }
     }
     return troubles;
+  }
+
+  /** The troubles of the webhook, the flags and the mirror. */
+  *#ofSetup(): Generator<Trouble> {
+    const { ring: { servers, live, webhook }, mirror } = this;
+    const senders = servers.filter(({ withoutFlags }) => !withoutFlags.includes("notify"));
+    for (const server of senders) {
+      if (senders.length === 1 && servers.length > 1) {
+        yield { text: texts.unwatched(server), kinds: ["unwatched"], server, isSure: live.length === servers.length };
+      }
+      const refusedAt = webhook?.refusedAt.get(server.name);
+      if (refusedAt === undefined) continue;
+      const isSure = server.isRunning && refusedAt >= server.startedAt && webhook?.isDown === true;
+      yield { text: `the webhook refuses ${server.name}`, kinds: ["webhook"], server, isSure };
+    }
+    for (const server of servers.filter((server) => this.forgetful.has(server))) {
+      yield { text: texts.flags(server), kinds: ["flag"], server, isSure: server.isRunning };
+    }
+    if (mirror !== undefined && (mirror.isBroken || Date.now() - mirror.seenAt > awayMsMax || !this.#hasNotes)) {
+      yield { text: texts.mirror, kinds: ["mirror"], isSure: this.#hasNotes };
+    }
   }
 
   [Symbol.dispose](): void {

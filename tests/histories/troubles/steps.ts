@@ -1,4 +1,5 @@
 /** The steps of a history with troubles. A trouble stays until another step ends it, so several meet each other. */
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { Random } from "../../../lib/simulator/random.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { flipBit } from "../../storage/sample.ts";
@@ -8,9 +9,10 @@ import { hurry, passLongTime, passTime, waitUntil } from "../clock.ts";
 import type { Stall } from "../faults.ts";
 import { type Content, isLarge, textOf } from "../names.ts";
 import type { Step } from "../script.ts";
-import type { Server } from "../servers.ts";
+import { type Server, yearMs } from "../servers.ts";
 import { askHealth, describes, type StatusModel } from "../status_model.ts";
 import { type Household, pathOf, texts } from "./household.ts";
+import { runMirror } from "./laptop.ts";
 
 /** The state in which a step is taken. */
 export interface TroubleScene {
@@ -147,18 +149,20 @@ const restart: TroubleKind<{ readonly isKilled: boolean; readonly isAll: boolean
 };
 
 /** Starts a new server. If a machine has lost its disk, the new server has its address. */
-const join: TroubleKind<{ readonly stall?: Stall }> = {
+const join: TroubleKind<{ readonly stall?: Stall; readonly lacksNotify?: true }> = {
   weight: 5,
-  choose: chooseStall,
-  plan: ({ stall }, { home, home: { ring }, actor }) =>
+  choose: (random) => ({ ...chooseStall(random), ...(random.chance(0.25) && { lacksNotify: true }) }),
+  plan: ({ stall, lacksNotify }, { home, home: { ring }, actor, status }) =>
     ring.servers.length >= serversMax || !hasRightClocks(home) || home.isSplit ? undefined : async () => {
       const empty = [...home.diskless].find((one) =>
         ring.servers.every((other) => other === one || other.address !== one.address)
       );
       actor.say(`# start a new server${empty ? ` at the address of ${empty.name}` : ""}${stallText(stall)}`);
+      if (lacksNotify) actor.say("# it has no --notify");
       const port = Number(empty?.address.split(":")[1] ?? 0);
-      await startAndMeet(await ring.startNewcomer({ stall, port }), home);
+      await startAndMeet(await ring.startNewcomer({ stall, port, withoutFlags: lacksNotify ? ["notify"] : [] }), home);
       home.knowList.clear();
+      for (const text of ring.servers.map(texts.unwatched)) noteWorse(text, { home, status });
     },
 };
 
@@ -187,9 +191,11 @@ const forget: TroubleKind = {
       home.damaged.delete(server);
       home.hasLostNotes ||= home.isSplit;
       home.knowList.clear();
+      for (const text of ring.servers.map(texts.unwatched)) noteWorse(text, { home, status });
       if (home.full?.server === server) makeRoom(home);
       const only = [...home.files.keys()].filter((name) => ring.live.every(({ store }) => !store.look(name)));
       for (const name of only) home.files.delete(name);
+      if (home.unfinishedSources.has(server)) home.missing ??= { isSure: false };
       if (only.length === 0) return {};
       home.missing = { isSure: only.some((name) => home.listed.has(name)) };
       noteWorse(texts.missing, { home, status });
@@ -267,7 +273,8 @@ const fill: TroubleKind = {
   weight: 4,
   plan({ id }, scene) {
     const { home, actor, actor: { server } } = scene;
-    if (home.full === undefined && !home.isCalm) return undefined;
+    // A disk is not full while a deleted file can give way.
+    if (home.full === undefined && (!home.isCalm || server.store.storedVersionBytes > 0)) return undefined;
     return async () => {
       actor.say(`# the disk of ${home.full ? `${home.full.server.name} has room again` : `${server.name} is full`}`);
       if (home.full !== undefined) return makeRoom(home);
@@ -318,18 +325,25 @@ const backup: TroubleKind = {
     !home.isCalm || home.files.size === 0 ? undefined : async () => {
       const wasLate = home.isBackupLate;
       const { isOk } = await hurry("the backup ends", actor.ring("backup", "nights/", "--yes"));
-      const { doneAt, intervalMs = 0, hasSucceeded = false } = home.backup ?? {};
+      const { doneAt, intervalsMs = [], hasSucceeded = false } = home.backup ?? {};
       const now = Date.now();
       home.backup = isOk
-        ? { doneAt: now, intervalMs: hasSucceeded ? now - (doneAt ?? now) : 0, hasFailed: false, hasSucceeded: true }
-        : { doneAt: hasSucceeded ? doneAt ?? now : now, intervalMs, hasFailed: true, hasSucceeded };
+        ? {
+          doneAt: now,
+          intervalsMs: hasSucceeded ? [...intervalsMs, now - (doneAt ?? now)] : [],
+          hasFailed: false,
+          hasSucceeded: true,
+        }
+        : { doneAt: hasSucceeded ? doneAt ?? now : now, intervalsMs, hasFailed: true, hasSucceeded };
       if (isOk || wasLate !== home.isBackupLate) noteWorse(texts.backup, { home, status });
     },
 };
 
 const idle: TroubleKind<{ readonly minutes: number }> = {
   weight: 12,
-  choose: (random) => ({ minutes: random.pick([15, 15, 90, 90, 3 * 24 * 60]) ?? 15 }),
+  choose: (random) => ({
+    minutes: random.pick([15, 15, 15, 90, 90, 90, ...[3, 3, 15, 101].map((days) => days * 24 * 60)]) ?? 15,
+  }),
   plan: ({ minutes }, { home, actor, status }) => async () => {
     actor.say(`# ${minutes} minutes pass`);
     for (const server of home.ring.live) await server.disconnect();
@@ -338,6 +352,13 @@ const idle: TroubleKind<{ readonly minutes: number }> = {
     if (!home.isCalm) await passTime(30_000);
     await passLongTime(minutes * 60_000);
     if (wasLate !== home.isBackupLate) noteWorse(texts.backup, { home, status });
+    const hasty = home.ring.live.find((server) =>
+      home.forgetful.has(server) && !home.dismissed.has(texts.flags(server)) &&
+      server.store.versionsExpired > Date.now() - yearMs
+    );
+    if (hasty !== undefined) {
+      return { wrong: `${hasty.name} lets versions expire early, and nobody has dismissed that` };
+    }
     return { lastedMs: minutes * 60_000 };
   },
 };
@@ -352,12 +373,75 @@ const switchWebhook: TroubleKind = {
     }),
 };
 
+/** Restarts a server with a new URL, which refuses its test message. `switchWebhook` mends that. */
+const mistypeWebhook: TroubleKind = {
+  weight: 1,
+  plan: (_, { home, home: { ring: { webhook } }, actor, actor: { server } }) =>
+    !webhook || !home.isCalm || server.withoutFlags.includes("notify") ? undefined : async () => {
+      actor.say(`# restart ${server.name} with another --notify; the webhook is down`);
+      await server.stop();
+      webhook.isDown = true;
+      server.changeWebhookUrl();
+      await startAndMeet(server, home);
+      await waitUntil("the test message comes", () => (webhook.refusedAt.get(server.name) ?? 0) >= server.startedAt);
+    },
+};
+
+/** Restarts a server without its lasting flags, or with them again. */
+const switchFlags: TroubleKind = {
+  weight: 3,
+  plan: (_, { home, actor, actor: { server }, status }) =>
+    !home.isWhole ? undefined : async () => {
+      const isBare = server.withoutFlags.length === 0;
+      actor.say(`# restart ${server.name} ${isBare ? "without" : "with"} --notify and --keep-versions`);
+      await server.stop();
+      server.withoutFlags = isBare ? ["notify", "keep-versions"] : [];
+      if (isBare) home.forgetful.add(server);
+      else home.forgetful.delete(server);
+      noteWorse(texts.flags(server), { home, status });
+      await startAndMeet(server, home);
+      await passTime(2000);
+    },
+};
+
+/** Runs the mirror of a laptop, which then sleeps. It may lose its folder first. */
+const mirror: TroubleKind<{ readonly losesFolder: boolean }> = {
+  weight: 3,
+  choose: (random) => ({ losesFolder: random.chance(0.4) }),
+  plan: ({ losesFolder }, { home, actor, status }) =>
+    !home.isWhole ? undefined : async () => {
+      actor.say(`# a laptop runs its mirror${losesFolder ? ", loses the folder" : ""}, and sleeps`);
+      await runMirror(actor.server, { losesFolder });
+      home.mirror = { seenAt: Date.now(), isBroken: losesFolder };
+      noteWorse(texts.mirror, { home, status });
+    },
+};
+
+/** Changes the secret while the laptop sleeps. */
+const changeSecret: TroubleKind = {
+  weight: 3,
+  plan: (_, { home, home: { ring, mirror }, actor }) =>
+    !home.isWhole || mirror === undefined || ring.live.some((server) => home.lackedBy(server).length > 0)
+      ? undefined
+      : async () => {
+        const { text } = await hurry("the secret changes", actor.ring("secret", "change", "--yes"));
+        const [, path] = /The new secret is in (\S+):/.exec(text) ?? [];
+        if (path === undefined) return { wrong: `ring secret change fails: ${text}` };
+        ring.noteSecret(new Secret(Deno.readTextFileSync(path).trim()));
+        Deno.removeSync(path);
+        for (const server of ring.live) await server.disconnect();
+        mirror.isBroken = true;
+        return {};
+      },
+};
+
 /** Dismisses all problems of a trouble. */
 const dismiss: TroubleKind = {
   weight: 4,
   plan({ id }, { home, actor, actor: { server } }) {
     const troubles = home.truth.troubles.filter(({ kinds, isSure, isDismissed }) =>
-      isSure && !isDismissed && kinds.some((kind) => ["lost", "missing", "rebuilt", "backup"].includes(kind))
+      isSure && !isDismissed &&
+      kinds.some((kind) => ["lost", "missing", "rebuilt", "backup", "mirror", "flag"].includes(kind))
     );
     const trouble = troubles[id % troubles.length];
     if (trouble === undefined || !home.isCalm) return undefined;
@@ -405,6 +489,10 @@ export const troubleKinds: ReadonlyMap<string, TroubleKind> = new Map(
     backup,
     idle,
     switchWebhook,
+    mistypeWebhook,
+    switchFlags,
+    mirror,
+    changeSecret,
     dismiss,
     check,
   }),
