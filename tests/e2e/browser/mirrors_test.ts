@@ -27,3 +27,23 @@ Deno.test({
       await watched.page.getByText(/never complete; failed/).waitFor();
     }),
 });
+
+Deno.test({
+  name: "the page says that a mirror uses the folder that it has renamed",
+  ...needsBrowser(),
+  fn: () =>
+    withRealScene(async ({ machine, servers: [server], origins: [origin], watched }) => {
+      if (server === undefined) throw new TypeError("A server is missing");
+      await using mirror = await MirroredFolder.start(machine, "docs", { server, flags: ["--to", "docs/"] });
+      mirror.save({ "a.txt": "a" });
+      await mirror.says(/put a\.txt/);
+      const isListed = async () => (await (await fetch(`${origin}/_ring/mirrors.json`)).json()).mirrors.length > 0;
+      await mirror.until(isListed, "the report");
+      const { page } = watched;
+      await page.goto(`${origin}/_ring/#/files/docs/`);
+      await page.click("#rename-folder");
+      await page.keyboard.type("papers");
+      await page.keyboard.press("Enter");
+      await page.getByText(/A mirror on \S+ uses the old name/).first().waitFor();
+    }),
+});
