@@ -17,7 +17,7 @@ testOnMachine(
     const again = await machine.startServer();
     await eventually(() => again.stderr.includes("that it had before: --append-only --keep-versions 365d\n"));
     // The command finds the file of the secret in the server's folder.
-    const { code, stdout } = await machine.run(["status", "--check", ...again.clientFlags]);
+    const { code, stdout } = await machine.run(["status", "--check"]);
     assertMatch(stdout, /was started without its --keep-versions/);
     assertEquals(code, 1);
   },

@@ -45,6 +45,8 @@ export interface Target {
 export interface KnownRings {
   /** Reads the settings of the server in a folder; `undefined` if there is none. */
   readonly settingsIn: (folder: string) => SavedSettings | undefined;
+  /** The same with the secret of its `--secret-file`, if the user may read that. */
+  readonly withSecretFileIn?: (folder: string) => SavedSettings | undefined;
   /** The rings that the user has joined, the last one first. */
   readonly joined: () => readonly JoinedRing[];
   /** The server that runs as a service, as {@linkcode readServiceSettings} finds it. */
@@ -72,8 +74,8 @@ const nothing: KnownRings = { settingsIn: () => undefined, joined: () => [] };
 
 /** Looks in the current folder, and in the user's configuration. */
 export const thisMachine: KnownRings = {
-  settingsIn: (folder) =>
-    isServerFolder(folder) ? ifReadable(() => readWithSecret(folder)) ?? readSettings(folder) : undefined,
+  settingsIn: (folder) => isServerFolder(folder) ? readSettings(folder) : undefined,
+  withSecretFileIn: (folder) => isServerFolder(folder) ? ifReadable(() => readWithSecret(folder)) : undefined,
   joined: () => JoinedRings.ofUser().read(),
   service: readServiceSettings,
   successorIn: (folder, former) =>
@@ -85,10 +87,10 @@ export function findRing(
   { ip, port, secretFile, secret: given, isForServer = false, stopsServer = false }: Target,
   known: KnownRings,
 ): FoundRing {
-  const { settingsIn, joined, service: serviceOn }: KnownRings = secretFile === undefined && given === undefined
-    ? known
-    : nothing;
-  const here = settingsIn(folderOf(port));
+  const { settingsIn, withSecretFileIn, joined, service: serviceOn }: KnownRings =
+    secretFile === undefined && given === undefined ? known : nothing;
+  // With --ip, a command may mean another server than the one in this folder.
+  const here = (ip === undefined ? withSecretFileIn?.(folderOf(port)) : undefined) ?? settingsIn(folderOf(port));
   const [last] = ip === undefined && port === undefined && !(isForServer && here !== undefined) ? joined() : [];
   if (last !== undefined && !stopsServer) return { addresses: last.addresses, secret: last.secret, joined: last };
   const service = here === undefined ? serviceOn?.(ip === undefined ? port : undefined) : undefined;
