@@ -70,7 +70,7 @@ export class MemoryVersions {
 
   /** See {@linkcode Store.versionGaps}. */
   get gaps(): Gaps {
-    return this.#missing.all.union(new Gaps({ until: this.oldest }));
+    return this.#missing.all.plus(new Gaps({ until: this.oldest }));
   }
 
   /** Sets the gaps that are left after a fetch from other servers. */

@@ -51,12 +51,12 @@ export class Gaps {
   }
 
   /** The gaps that are in either set. */
-  union(other: Gaps): Gaps {
+  plus(other: Gaps): Gaps {
     return this.#combine(other, Math.max);
   }
 
   /** The gaps that are in both sets. */
-  intersection(other: Gaps): Gaps {
+  sharedWith(other: Gaps): Gaps {
     return this.#combine(other, Math.min);
   }
 
@@ -81,7 +81,7 @@ export class MissingVersions {
   }
 
   get all(): Gaps {
-    return this.unreceived.union(this.dropped);
+    return this.unreceived.plus(this.dropped);
   }
 
   /** See {@linkcode Gaps.completeFrom}. */

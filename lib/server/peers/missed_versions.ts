@@ -179,7 +179,7 @@ export class MissedVersions {
     const answer = this.#use((store) => listEnded(store, after));
     // The other server may have been away at the same time, and need only what this one had before.
     const before = (this.isComplete ? undefined : this.#absence?.before) ?? new Gaps({ until: Infinity });
-    const gaps = answer.versions.length > 0 ? undefined : this.#use((store) => store.versionGaps).intersection(before);
+    const gaps = answer.versions.length > 0 ? undefined : this.#use((store) => store.versionGaps).sharedWith(before);
     return {
       ...answer,
       keptFrom: Math.min(answer.keptFrom, Math.floor(before.completeFrom)),
@@ -323,8 +323,8 @@ export class MissedVersions {
     if (absence === undefined) return;
     const { gaps } = progress;
     const isUnchanged = this.#isUnchanged({ from: source.until + skewMs, until: gaps.until() });
-    const left = isUnchanged ? gaps.intersection(absence.before.union(namedAfter(gaps, 0))) : gaps;
-    absence.left = absence.left.intersection(left);
+    const left = isUnchanged ? gaps.sharedWith(absence.before.plus(namedAfter(gaps, 0))) : gaps;
+    absence.left = absence.left.sharedWith(left);
     this.#use((store) => store.keepVersions([], absence.left.list()));
   }
 
@@ -365,7 +365,7 @@ export class MissedVersions {
     const [theirs, before] = [new Gaps(listed ?? { until: keptFrom }), this.#absence?.before];
     // Their gaps from before the absence do not matter: this server has its own versions of that time.
     const recent = theirs.until() <= until + skewMs ? namedAfter(theirs, until) : theirs;
-    const gaps = isWhole || before === undefined ? theirs : before.union(recent);
+    const gaps = isWhole || before === undefined ? theirs : before.plus(recent);
     const room = this.#use((store) => store.versionBytesMax);
     const sharedBytes = isWhole && bytes > room ? await this.#countShared(connection, page) : 0;
     return { after: this.#firstAfter({ until }), gaps, surplus: isWhole ? bytes - sharedBytes - room : 0, large: [] };
