@@ -127,7 +127,11 @@ export class KeptPermissions {
       sha256: emptySha256,
       ...file,
     }));
-    const kept = await this.ofChange(copies);
+    // With a site folder, the second half of a move can be refused, too: it may delete a `_headers`.
+    const sources = new Set(
+      this.#backend.privacy.now.site === undefined ? [] : copies.map(({ source }) => source?.name),
+    );
+    const kept = await this.ofChange([...copies, ...files.filter(({ name }) => sources.has(name))]);
     return "status" in kept ? kept : undefined;
   }
 }

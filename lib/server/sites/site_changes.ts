@@ -11,6 +11,7 @@ import { permittedFolder, withPrivate } from "../../files/access/private_folders
 import { findReaderEffects } from "../../files/access/reader_effects.ts";
 import { refuseHeaders } from "../../files/access/site_rules.ts";
 import { withMembers } from "../../files/access/visible_files.ts";
+import { sourcesOf } from "../../files/access/write_intent.ts";
 import {
   bucketRefusal,
   changeFiles,
@@ -244,7 +245,11 @@ export class SiteChanges {
     });
     const kept = await this.#admit(files, { backend, permissions: permissions.over(backend), isSingle });
     if ("status" in kept) return verdictOf(kept);
-    const [outdated] = (await findRefused(files, (file) => this.#refuseOutdated(file))).values();
+    // A move out of a bucket goes on if an earlier try has made the copy.
+    const conditional = files.filter((_, index) =>
+      !sourcesOf(files, index).some(({ name }) => bucketRefusal(real, name))
+    );
+    const [outdated] = (await findRefused(conditional, (file) => this.#refuseOutdated(file))).values();
     const effects = outdated ?? await findReaderEffects(backend, { files, stored: kept.files, key });
     return "status" in effects ? verdictOf(effects) : effects;
   }
