@@ -63,8 +63,3 @@ testAsOwner("`ring get` and `ring key add` suggest the name that was meant", asy
     assertEquals(/you meant "(.*)"/.exec((await owner.run(`key add ada --read ${folder}`)).output)?.[1], meant);
   }
 }, { web: { site: "www/" } });
-
-testAsOwner("the plan of `ring site` says that people with a key need another address", async (owner) => {
-  await owner.addKey({ name: "ada", read: ["album/"], write: [] });
-  assertMatch((await owner.run("site www/ --dry-run")).output, /People with a key need the page's address/);
-});

@@ -222,6 +222,7 @@ Deno.test("the owner learns which programs, deploys, keys, links and mirrors nee
   const expected = [
     /page gets a port of its own/,
     /^WebDAV, restic/,
+    /^People with a key/,
     /use these: "r\/"/,
     /`ring sync --to d\/` becomes `--to www\/d\/`/,
     /No deploy has put 1 file.*: "a"/,
