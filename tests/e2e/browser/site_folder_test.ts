@@ -87,7 +87,8 @@ Deno.test({
     await Deno.mkdir(album.machine.path("www"));
     await Deno.writeTextFile(album.machine.path("www/f.txt"), "f");
     await owner.go("");
-    await drop(page, [album.machine.path("www")]);
+    await watched.waitForText("tr[data-name='www/'] .path", "public");
+    await page.setInputFiles("#choose-folder-input", album.machine.path("www"));
     await watched.waitForText("#question[open] #question-title", "www/ is public");
     assertEquals(await album.isPublic("f.txt"), false);
     await page.click("#question-confirm");
