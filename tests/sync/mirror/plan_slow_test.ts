@@ -375,7 +375,7 @@ Deno.test("a doubted content loses if the ring has had it, and any other is a co
   const cases: readonly (readonly [Partial<Entry>, string])[] = [
     [{ synced: remote }, "put"],
     [{ doubt: "noState", past: "had" }, "get"],
-    [{ doubt: "noState", past: "had", remote: deleted }, "erase"],
+    [{ doubt: "noState", past: "had", remote: deleted }, "withheld"],
     [{ doubt: "noState", past: "purged", remote: deleted }, "withheld"],
     [{ doubt: "noState", remote: deleted }, "put"],
     [{ doubt: "noState" }, "put in a conflict"],
@@ -391,6 +391,20 @@ Deno.test("a doubted content loses if the ring has had it, and any other is a co
     const steps = [...ring, ...folder].map((step) => step.type + (isConflict(step) ? " in a conflict" : ""));
     assertEquals([...steps, ...withheld.map(() => "withheld")], [expected], JSON.stringify(entry));
   }
+});
+
+Deno.test("a doubted log that the ring has deleted stays only together with its database", () => {
+  const entryOf = (name: string, isDeleted: boolean): Entry => ({
+    name,
+    local: { sha256: name, modified: 1 },
+    remote: { name, stamp: "1", sha256: "x", size: 1, contentType: "", ...(isDeleted && { deleted: true }) },
+    doubt: "noState",
+    past: "had",
+  });
+  const withheld = [true, false].map((isDeleted) =>
+    planMirror([entryOf("a", isDeleted), entryOf("a-wal", true)]).withheld
+  );
+  assertEquals(withheld, [["a", "a-wal"], []]);
 });
 
 Deno.test("a renamed file is moved in the other folders, and not downloaded", () => {
