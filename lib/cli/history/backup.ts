@@ -27,7 +27,7 @@ export const backupCommand: Command<BackupOptions> = {
 
 The folder has all files as they are, and the file .ringbackup with their types,
 permissions and dates. If the command is interrupted, run it again: it goes on.
-The folder remembers --keep and --keep-monthly: a flag that you leave out has its last value.
+The folder remembers --keep and --keep-monthly: an omitted flag has its last value.
 \`ring restore\` brings files back, and tests a backup.
 `,
   flags: [
