@@ -58,6 +58,8 @@ export class Machine implements Host {
   slowLine: { readonly ms: number; readonly bytesMin: number } | undefined;
   /** Whether its mirror was equal with the ring after a rest, and the person has changed nothing since. */
   isUntouched = false;
+  /** The lines of `.ringignore` at the last rest of its mirror. */
+  seenLines: readonly string[] = [];
   handleAnswer: (request: ClientRequest) => void = () => {};
   /**
    * The files that the person has had, and that are missing or cut off although nobody has deleted them. A new file of such

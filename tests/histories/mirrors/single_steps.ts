@@ -55,6 +55,7 @@ export function inTurns(turns: AsyncGenerator<void>, { machines, model, setup }:
   let isOver = false;
   const run = async () => {
     const before = machines.files;
+    const stopped = machines.all.filter(({ isRunning }) => !isRunning);
     isOver = (await turns.next()).done === true;
     const after = machines.files;
     writes.length = 0;
@@ -69,7 +70,7 @@ export function inTurns(turns: AsyncGenerator<void>, { machines, model, setup }:
     }
     // A private mirror makes its folder private, unless that has public files.
     const closes = setup.mirrors === "private" && model.privacy.site !== undefined && before.size === 0 &&
-      after.values().some(({ isByMirror }) => isByMirror);
+      (after.values().some(({ isByMirror }) => isByMirror) || stopped.some(({ isRunning }) => isRunning));
     return closes ? { ...done, privacy: model.privacy.after({ closes: machines.prefix }) } : done;
   };
   return { isByMirror: true, writes, mayClose: "closedByMirror", run, continues: () => !isOver };
@@ -257,7 +258,14 @@ const ignore: MachineKind<{ readonly places: readonly string[] }> = {
       const { on, places, events } = step;
       const lines = places.map((place) => `/${place}\\n`).join("");
       say(scene, step, `printf '${lines}' > ${on}/${ignoreFile}`);
-      scene.machines.change(scene.machine, { act: (folder) => folder.ignored = places, events, causesDoubt: true });
+      const { machines, machine } = scene;
+      const { folder, lacking, seenLines } = machine;
+      const covered = [...lacking].filter(([name]) => folder.isIgnored(name));
+      machines.change(machine, { act: () => folder.ignored = places, events, causesDoubt: true });
+      // "A line that the mirror never saw protects nothing": this looks like a deletion beside an unrelated line.
+      for (const [name, content] of places.join() === seenLines.join() ? [] : covered) {
+        if (!folder.isIgnored(name) && !seenLines.some((line) => isWithin(name, line))) machines.release(content);
+      }
     }),
 };
 
