@@ -127,7 +127,7 @@ testWithServers(
     await owner.run("restore / --from ~/b");
     assertMatch(
       (await owner.run("backup ~/b --keep 1")).output,
-      /^\S+: 0 new or changed \(0 B\), 0 deleted, 3 unchanged\n$/,
+      /^deleted the backup \S+\n\S+: 0 new or changed \(0 B\), 0 deleted, 3 unchanged; 1 older backup deleted\n$/,
     );
   },
 );
