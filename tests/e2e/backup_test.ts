@@ -100,7 +100,8 @@ testOnMachine("a part of a private folder comes back private", async (machine) =
   await send(other, "PUT /pay/other.txt", "public");
   for (const name of ["pay/may.txt", "pay/both/", "club/2026/"]) {
     const { code, stderr } = await run(machine, other, "restore", name, "--from", "nas");
-    assertEquals([code, stderr], [0, ""]);
+    assertEquals(code, 0);
+    assertMatch(stderr, name.startsWith("club/") ? /^ring: The passwords of an older _headers work again.*\n$/ : /^$/);
   }
   const names = ["pay/other.txt", "pay/may.txt", "pay/both/in", "club/2026/plan.txt"];
   assertEquals(await Promise.all(names.map((name) => statusOf(other, name))), [200, 401, 401, 401]);
@@ -232,5 +233,5 @@ testOnMachine("--keep keeps earlier backups by hard links, and deletes the oldes
 testOnMachine("the nightly backup of a service gets --keep-monthly", async (machine) => {
   const { code, stdout } = await machine.run(["service", "backup", "nas", "--keep", "30", "--keep-monthly", "12"]);
   assertEquals(code, 0);
-  assertMatch(stdout, /^ExecStart=.* backup \S+\/nas --keep 30 --keep-monthly 12 --quiet$/m);
+  assertMatch(stdout, /^ExecStart=.* backup \S+\/nas --keep 30 --keep-monthly 12 --nightly --quiet$/m);
 });
