@@ -48,6 +48,8 @@ export function* wrongDryRuns({ result, intent, setup, person, model, before, af
     if (leafOf(name) === "_headers" || !isReaderOf(person, name)) continue;
     const [isPublic, wasClosed] = [readers.has("stranger"), before.files.get(name)?.readers.has("stranger") === false];
     if (opened.includes(name) && !isPublic) yield `the dry run has named ${name}, which stays closed`;
-    if (!opened.includes(name) && isPublic && wasClosed) yield `the dry run has not said that ${name} is opened`;
+    // The accents of a key in a bucket may be listed in their other encoding.
+    const isNamed = opened.some((other) => other.normalize() === name.normalize());
+    if (!isNamed && isPublic && wasClosed) yield `the dry run has not said that ${name} is opened`;
   }
 }
