@@ -118,8 +118,8 @@ Deno.test({
       const backend = new FakeBackend();
       {
         await using server = site.start(backend, { folder });
-        await eventually(() => backend.look(fileName) !== undefined, { what: "a certificate", withinMs: 60_000 });
-        assertEquals(server.used.length, 1);
+        await eventually(() => server.used.length === 1, { what: "a certificate", withinMs: 60_000 });
+        assert(backend.look(fileName) !== undefined);
       }
       const first = backend.look(fileName)?.sha256;
       assertEquals(((await Deno.stat(`${folder}/https.key`)).mode ?? 0) & 0o777, 0o600);
