@@ -153,12 +153,14 @@ export class StatusModel {
         if (troubles.length === 0) yield `a message says without a reason: ${title}`;
         for (const { text, isSure } of troubles) {
           const { keys } = this.#sent.getOrInsertComputed(text, () => ({ keys: new Map() }));
-          const first = keys.get(key);
+          // A message about two lost files may leave while the third is lost. The next one then has news.
+          const news = kind === "lost" ? title : key;
+          const first = keys.get(news);
           const { startedAt = 0 } = this.#ring.servers.find(({ name }) => name === sender) ?? {};
           const isExcused = first !== undefined && (mayForget || first.mayForget) &&
             (first.sender !== sender || startedAt > first.at);
           if (first !== undefined && isSure && !isExcused) yield `a second message says that ${text}`;
-          if (at >= (this.#worseAt.get(text) ?? 0)) keys.set(key, { sender, at, mayForget });
+          if (at >= (this.#worseAt.get(text) ?? 0)) keys.set(news, { sender, at, mayForget });
         }
       }
     }

@@ -90,14 +90,19 @@ function findStartable({ ring, diskless }: Household): Server | undefined {
   return ring.servers.find((server) => !server.isRunning && !diskless.has(server));
 }
 
+/** The IDs of the live members in a server's list. */
+async function listLive(asked: Server): Promise<string[]> {
+  const { members = [] } = await asked.ask(asked.owner, (client) => client.status()) ?? {};
+  return members.filter(({ status }) => status === "alive" || status === "joining").map(({ id }) => id);
+}
+
 /** Starts a server, and waits until the others have it in their lists as a live one. */
 async function startAndMeet(server: Server, { ring }: Household): Promise<void> {
   if (!server.isRunning) await server.start();
   for (const asked of ring.live) {
     await waitUntil(`${asked.name} has met all servers`, async () => {
-      const { members = [] } = await asked.ask(asked.owner, (client) => client.status()) ?? {};
-      const met = members.filter(({ status }) => status === "alive" || status === "joining");
-      return ring.live.every(({ id }) => met.some((member) => member.id === id));
+      const met = await listLive(asked);
+      return ring.live.every(({ id }) => met.includes(id));
     });
   }
 }
@@ -184,6 +189,11 @@ const forget: TroubleKind = {
     const [server, second] = ring.servers.filter(({ isRunning }) => !isRunning);
     if (server === undefined || second !== undefined) return undefined;
     return async () => {
+      // The status shows a silent server a moment before the ring takes it for dead.
+      await waitUntil(
+        `${server.name} is known to be off`,
+        async () => !(await listLive(actor.server)).includes(server.id),
+      );
       const { isOk, text } = await hurry("forget ends", actor.ring("forget", server.id.slice(0, 8)));
       if (!isOk) return { wrong: `ring forget fails: ${text}` };
       ring.servers.splice(ring.servers.indexOf(server), 1);
