@@ -36,10 +36,11 @@ const labStyles = [
 const makers = {
   // Without indentation, which is a fifth of the page.
   "page.html": () => Promise.resolve(pageHtml.replace(/^\s+/gm, "")),
-  "page.css": () => joinStyles([baseCss, pageCss, ringCss, filesCss, historyCss, narrowCss]),
-  "on_demand.css": () => joinStyles([serversCss, photosCss, onDemandCss]),
+  "page.css": () => joinStyles([baseCss, pageCss, ringCss, filesCss, narrowCss]),
+  "on_demand.css": () => joinStyles([historyCss, serversCss, photosCss, onDemandCss]),
   "page.js": () => bundleForBrowsers("page/page.ts", "esm"),
   "on_demand.js": () => bundleForBrowsers("page/on_demand.ts", "esm"),
+  "owner.js": () => bundleForBrowsers("page/owner.ts", "esm"),
   "thumbnail_worker.js": () => bundleForBrowsers("page/photos/thumbnail_worker.ts", "iife"),
   "inbox_worker.js": () => bundleForBrowsers("page/uploads/inbox_worker.ts", "iife"),
   "lab/index.html": () => Deno.readTextFile(join(root, "lib/teaching/lab/page/lab.html")),

@@ -6,15 +6,25 @@ import { commandId } from "../protocol/records/command_id.ts";
 import { home, ringUrl } from "./addresses.ts";
 import { logIn } from "./login/log_in.ts";
 
-/**
- * How far the server's clock is ahead of the browser's, in milliseconds. The ID of a command contains the server's
- * time.
- */
-let aheadMs = 0;
+/** The result of an action, for a message with Undo. */
+export interface Done {
+  text: string;
+  /** The ID of its command. */
+  command?: string | undefined;
+  /** Of its files. */
+  names?: readonly string[];
+  /** Called after an undo. */
+  onUndo?: () => void;
+}
 
-/** @param clock the time of the server, in milliseconds since 1970 */
+/**
+ * Notes how far the server's clock is ahead of the browser's: the ID of a command contains the server's time.
+ *
+ * @param clock the time of the server, in milliseconds since 1970
+ */
 export function noteClock(clock: number): void {
-  aheadMs = clock - Date.now();
+  // In the document, as the parts that are loaded later have copies of this module.
+  document.head.dataset.aheadMs = `${clock - Date.now()}`;
 }
 
 /**
@@ -23,7 +33,7 @@ export function noteClock(clock: number): void {
  * @param what the command as users would type it, for example `delete photos/`
  */
 export function beginCommand(what: string): { id: string; headers: { "Ring-Command": string } } {
-  const id = commandId(Date.now() + aheadMs);
+  const id = commandId(Date.now() + Number(document.head.dataset.aheadMs ?? 0));
   const text = encodeURIComponent(what.toWellFormed().slice(0, 300));
   return { id, headers: { "Ring-Command": `${id} ${text}` } };
 }

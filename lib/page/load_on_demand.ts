@@ -1,17 +1,23 @@
+/** Loads the further scripts of the page. Each function rejects with a `TypeError` if the server does not answer. */
 import { element } from "./shared/element.ts";
 
-/** Resolves when the style sheet has loaded, or has failed. */
+/** Resolves when the style sheet of these scripts has loaded, or has failed. */
 let styles: Promise<unknown> | undefined;
 
-/** How often the script has failed to load. The browser remembers that for its address. */
-let failures = 0;
+/** How often each script has failed to load. The browser remembers that for its address. */
+const failures = { "on_demand.js": 0, "owner.js": 0 };
 
-/**
- * Loads the parts of the page that only some users need, and their style sheet.
- *
- * @returns rejected with a `TypeError` if the server does not answer
- */
-export async function loadOnDemand(): Promise<typeof import("./on_demand.ts")> {
+/** Loads the parts for photos, uploads and other actions on files. */
+export function loadOnDemand(): Promise<typeof import("./on_demand.ts")> {
+  return load("on_demand.js");
+}
+
+/** Loads the history, the servers, and the dialogs for links and logins. */
+export function loadOwnerParts(): Promise<typeof import("./owner.ts")> {
+  return load("owner.js");
+}
+
+async function load<Parts>(script: keyof typeof failures): Promise<Parts> {
   styles ??= new Promise((resolve) => {
     const href = new URL("on_demand.css", import.meta.url).href;
     const link = element("link", { rel: "stylesheet", href });
@@ -21,10 +27,12 @@ export async function loadOnDemand(): Promise<typeof import("./on_demand.ts")> {
   });
   // The bundler leaves out what it cannot see.
   const [parts] = await Promise.all([
-    import(new URL(`on_demand.js${failures ? `?${failures}` : ""}`, import.meta.url).href).catch((error) => {
-      failures++;
-      throw error;
-    }),
+    import(new URL(failures[script] ? `${script}?${failures[script]}` : script, import.meta.url).href).catch(
+      (error) => {
+        failures[script]++;
+        throw error;
+      },
+    ),
     styles,
   ]);
   return parts;

@@ -6,47 +6,37 @@ import { firstList } from "./files/first_list.ts"; // first, as it sends a reque
 import { home, lacksFiles, publicUrl, ringUrl } from "./addresses.ts";
 import { announce } from "./controls/announcer.ts";
 import { Circle } from "./servers/circle.ts";
-import { beginCommand, noteClock, takeLinkNews } from "./command.ts";
+import { type Done, noteClock, takeLinkNews } from "./command.ts";
 import { deleteFiles } from "./files/deletion.ts";
-import { Deploys } from "./history/deploys.ts";
 import { startDropZone } from "./uploads/drop_zone.ts";
 import { chooseFiles, type NamedFile, placeFiles, withDates } from "./uploads/dropped.ts";
-import { element, find, replaceContent, setAttributes, setText } from "./shared/element.ts";
+import { find, setAttributes, setText } from "./shared/element.ts";
 import { factsOf } from "./servers/facts.ts";
 import { isFolder } from "./files/file_kind.ts";
 import { FileList } from "./files/file_list.ts";
 import { FilePanel } from "./files/file_panel.ts";
-import { History } from "./history/history.ts";
-import { HistoryView, undoLabel } from "./history/history_view.ts";
 import { Hops } from "./servers/hops.ts";
 import { hasInbox, openInbox } from "./uploads/inbox.ts";
-import { loadOnDemand } from "./load_on_demand.ts";
+import { loadOnDemand, loadOwnerParts } from "./load_on_demand.ts";
+import type { HistoryParts, ServerParts } from "./owner.ts";
 import { mayWrite } from "./login/log_in.ts";
 import { link } from "./login/link.ts";
 import { LoginMenu, lostLogin } from "./login/login_menu.ts";
 import { isIp, type Member, stateOf } from "../status/members.ts";
-import type { MirrorsView } from "./servers/mirrors_view.ts";
 import { askNewFolder, askNewName, askTarget } from "./files/name_questions.ts";
 import { lastPart, overlap, parentOf } from "./files/names.ts";
-import type { Notifications } from "./servers/notifications.ts";
-import type { NumbersPanel } from "./servers/numbers.ts";
 import { Panel } from "./controls/panel.ts";
 import type { Context } from "./files/renaming.ts";
-import { followLink, isAdder, isGuest, leaveIfEnded, mayChange, showRights } from "./login/rights.ts";
+import { enterLink, followLink, isAdder, isGuest, leaveIfEnded, mayChange, showRights } from "./login/rights.ts";
 import { Ring } from "./servers/ring.ts";
 import { fileRoute, parts, readRoute } from "./route.ts";
 import { Selection } from "./files/selection.ts";
-import type { ServerPanel } from "./servers/server_panel.ts";
-import type { ServersView } from "./servers/servers_view.ts";
-import { addRoute, describeState } from "../status/state.ts";
+import { describeState } from "../status/state.ts";
 import { StateView } from "./servers/state_view.ts";
-import { notificationsKey, readStored } from "./shared/stored.ts";
 import { startTheme } from "./shared/theme.ts";
 import { confirmStart } from "./shared/too_old.ts";
-import { TimeSlider } from "./history/time_slider.ts";
 import { Toast } from "./controls/toast.ts";
-import { formatBriefly, formatCount } from "../status/units.ts";
-import { Undoing } from "./history/undoing.ts";
+import { formatCount } from "../status/units.ts";
 import type { Uploads } from "./uploads/uploads.ts";
 import { bringBack } from "./history/versions.ts";
 
@@ -68,9 +58,6 @@ const hopMs = { min: 260, max: 850 };
 const checksShownMs = 900;
 const checksPauseMs = 12_000;
 
-/** How many entries of the history the right column shows. */
-const latelyMax = 5;
-
 let checksShownFrom = -Infinity;
 
 startTheme(find("theme", HTMLButtonElement));
@@ -80,7 +67,7 @@ const files: FileList = new FileList(selection, {
   firstList,
   onDelete: remove,
   onBringBack: async (name, version) => showDone(await bringBack(name, version)),
-  onUndo: (command) => undoing.undo(command),
+  onUndo: (command) => history?.undo(command),
   onMove: (names, folder) => move(names, { folder, isCopy: false }),
   onShow: showFolder,
   viewer: {
@@ -94,20 +81,11 @@ const files: FileList = new FileList(selection, {
     onDelete: (names) => names.every((name) => mayChange(ring.status, name)) ? remove(names) : uploads?.takeBack(names),
   },
 });
-const timeSlider = new TimeSlider({
-  onLook: (at) => {
-    files.lookBack(at);
-    showRing();
-  },
-  onBringBack: async (at) => {
-    if (await undoing.restoreTo(at, files.folder)) timeSlider.close();
-  },
-});
 const ring = new Ring({
   onMembers: handleMembers,
   onNumbers: (id, numbers, previous) => {
     if (id === ring.ownId && numbers.clock !== undefined) noteClock(numbers.clock);
-    numbersPanel?.handle(numbers, previous);
+    serverParts?.numbers.handle(numbers, previous);
     // Shows the number of files as soon as a server reports it.
     if (previous === undefined) showRing();
   },
@@ -118,7 +96,7 @@ const ring = new Ring({
     uploads?.handleStored(id, change.record.name);
     if (id !== ring.ownId) return;
     files.apply(change.record);
-    history.refresh();
+    history?.refresh();
     const { part, rest } = readRoute();
     if (part === "files" && rest === change.record.name) filePanel.show(rest, files.entryOf(rest));
   },
@@ -126,18 +104,12 @@ const ring = new Ring({
   onOwn: handleOwn,
   onHealth: showRing,
 });
-const moving: Context = { ring, beginCommand, isPrivate: (name) => files.entryOf(name)?.isPrivate === true };
+const moving: Context = { ring, isPrivate: (name) => files.entryOf(name)?.isPrivate === true };
 /** Absent until files are added. */
 let uploads: Uploads | undefined;
-const history = new History(ring, showHistory);
-const undoing = new Undoing(history, { toast, onDone: showDone });
-const historyView = new HistoryView(history, {
-  onUndo: (command) => undoing.askAndUndo(command),
-  onRestore: (at) => undoing.restoreTo(at),
-});
-const deploys = new Deploys(ring, history, { onDone: showDone, onUndo: (command) => undoing.askAndUndo(command) });
-/** Absent while it is loading, or if it cannot be loaded. */
-let notifications: Notifications | undefined;
+/** Both are absent until {@linkcode startOwnerParts} is done, and for a guest with a link. */
+let history: HistoryParts | undefined;
+let serverParts: ServerParts | undefined;
 const panel = new Panel();
 const filePanel = new FilePanel(panel, ring, {
   onRename: rename,
@@ -147,8 +119,9 @@ const filePanel = new FilePanel(panel, ring, {
 });
 const loginMenu = new LoginMenu(() => {
   ring.handleLogin();
+  ring.loadStatus();
   files.load();
-  history.load();
+  history?.load();
 });
 const state = new StateView(find("state", HTMLElement), { save: () => download([""]) });
 const picture = new Circle(find("picture", HTMLElement), {
@@ -159,12 +132,6 @@ const picture = new Circle(find("picture", HTMLElement), {
   labelsMax: 8,
   isTerse: true,
 });
-/** Absent until {@linkcode loadServerParts} is done. */
-let serverPanel: ServerPanel | undefined;
-/** The same. */
-let mirrorsView: MirrorsView | undefined;
-let numbersPanel: NumbersPanel | undefined;
-let serversView: ServersView | undefined;
 const circles = [picture, state.circle];
 const hops = new Hops((travel) => {
   for (const circle of circles) circle.add(travel);
@@ -199,10 +166,10 @@ document.addEventListener("click", ({ target }) => {
   setAttributes(opener, { "aria-expanded": `${opens}` });
 });
 find("use-phone", HTMLButtonElement).addEventListener("click", async () => {
-  (await loadOnDemand()).showPhoneCode();
+  (await loadOwnerParts()).showPhoneCode();
 });
 find("logins", HTMLButtonElement).addEventListener("click", async () => {
-  (await loadOnDemand()).showLogins();
+  (await loadOwnerParts()).showLogins();
 });
 find("share", HTMLButtonElement).addEventListener("click", () => share({ name: files.folder }));
 find("download-all", HTMLButtonElement).addEventListener("click", () => download(files.wholeList));
@@ -214,13 +181,9 @@ document.addEventListener("click", async ({ target }) => {
 });
 startDropZone((chosen) => addFiles(chosen, files.folder));
 openInbox(ringUrl(home));
-find("legend", HTMLElement).parentElement?.addEventListener("toggle", loadServerParts);
 addEventListener("hashchange", showRoute);
-// The user may come back from a terminal, and have made a preview or a link there.
-addEventListener("focus", () => {
-  showDeploys();
-  loadLinks();
-});
+// The user may come back from a terminal, and have made a link there.
+addEventListener("focus", loadLinks);
 find("skip", HTMLElement).addEventListener("click", (event) => {
   // Sets the focus here, because following the link would replace the route, and leave the folder.
   event.preventDefault();
@@ -240,8 +203,7 @@ document.addEventListener("keydown", (event) => {
 });
 setInterval(() => {
   showRing();
-  notifications?.look(ring);
-  ring.staysAwake = notifications?.isOn ?? false;
+  serverParts?.notify();
 }, refreshMs);
 showRing();
 showRoute();
@@ -249,21 +211,20 @@ showForGuest();
 ring.start();
 confirmStart();
 receiveShared();
-if (readStored(notificationsKey) !== undefined) loadServerParts();
+startOwnerParts();
 
-/** Loads the servers, the mirrors and the notifications, which people who came for their files do not need. */
-async function loadServerParts(): Promise<void> {
+/** Loads and shows the history and the servers, unless this is the page of a link. */
+async function startOwnerParts(): Promise<void> {
+  if (link !== undefined) return;
   try {
-    const { MirrorsView, Notifications, NumbersPanel, ServerPanel, ServersView, showLegend } = await loadOnDemand();
-    if (serversView === undefined) circles.push((serversView = new ServersView()).circle);
-    showLegend();
-    numbersPanel ??= new NumbersPanel();
-    mirrorsView ??= new MirrorsView();
-    serverPanel ??= new ServerPanel(panel, (text) => toast.show(text));
-    if (canNotify()) notifications ??= new Notifications((text) => toast.show(text));
+    const { HistoryParts, ServerParts } = await loadOwnerParts();
+    if (history !== undefined) return;
+    history = new HistoryParts({ ring, files, toast, onDone: showDone, onLook: showRing });
+    serverParts = new ServerParts({ ring, panel, toast });
+    circles.push(serverParts.circle);
+    history.show();
     showRing();
-    // Scrolls to the command, which is below the servers on narrow screens.
-    if (location.hash === addRoute) find("add", HTMLElement).scrollIntoView({ block: "center" });
+    serverParts.followRoute();
   } catch (error) {
     // The server did not answer, which the top of the page says.
     if (!(error instanceof TypeError)) throw error;
@@ -287,7 +248,7 @@ async function download(names: readonly string[]): Promise<void> {
 async function share(
   { name, isPrivate = files.isPrivate }: { name: string; isPrivate?: boolean | undefined },
 ): Promise<void> {
-  const { openSharing } = await loadOnDemand();
+  const { openSharing } = await loadOwnerParts();
   // The status has the public folders, which decide about the addresses of files.
   const onAccess = () => ring.loadStatus().then(() => files.load());
   await openSharing(name, {
@@ -296,7 +257,7 @@ async function share(
     onAccess,
     onLinks: () => {
       loadLinks();
-      history.refresh();
+      history?.refresh();
     },
   });
 }
@@ -307,7 +268,7 @@ async function addFiles(chosen: readonly NamedFile[], folder: string): Promise<v
   const place = link?.place;
   const exists = folder === files.folder && files.shown.length > 0 && files.past === undefined;
   // Returns to the present, because past files cannot be changed.
-  timeSlider.close();
+  history?.timeSlider.close();
   if (wanted.length === 0 && note !== "") toast.show(note);
   // A browser that is refused during an upload sends the rest of the file before it reads the answer.
   if (wanted.length === 0 || !await mayWrite()) return;
@@ -328,7 +289,7 @@ async function addFiles(chosen: readonly NamedFile[], folder: string): Promise<v
   const prepared = await parts.prepareUpload(names, { ring, folder, exists, onWait: waitForLine });
   if (prepared === undefined) return;
   if ("error" in prepared) return toast.show(`Not added: ${prepared.error}`);
-  uploads ??= new parts.Uploads(ring, { onDone: showDone, beginCommand });
+  uploads ??= new parts.Uploads(ring, { onDone: showDone });
   await uploads.add(await withDates(placed), `${prepared.note} ${note}`.trim());
 }
 
@@ -349,11 +310,6 @@ async function receiveShared(): Promise<void> {
   await addFiles(taken.files.map((file) => ({ name: file.name, file })), folder);
 }
 
-/** Whether the browser allows notifications: only over HTTPS, and for pages from the same machine. */
-function canNotify(): boolean {
-  return isSecureContext && "Notification" in globalThis;
-}
-
 /** Whether CHECKs are drawn at the moment. */
 function isCheckShown(): boolean {
   const now = performance.now();
@@ -363,6 +319,7 @@ function isCheckShown(): boolean {
 
 /** Shows the part of the page, and the file or server, that the route points to. */
 function showRoute(): Promise<void> | undefined {
+  if (readRoute().part !== "files") enterLink();
   const { part, rest, photo } = readRoute();
   for (const tab of find("tabs", HTMLElement).querySelectorAll("a")) {
     setAttributes(tab, { "aria-current": tab.hash === `#/${part}` && "page" });
@@ -376,10 +333,10 @@ function showRoute(): Promise<void> | undefined {
     files.show(rest, photo);
     if (rest !== "" && !rest.endsWith("/")) return filePanel.show(rest, files.entryOf(rest));
   }
-  if (part === "servers") loadServerParts();
-  showHistory();
+  history?.show();
   if (rest === "" || part !== "servers") panel.close();
   showRing();
+  serverParts?.followRoute();
 }
 
 /** Shows the servers as they are now. */
@@ -398,16 +355,7 @@ function showRing(): void {
   document.body.classList.toggle("stopped", isStopped);
   for (const id of ["view", "rail"]) find(id, HTMLElement).inert = isStopped;
   setText(find("server-count", HTMLElement), formatCount(servers.length, "server"));
-  const { part, rest } = readRoute();
-  if (part === "servers") {
-    serversView?.show(servers, rest);
-    serversView?.showInvitation(ring);
-    mirrorsView?.show(ring);
-    const chosen = servers.find(({ address }) => address === rest);
-    if (chosen !== undefined) serverPanel?.show(chosen);
-    // Closes the panel if the server was forgotten, or is not in the list yet.
-    else if (servers.length > 0) panel.close();
-  }
+  serverParts?.show(servers);
   const isEqual = facts.health?.problems.length === 0 &&
     servers.every(({ state, equality }) => state === "alive" && equality === "equal");
   picture.show(servers, {
@@ -418,7 +366,7 @@ function showRing(): void {
 
 function handleMembers(members: readonly Member[], previous: readonly Member[]): void {
   const states = [members, previous].map((list) => JSON.stringify(list.map(stateOf)));
-  if (previous.length > 0 && states[0] !== states[1]) history.refresh();
+  if (previous.length > 0 && states[0] !== states[1]) history?.refresh();
   showRing();
   showElsewhere();
   if (followLink(ring.status)) showRoute();
@@ -476,7 +424,8 @@ async function handleOwn(isHeard: boolean): Promise<undefined> {
   const loaded = files.load();
   // Reads the history after the files, because the history of a large ring keeps the server busy for a while.
   if (readRoute().part === "files") await loaded;
-  await history.load();
+  await startOwnerParts();
+  await history?.load();
 }
 
 /** If the page cannot connect to all servers from its present address, shows a link to the address where it can. */
@@ -506,7 +455,7 @@ async function remove(names: readonly string[]): Promise<void> {
   if (part === "files" && names.includes(rest)) location.replace(fileRoute(parentOf(rest)));
   showDone(done);
   // Reloads the history now: an empty list needs it to show the time of the deletion, and Undo.
-  history.load();
+  history?.load();
 }
 
 /** @param name of the open file or folder */
@@ -529,60 +478,16 @@ async function move(names: readonly string[], { folder, isCopy }: { folder: stri
   showDone(moved);
 }
 
-/** @param done what was done, the ID of the command for Undo, and its files */
-function showDone(
-  { text, command, names = [], onUndo }: {
-    text: string;
-    command?: string | undefined;
-    names?: readonly string[];
-    onUndo?: () => void;
-  },
-): void {
+function showDone({ text, command, names = [], onUndo }: Done): void {
   const { undoBytes, mounts = [] } = ring.status ?? {};
   // The ring keeps no older versions of files in a bucket.
   const canUndo = command !== undefined && undoBytes !== undefined && !overlap(names, mounts) && !isGuest(ring.status);
   const news = takeLinkNews();
   toast.show(
     news ? text.replace(/\.$/, "") + news : text,
-    canUndo ? { action: "Undo", act: () => undoing.undo(command).then(onUndo) } : {},
+    canUndo ? { action: "Undo", act: () => startOwnerParts().then(() => history?.undo(command).then(onUndo)) } : {},
   );
   // Updates the numbers of files in folders at once. The events of the servers only contain single files.
   files.load();
   loadLinks();
-}
-
-function showHistory(): void {
-  const canLookBack = ring.status?.undoBytes !== undefined && !history.isReader;
-  timeSlider.offer(canLookBack ? history.keptFrom : 0);
-  if (readRoute().part === "history") historyView.show();
-  showDeploys();
-  const deeds = history.deeds.slice(0, latelyMax);
-  files.noteLast(history.deeds.find(({ kind }) => kind === "files"));
-  const items = deeds.map((deed) => {
-    const { at, by, text, tone, isUndone, undo: id } = deed;
-    const words = element("p", {}, `${by === undefined ? "" : `${by} `}${text} `);
-    if (isUndone) words.append(element("span", { class: "soft" }, "(undone)"));
-    if (id !== undefined) {
-      const attributes = { type: "button", class: "link", "aria-label": undoLabel(deed) };
-      const button = element("button", attributes, "Undo");
-      button.addEventListener("click", () => undoing.askAndUndo(id));
-      words.append(button);
-    }
-    const time = element("time", { datetime: new Date(at).toISOString() }, formatBriefly(at));
-    return element("li", { class: tone }, time, words);
-  });
-  const list = find("lately", HTMLElement);
-  replaceContent(list, ...items);
-  const isTold = items.length === 0 || readRoute().part === "history";
-  if (list.parentElement !== null) list.parentElement.hidden = isTold;
-}
-
-/** Shows the tab with deploys as soon as there is one. The server shows previews only to users who may write. */
-async function showDeploys(): Promise<true | undefined> {
-  const tab = find("deploys-tab", HTMLElement);
-  const { status } = ring;
-  if (status === undefined || history.isReader) return tab.hidden = true;
-  const isShown = readRoute().part === "deploys";
-  if (isShown || !deploys.isUsed) await deploys.load();
-  tab.hidden = !isShown && !deploys.isUsed;
 }

@@ -84,6 +84,7 @@ const assets = new Map<string, () => Asset | Promise<Asset>>([
   ["/_ring/manifest.json", always(asset("application/manifest+json", JSON.stringify(manifest)))],
   ["/_ring/page.js", built(javascript, "page.js")],
   ["/_ring/on_demand.js", built(javascript, "on_demand.js")],
+  ["/_ring/owner.js", built(javascript, "owner.js")],
   ["/_ring/thumbnail_worker.js", built(javascript, "thumbnail_worker.js")],
   ["/_ring/inbox_worker.js", built(javascript, "inbox_worker.js")],
   ["/_ring/lab/", built(html, "lab/index.html")],

@@ -5,7 +5,14 @@ import browserFile from "../../lib/build/browser_files.ts";
 import { needs } from "../permission.ts";
 import { laterClasses, laterMembers, laterStyles, olderNames, oldestSafari } from "./later_features.ts";
 
-const scripts = ["page.js", "on_demand.js", "thumbnail_worker.js", "inbox_worker.js", "lab/lab.js"] as const;
+const scripts = [
+  "page.js",
+  "on_demand.js",
+  "owner.js",
+  "thumbnail_worker.js",
+  "inbox_worker.js",
+  "lab/lab.js",
+] as const;
 const sheets = ["page.css", "on_demand.css", "lab/lab.css"] as const;
 
 /** The later styles that only refine the look. */

@@ -129,7 +129,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "all that the page loads first has less than 150 kB, without compression",
+  name: "all that the page loads first has less than 147 kB, without compression",
   ...needs("read", "write", "net", "run", "env"),
   fn: () =>
     withServer(async (origin) => {
@@ -138,6 +138,6 @@ Deno.test({
         return (await answer.arrayBuffer()).byteLength;
       }));
       const size = sizes.reduce((sum, bytes) => sum + bytes, 0);
-      assert(size < 150_000, `${sizes.join(" + ")} = ${size} bytes`);
+      assert(size < 147_000, `${sizes.join(" + ")} = ${size} bytes`);
     }),
 });

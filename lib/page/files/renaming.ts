@@ -2,7 +2,7 @@
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl } from "../addresses.ts";
-import { type beginCommand, send } from "../command.ts";
+import { beginCommand, send } from "../command.ts";
 import {
   closeMoved,
   confirmLostPasswords,
@@ -26,10 +26,9 @@ type Moved = { text: string; command?: string; names?: string[] };
 /** The most sentences about who can read the folders. */
 const notesMax = 3;
 
-/** The parts of the page's first script. Only that script knows the server's clock for `beginCommand`. */
+/** The parts of the page's first script. */
 export interface Context {
   ring: Ring;
-  beginCommand: typeof beginCommand;
   /** Whether the list shows a file or a folder as private. */
   isPrivate: (name: string) => boolean;
 }
@@ -44,7 +43,7 @@ export async function rename(
   context: Context,
 ): Promise<{ command: string; note: string } | { error: string } | undefined> {
   if (!await logIn(context) || !await confirmLostPasswords([from], { ...context, verb: "Move" })) return undefined;
-  const { id, headers } = context.beginCommand(`rename ${from} to ${to}`);
+  const { id, headers } = beginCommand(`rename ${from} to ${to}`);
   // With a site folder, the name of a top folder decides who reads it.
   const stays = parentOf(to) === parentOf(from) && (parentOf(to) !== "" || context.ring.status?.site === undefined);
   const prepared = stays ? { note: "" } : await prepareMoves([{ from, to }], { ...context, headers, verb: "Move" });
@@ -75,7 +74,7 @@ export async function moveTo(
 ): Promise<Moved | undefined> {
   const [method, verb, past] = isCopy ? ["COPY", "Copy", "copied"] as const : ["MOVE", "Move", "moved"] as const;
   const what = `${names[0]}${names.length > 1 ? " …" : ""}`;
-  const { id, headers } = context.beginCommand(`${verb.toLowerCase()} ${what} to ${folder || "/"}`);
+  const { id, headers } = beginCommand(`${verb.toLowerCase()} ${what} to ${folder || "/"}`);
   const moves = names.map((from) => ({ from, to: folder + lastPart(from), headers })).filter(({ from, to }) =>
     from !== to
   );
@@ -110,7 +109,7 @@ export async function moveTo(
 /** Makes a folder. Returns who can read it, an error, or `undefined` if the user has cancelled. */
 export async function makeFolder(folder: string, context: Context): Promise<Prepared> {
   if (!await logIn(context)) return undefined;
-  const { headers } = context.beginCommand(`make ${folder}`);
+  const { headers } = beginCommand(`make ${folder}`);
   const prepared = await prepareFolders([folder], { ...context, headers });
   if (prepared === undefined || "error" in prepared) return prepared;
   await makeFolders(parentOf(folder), headers);

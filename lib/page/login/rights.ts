@@ -16,7 +16,7 @@ export function enterLink(): void {
   const { ticket, place, name } = link;
   const go = (hash: string) => history.replaceState(null, "", `${ringUrl(home)}?ticket=${ticket}${hash}`);
   const { part, rest } = readRoute();
-  go(part !== "files" || rest.startsWith(place) ? location.hash : fileRoute(name ? place : parentOf(place)));
+  go(part === "files" && rest.startsWith(place) ? location.hash : fileRoute(name ? place : parentOf(place)));
   if (!name) go(photoRoute(place));
 }
 

@@ -7,7 +7,10 @@ import { ProblemNews, type Told } from "../../status/news.ts";
 import type { Health } from "../../status/problems.ts";
 import { serverName } from "../../status/state.ts";
 import type { Ring } from "./ring.ts";
-import { notificationsKey, readStored, store } from "../shared/stored.ts";
+import { readStored, store } from "../shared/stored.ts";
+
+/** The stored choice to get notifications. */
+const notificationsKey = "ring-notifications";
 
 /** Shows notifications while the switch is on. */
 export class Notifications {

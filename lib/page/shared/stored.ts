@@ -1,8 +1,5 @@
 /** Settings that the browser keeps for the next visit, if it allows this. */
 
-/** The stored choice to get notifications. */
-export const notificationsKey = "ring-notifications";
-
 export function readStored(key: string): string | undefined {
   try {
     return localStorage.getItem(key) ?? undefined;

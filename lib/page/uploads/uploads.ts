@@ -5,7 +5,7 @@
  * resumable uploads (`resumable_upload.ts`): these wait when the line breaks.
  */
 import { fileUrl, home, ringUrl } from "../addresses.ts";
-import { reasonIn, send } from "../command.ts";
+import { beginCommand, type Done, reasonIn, send } from "../command.ts";
 import type { NamedFile } from "./dropped.ts";
 import { find, setText } from "../shared/element.ts";
 import { link } from "../login/link.ts";
@@ -52,7 +52,6 @@ export class Uploads {
   #again = find("uploads-again", HTMLButtonElement);
   #ring;
   #onDone;
-  #beginCommand;
   #route = new Route(() => {
     const { members, ownId, status } = this.#ring;
     const others = members.filter((member) => isLive(member) && member.id !== ownId);
@@ -77,18 +76,11 @@ export class Uploads {
 
   /**
    * @param options `onDone` is called when all uploads are done, with a sentence about the result, the ID of the
-   *   command, and its files. Only the first script of the page knows the server's clock for `beginCommand`.
+   *   command, and its files.
    */
-  constructor(
-    ring: Ring,
-    { onDone, beginCommand }: {
-      onDone: (done: { text: string; command: string | undefined; names: readonly string[] }) => void;
-      beginCommand: typeof import("../command.ts").beginCommand;
-    },
-  ) {
+  constructor(ring: Ring, { onDone }: { onDone: (done: Done) => void }) {
     this.#ring = ring;
     this.#onDone = onDone;
-    this.#beginCommand = beginCommand;
     this.#close.addEventListener("click", () => this.#stop());
     this.#again.addEventListener("click", async () => {
       if (!await mayWrite()) return;
@@ -120,7 +112,7 @@ export class Uploads {
     if (this.#ring.status === undefined) await this.#ring.loadStatus();
     if (this.#total.left === 0) {
       this.#total = new UploadTotal();
-      this.#command = this.#beginCommand(`put ${first.name}${files.length > 1 ? " …" : ""}`);
+      this.#command = beginCommand(`put ${first.name}${files.length > 1 ? " …" : ""}`);
       [this.#names, this.#notes, this.#numbered] = [new Map(), new Set(), []];
       this.#route.web = home;
     }
@@ -153,7 +145,7 @@ export class Uploads {
 
   /** Deletes files that this page has added for a guest. */
   async takeBack(names: readonly string[]): Promise<void> {
-    const { headers } = this.#beginCommand(`delete ${names[0]}`);
+    const { headers } = beginCommand(`delete ${names[0]}`);
     let text = "";
     for (const name of names) {
       const own = this.#receipts.get(name);
