@@ -22,7 +22,7 @@ export interface ProgressState {
   readonly doneBytes: number;
   readonly totalBytes: number;
   readonly elapsedMs: number;
-  /** Absent for a single file. */
+  /** Absent for a single file. The total is infinite during a search. */
   readonly files?: { readonly done: number; readonly total: number };
 }
 
@@ -33,6 +33,7 @@ export interface ProgressState {
  */
 export function renderProgress(state: ProgressState, columns: number): string {
   const { label, doneBytes, totalBytes, elapsedMs, files } = state;
+  if (files?.total === Infinity) return `${label} ${numberText(files.done)} files so far`.slice(0, columns);
   const [done, total] = [doneBytes + fileBytes * (files?.done ?? 0), totalBytes + fileBytes * (files?.total ?? 0)];
   const share = total === 0 ? 1 : Math.min(1, done / total);
   const bytesPerMs = elapsedMs > 0 ? doneBytes / elapsedMs : 0;

@@ -14,6 +14,7 @@ export type Planned = { readonly undo: string; readonly lost?: true; readonly ag
   readonly at: number;
   readonly partial?: true;
   readonly withLogs?: true;
+  readonly follows?: true;
 };
 
 /** How long to look for files that an undo could not bring back, in milliseconds. */
@@ -62,10 +63,13 @@ export async function* readLog(
 }
 
 /** See `RingClient.versions`. */
-export async function* readVersions(pipeline: Pipeline, name: string): AsyncGenerator<FileRecord, void, void> {
+export async function* readVersions(
+  pipeline: Pipeline,
+  query: { readonly item: string; readonly earlier?: true },
+): AsyncGenerator<FileRecord, void, void> {
   let before: Stamp | undefined;
   do {
-    const request: ClientRequest = { type: "VERSIONS", item: name, ...(before === undefined ? {} : { before }) };
+    const request: ClientRequest = { type: "VERSIONS", ...query, ...(before === undefined ? {} : { before }) };
     const answer = await pipeline.ask(request);
     if (answer.type !== "VERSIONS") throw refusal(answer, request);
     yield* answer.records;
@@ -136,8 +140,11 @@ export async function readLost(pipeline: Pipeline, command: string): Promise<rea
 
 /** Joins two parts of a command; `older` has its earlier writes. */
 function joinWrites(newer: LoggedCommand, older: LoggedCommand): LoggedCommand {
+  const [move, other] = [newer.move, older.move].filter((move) => move !== undefined);
+  const files = (move?.files ?? 0) + (other && other.from === move?.from && other.to === move.to ? other.files : 0);
   return {
     ...older,
+    ...(move && { moved: (newer.moved ?? 0) + (older.moved ?? 0), move: { ...move, files } }),
     until: newer.until,
     put: newer.put + older.put,
     deleted: newer.deleted + older.deleted,

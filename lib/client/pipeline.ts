@@ -199,5 +199,6 @@ function refusalOf(request: ClientRequest): ClientAnswer | undefined {
 /** Whether a request changes files when the server carries it out, which it may do after the client has given up. */
 function changesFiles(request: ClientRequest): boolean {
   if (request.type === "CHANGE") return request.preview !== true;
+  if (request.type === "EMPTY") return request.upTo !== undefined;
   return ["PUT", "DELETE", "PUBLISH", "RESTORE", "PURGE"].includes(request.type);
 }

@@ -1,5 +1,7 @@
 /** Groups the writes in the log into commands. */
 import { commandTime } from "../protocol/records/command_id.ts";
+import { factOf, type Move } from "../protocol/records/facts.ts";
+import { movedTo } from "../protocol/records/move.ts";
 import { originOf } from "../protocol/records/origin.ts";
 import { logNamesMax } from "../protocol/wire/history_messages.ts";
 import type { FileRecord } from "../ring/file_record.ts";
@@ -27,6 +29,8 @@ export class CommandList {
   readonly #max: number;
   /** How many writes in a row were those of other commands. */
   #unlisted = 0;
+  /** The fact of the last move of each command, by its ID. */
+  readonly #moves = new Map<string, Move>();
 
   constructor(max: number) {
     this.#max = max;
@@ -58,8 +62,22 @@ export class CommandList {
       names: [record.name, ...(known?.names ?? [])].slice(0, logNamesMax),
       ...(folder === "" ? {} : { folder }),
       ...(pictures === 0 ? {} : { pictures }),
+      ...this.#countMove(record, known ?? { id }),
     };
     return true;
+  }
+
+  /** The moves of a command with one more of its writes. */
+  #countMove(
+    record: FileRecord,
+    { id, moved = 0, move }: Pick<LoggedCommand, "id" | "moved" | "move">,
+  ): Pick<LoggedCommand, "moved" | "move"> {
+    const fact = record.deleted && factOf(record, "moved");
+    if (!fact) return move === undefined ? {} : { moved, move };
+    const last = this.#moves.getOrInsert(id, fact);
+    if (move === undefined) return { moved: 1, move: { from: record.name, to: movedTo(record) ?? fact.to, files: 1 } };
+    const isSame = last.from === fact.from && last.to === fact.to && fact.from !== record.name;
+    return { moved: moved + 1, move: isSame ? { ...fact, files: move.files + 1 } : move };
   }
 
   /** Whether one of the listed commands may have more writes at this time or earlier. */

@@ -34,11 +34,14 @@ import { compareName } from "../storage/store_rules.ts";
 import { compareStamps, formatLogCursor, hasVersions, readLogCursor } from "../storage/version_rules.ts";
 import { Turns } from "../runtime/turn.ts";
 import { findRecord } from "./backend.ts";
+import { Bin } from "./bin/bin.ts";
 import { clockSkewMs, CommandList, mayHaveWritten } from "./command_list.ts";
 import { nameForms } from "./file_request.ts";
 import { folderOf } from "./folder.ts";
+import { earlierVersions, followedFileAt } from "./moves/earlier_names.ts";
+import { forgottenNameText, keepIfOnlyCopy, stepUnder } from "./moves/moved_steps.ts";
 import { findLogSteps, forgottenLogText } from "./past_databases.ts";
-import { fileAt, haveSameContent, type PastFile, restoreStep, stepTo, undoStep } from "./past_steps.ts";
+import { fileAt, haveSameContent, type PastFile, restoreStep, undoStep } from "./past_steps.ts";
 import { PlanPage } from "./plan_page.ts";
 import type { Backend } from "./server_backend.ts";
 import { crossingError, findSiteMoment } from "./site_moment.ts";
@@ -118,6 +121,7 @@ type DatedCommand = FoundCommand & Origin & { readonly time: number };
 
 /** Reads the history of one store. */
 export class History {
+  readonly bin: Bin;
   readonly #read: <Value>(read: (store: HistoryStore) => Value) => Value;
   /** Resolves when the store can list versions without blocking the event loop. */
   readonly whenReady: () => Promise<void>;
@@ -139,6 +143,7 @@ export class History {
     files?: MountedFiles,
   ) {
     this.#read = read;
+    this.bin = new Bin(this, read);
     this.whenReady = whenReady;
     this.findLack = findLack;
     this.#files = files;
@@ -217,8 +222,9 @@ export class History {
   }
 
   /** Answers a request for the versions of a file. */
-  listVersions({ item, before }: VersionsRequest): VersionsAnswer {
-    const versions = this.versions(item).filter(({ stamp }) => before === undefined || stamp < before);
+  listVersions({ item, before, earlier }: VersionsRequest): VersionsAnswer {
+    const all = earlier ? earlierVersions(this, item) : this.versions(item);
+    const versions = all.filter(({ stamp }) => before === undefined || stamp < before);
     const records = pageOf(versions);
     const next = records.length < versions.length ? records.at(-1)?.stamp : undefined;
     const dropped = this.#read((store) =>
@@ -449,7 +455,7 @@ export class History {
 
   /** The steps that bring a file, or all files of a folder, back to an earlier time. */
   async planRestore(
-    { prefix, at, after, partial = false, withLogs }: Omit<RestoreRequest, "partial"> & {
+    { prefix, at, after, partial = false, withLogs, follows }: Omit<RestoreRequest, "partial"> & {
       readonly partial?: boolean | undefined;
     },
   ): Promise<PlanAnswer> {
@@ -460,14 +466,17 @@ export class History {
     const findCrossing = (name: string, records: readonly FileRecord[]) =>
       moment && at < stampMillis(moment.stamp) ? crossingError(moment, { name, records }) : undefined;
     if (prefix !== "" && !prefix.endsWith("/")) {
-      const then = this.fileAt(prefix, at);
-      if (then === "forgotten") return refused(410, forgottenText(this.keptFrom));
+      const then = follows ? followedFileAt(this, { name: prefix, at }) : this.fileAt(prefix, at);
+      if (then === "forgotten") {
+        return refused(410, at < this.keptFrom ? forgottenText(this.keptFrom) : forgottenNameText);
+      }
+      const version = then === "missing" ? undefined : then;
       const records = this.versions(prefix);
-      const step = stepTo(then === "missing" ? undefined : then, records[0]);
+      const step = stepUnder(this, { name: prefix, version });
       const crossing = step && findCrossing(prefix, records);
       if (crossing !== undefined) return refused(409, crossing);
       if (step !== undefined) plan.add(step, records);
-      const logs = withLogs && await findLogSteps(this, { name: prefix, at });
+      const logs = withLogs && await findLogSteps(this, { name: prefix, at, former: version?.name });
       if (logs === "forgotten") return refused(410, forgottenLogText);
       for (const log of logs ?? []) plan.add(log, this.versions(log.item));
       return await this.#answer(plan);
@@ -488,7 +497,7 @@ export class History {
         if (step?.lost && !partial) return refused(410, forgottenText(this.keptFrom, name));
         const crossing = step && findCrossing(name, records);
         if (crossing !== undefined) return refused(409, crossing);
-        if (step !== undefined) plan.add(step, records);
+        if (step !== undefined) plan.add(follows ? keepIfOnlyCopy(this, { step, records, at }) : step, records);
         if (plan.isFull) return await this.#answer(plan, { next: name });
         await turns.share();
       }

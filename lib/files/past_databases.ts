@@ -4,7 +4,8 @@ import type { FileRecord } from "../ring/file_record.ts";
 import type { PlannedStep } from "../ring/request.ts";
 import { stampMillis } from "../ring/stamp.ts";
 import { BodyDamagedError, type BodyReader } from "../storage/store.ts";
-import { type PastFile, stepTo } from "./past_steps.ts";
+import { stepUnder } from "./moves/moved_steps.ts";
+import type { PastFile } from "./past_steps.ts";
 
 /** The methods of a `History` that are needed here. */
 interface Past {
@@ -15,18 +16,20 @@ interface Past {
 }
 
 /**
- * The steps that make the logs of a database as they were at a time, in milliseconds since 1970.
+ * The steps that make the logs of a database as they were at a time, in milliseconds since 1970. `former` is the name
+ * that it had then.
  *
  * @returns `"forgotten"` if the database or a log of that time was dropped; `undefined` if the file has never had a log, or
  * is no database.
  */
 export async function findLogSteps(
   past: Past,
-  { name, at }: { readonly name: string; readonly at: number },
+  { name, at, former = name }: { readonly name: string; readonly at: number; readonly former?: string | undefined },
 ): Promise<readonly PlannedStep[] | "forgotten" | undefined> {
-  const logs = logsOf(name).flatMap((log) => past.versions(log)[0] ?? []);
+  const formerOf = (log: string) => former + log.slice(name.length);
+  const logs = logsOf(name).filter((log) => [log, formerOf(log)].some((one) => past.versions(one).length > 0));
   if (logs.length === 0) return undefined;
-  const database = past.fileAt(name, at);
+  const database = past.fileAt(former, at);
   const content = database === "forgotten" ? past.versions(name).find(({ deleted }) => !deleted) : database;
   if (typeof content !== "object" || !await isDatabase(past, content)) return undefined;
   if (database === "forgotten") return database;
@@ -34,11 +37,12 @@ export async function findLogSteps(
   const moment = Math.min(at, (past.endOf(content) ?? Infinity) - 1);
   const fits = (log: FileRecord) => (past.endOf(log) ?? Infinity) > stampMillis(content.stamp);
   const steps: PlannedStep[] = [];
-  for (const now of logs) {
-    const then = past.fileAt(now.name, moment);
+  for (const log of logs) {
+    const then = past.versions(formerOf(log)).length === 0 ? "missing" : past.fileAt(formerOf(log), moment);
     // SQLite makes its index again.
-    if (then === "forgotten" && !now.name.endsWith("-shm")) return then;
-    const step = stepTo(typeof then === "object" && fits(then) ? then : undefined, now);
+    if (then === "forgotten" && !log.endsWith("-shm")) return then;
+    const version = typeof then === "object" && !then.deleted && fits(then) ? then : undefined;
+    const step = stepUnder(past, { name: log, version });
     if (step !== undefined) steps.push(step);
   }
   return steps;
@@ -49,7 +53,8 @@ export const forgottenLogText =
   "This server no longer has the log that this database had then, so rows may be missing. " +
   "`ring get` with --at downloads the database alone";
 
-async function isDatabase(past: Past, { sha256, size }: FileRecord): Promise<boolean> {
+/** Whether a version is an SQLite database that is not encrypted. */
+export async function isDatabase(past: Past, { sha256, size }: FileRecord): Promise<boolean> {
   const body = size === 0 ? undefined : past.openBody(sha256);
   // Without the content, the logs beside the file are the only evidence.
   if (body === undefined) return size > 0;

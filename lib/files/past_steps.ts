@@ -176,7 +176,7 @@ function isNameTaken(store: UndoStore, { name, stamp }: FileRecord, isOwn: (reco
  * Whether a record has replaced this version directly. There may have been another one between them that is not kept
  * any more.
  */
-function hasReplaced(store: KeptVersions, record: FileRecord, version: FileRecord): boolean {
+export function hasReplaced(store: KeptVersions, record: FileRecord, version: FileRecord): boolean {
   const moment = stampMillis(record.stamp);
   const end = store.endOf(version);
   // The end is later if this server has received the record late.

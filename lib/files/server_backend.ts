@@ -1,9 +1,11 @@
 /** The backend: the server as its web front uses it. */
+import type { DeletedAnswer, DeletedRequest, EmptyAnswer, EmptyRequest } from "../ring/bin_request.ts";
 import type { PartUploads } from "../storage/bucket/part_uploads.ts";
 import type { Activity } from "../status/traffic/activity.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { Health } from "../ring/health_answer.ts";
 import type {
+  ErrorAnswer,
   FileAnswer,
   HistoryRequest,
   ListedFile,
@@ -95,6 +97,8 @@ export interface StandIn {
   /** All versions of a file with the current one, tombstones too, the newest first. */
   versions(name: string): Promise<readonly FileRecord[]>;
   plan(ask: Extract<HistoryRequest, { type: "PLAN" }>): Promise<PlanAnswer>;
+  deleted(ask: DeletedRequest): Promise<DeletedAnswer>;
+  emptyBin(ask: EmptyRequest): Promise<EmptyAnswer>;
   /** Opens the body of a version; `undefined` if the stand-in does not send it. */
   openBody(record: FileRecord): Promise<BodyReader | undefined>;
   /** Stores an older version of a file again. */
@@ -180,6 +184,8 @@ export interface Backend extends FileBackend {
    * client has changed since the list was made stays as it is, and is named in the result.
    */
   changeFiles(files: readonly FileChange[], options?: ChangeOptions): Promise<ChangeResult>;
+  /** Purges deleted files (`bin/empty_bin.ts`). */
+  emptyBin?(ask: EmptyRequest): Promise<EmptyAnswer | ErrorAnswer>;
   /** Checks a change without making it. With a `key`, the verdict names only files that the key may read. */
   judge(files: readonly FileChange[], key?: Key): Promise<Verdict>;
   /** Why a copy may not go into a mounted folder: more people could read it than its source. */

@@ -1,4 +1,5 @@
 /** Answers the requests about the older versions of one file: to read one, to restore one, and to purge all. */
+import { withFacts } from "../protocol/records/facts.ts";
 import { isLongerThan } from "../protocol/records/name.ts";
 import { describeFile, type FileRecord, nameBytesMax, purgedFolder } from "../ring/file_record.ts";
 import type { FileAnswer, HistoryRequest } from "../ring/request.ts";
@@ -86,7 +87,7 @@ export async function purgeFile(
   }
   const isKnown = backend.past.versions(item).some(({ deleted }) => !deleted);
   // Another server may have more room, and still have versions.
-  const marked = await markPurged(backend, item);
+  const marked = await markPurged(backend, { name: item });
   if (marked.status >= 400) return { ...marked, type, item };
   if (!isKnown) {
     return { type, item, status: 404, error: "There is no such file, and no older version of it" };
@@ -94,15 +95,20 @@ export async function purgeFile(
   const { answer } = await backend.request({ type: "DELETE", item });
   if (answer.status >= 400 && answer.status !== 404) return { ...answer, type };
   const { linkNews } = answer;
-  return { ...await markPurged(backend, item), type, item, ...(linkNews && { linkNews }) };
+  return { ...await markPurged(backend, { name: item }), type, item, ...(linkNews && { linkNews }) };
 }
 
-/** Marks a name as purged, in all its Unicode forms. */
-async function markPurged(backend: PastBackend, item: string): Promise<FileAnswer> {
+/** Marks a name as purged, in all its Unicode forms. With `before`, only its older records are purged. */
+export async function markPurged(
+  backend: PastBackend,
+  { name: item, before }: { readonly name: string; readonly before?: Stamp },
+): Promise<FileAnswer> {
+  const facts = before === undefined ? {} : { more: withFacts(undefined, { purgesBefore: before }) };
   let answer: FileAnswer = { type: "PUT", item, status: 200 };
   for (const form of nameForms(item)) {
     const mark = { name: purgedFolder + form, size: 0 };
-    ({ answer } = await backend.request(await receiveFile(backend, mark, sourceOf(new Uint8Array(0)))));
+    const put = await receiveFile(backend, mark, sourceOf(new Uint8Array(0)));
+    ({ answer } = await backend.request({ ...put, ...facts }));
     if (answer.status >= 400) break;
   }
   return answer;

@@ -23,6 +23,7 @@
 import { addressLengthMax } from "../ring/address.ts";
 import { type FileRecord, nameBytesMax } from "../ring/file_record.ts";
 import type { ListedFile, PlannedStep, Readers, Replaceable } from "../ring/request.ts";
+import { BoundedMap } from "../runtime/bounded_map.ts";
 import {
   emptyOr,
   listOf,
@@ -257,16 +258,17 @@ export function lineOfRecord(record: FileRecord): ListedFile {
   };
 }
 
-/** The last result of {@linkcode moreOfListed}. All lines of a deploy have the same facts, and share one text. */
-let lastMore: { readonly origin?: string | undefined; readonly facts?: string; readonly more: string } = { more: "" };
+/** The last results of {@linkcode moreOfListed}, by their facts. The lines of a deploy or a move share a few texts. */
+const knownMore = new BoundedMap<string, { readonly origin: string | undefined; readonly more: string }>(8);
 
 /** The field `more` with the facts of a line, and the origin of its change. */
 function moreOfListed(change: Pick<FileRecord, "more">, facts: string): string {
   const { more: origin } = change;
-  if (origin !== lastMore.origin || facts !== lastMore.facts) {
-    lastMore = { origin, facts, more: encodeMore(originOf(change), facts) };
-  }
-  return lastMore.more;
+  const known = knownMore.get(facts);
+  if (known !== undefined && known.origin === origin) return known.more;
+  const more = encodeMore(originOf(change), facts);
+  knownMore.set(facts, { origin, more });
+  return more;
 }
 
 /** The record of a listed file after a change, which has this stamp and origin. */

@@ -1,10 +1,13 @@
 /** The requests and answers about the past: the log, older versions, and the plans that bring them back. */
+import type { DeletedRequest, EmptyRequest } from "./bin_request.ts";
 import type { FileRecord } from "./file_record.ts";
 import type { InCommand, Replaceable } from "./request.ts";
 import type { Stamp } from "./stamp.ts";
 
 /** A request about older versions of files, and the commands that made them. Older servers answer it with 400. */
 export type HistoryRequest =
+  | DeletedRequest
+  | EmptyRequest
   /** Lists the commands, the newest first. */
   | {
     readonly type: "LOG";
@@ -17,6 +20,8 @@ export type HistoryRequest =
   | {
     readonly type: "VERSIONS";
     readonly item: string;
+    /** Present, and true, to get its versions under earlier names instead. Older servers ignore it. */
+    readonly earlier?: true;
     /** Lists only versions before this stamp: the `next` of the page before. */
     readonly before?: Stamp;
   }
@@ -50,6 +55,11 @@ export type HistoryRequest =
     readonly partial?: true;
     /** Present, and true, if the plan for a single SQLite database should also have the steps for its logs. */
     readonly withLogs?: true;
+    /**
+     * Present, and true, to follow moves. The step for a single file may then have a version under an earlier name. A
+     * folder keeps each moved file whose earlier name has lost its versions.
+     */
+    readonly follows?: true;
   }
   /** Stores an earlier version of a file again. */
   | InCommand & {
@@ -87,6 +97,10 @@ export interface LoggedCommand {
   readonly folder?: string;
   /** How many of the files that it has put are pictures; absent if there are none. */
   readonly pictures?: number;
+  /** How many files it has moved; absent if none. Each also counts as put and as deleted. */
+  readonly moved?: number;
+  /** Its last move: the names of a file, or the folders of several `files`. The top of the ring is empty. */
+  readonly move?: { readonly from: string; readonly to: string; readonly files: number };
 }
 
 /** The answer to a LOG. */

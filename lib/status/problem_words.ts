@@ -122,7 +122,7 @@ export function apart(name: string, others: readonly string[]): Words {
 
 const roomSteps = [
   "Free room on that disk, or let ring use more of it: `--max-bytes 80GB`",
-  "Or delete what nobody needs: new files then take its room",
+  "Or delete what nobody needs: new files then take its room, and `ring purge / --deleted` frees it at once",
 ];
 
 export function full({ name, withRoom, all }: { name: string; withRoom: number; all: number }): Words {

@@ -25,6 +25,7 @@ import {
   formatLogCursor,
   hasVersions,
   isStaged,
+  purgedBefore,
   purgedBy,
   readLogCursor,
   versionsMaxAfter,
@@ -134,9 +135,9 @@ export class MemoryRecords {
       this.set(record.name, record);
       const purged = purgedBy(record);
       if (purged !== undefined) {
-        this.#versions?.purge(purged, record.stamp);
+        this.#versions?.purge(purged, purgedBefore(record));
         const current = this.#records.get(purged);
-        if (current !== undefined && current.stamp < record.stamp) {
+        if (current !== undefined && current.stamp < purgedBefore(record)) {
           this.#versions?.dropContent(current);
         }
       }
@@ -156,7 +157,7 @@ export class MemoryRecords {
   keep(ended: EndedVersion, { hasBody, max }: Pick<WriteContext, "hasBody"> & { readonly max?: number }): void {
     const { record } = ended;
     const mark = this.#records.get(purgedFolder + record.name);
-    const isPurged = mark !== undefined && !mark.deleted && mark.stamp > record.stamp;
+    const isPurged = mark !== undefined && !mark.deleted && purgedBefore(mark) > record.stamp;
     const isWhole = keptBody(record) === undefined || hasBody(record);
     if (isPurged) this.#versions?.dropContent(record);
     else if (isWhole) this.#versions?.add(ended, max);

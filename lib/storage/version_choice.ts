@@ -12,6 +12,7 @@
  * 3. **Rows**: tombstones, empty files, and versions whose body a file has. They free next to nothing, and an undo needs
  *    them. So they count for no limit, and go only on a full disk.
  */
+import { movedTo } from "../protocol/records/move.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { EndedVersion, NewBody } from "./store.ts";
 import { keptBody } from "./store_rules.ts";
@@ -63,7 +64,7 @@ export interface Droppable {
   readonly bytes: number;
   /** Whether any of its versions is of a deleted file. */
   readonly isDeleted: boolean;
-  /** Whether `record` is the last content of a name that has no file. */
+  /** Whether `record` is the last content of a file that was deleted, not moved. */
   readonly isDeletedFile: boolean;
   /** How many newer versions its file has. Those with the content of the file do not count. */
   readonly depth: number;
@@ -133,10 +134,11 @@ function* versionsOf(kept: KeptVersions): Generator<Droppable | undefined> {
     for (const [name, versions] of Map.groupBy(page, ({ record }) => record.name)) {
       const current = kept.look(name);
       const file = current?.deleted ? undefined : current;
+      const isInBin = file === undefined && movedTo(current ?? versions[0]?.record) === undefined;
       let depth = 0;
       for (const [index, { record, ended }] of versions.entries()) {
         const isDeleted = file === undefined || versions[index - 1]?.record.deleted === true;
-        const [bytes, isDeletedFile] = [bytesOfVersion(record) - record.size, file === undefined && depth === 0];
+        const [bytes, isDeletedFile] = [bytesOfVersion(record) - record.size, isInBin && depth === 0];
         yield { record, hasBody: false, bytes, isDeleted, isDeletedFile, depth, ended };
         if (!record.deleted && record.sha256 !== file?.sha256) depth++;
       }

@@ -13,8 +13,9 @@
  *
  * A wrong clock does not make versions older: see `expiry_clock.ts`.
  */
+import { factOf } from "../protocol/records/facts.ts";
 import { type FileRecord, ownFolder, purgedFolder, stagingFolder } from "../ring/file_record.ts";
-import { stampMillis } from "../ring/stamp.ts";
+import { type Stamp, stampMillis } from "../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
 import type { EndedVersion } from "./store.ts";
 
@@ -212,6 +213,11 @@ export function receivedAt(version: EndedVersion, date: number): EndedVersion {
 export function purgedBy({ name, deleted }: FileRecord): string | undefined {
   const isMark = !deleted && name.startsWith(purgedFolder);
   return isMark ? name.slice(purgedFolder.length) : undefined;
+}
+
+/** The stamp before which a mark purges the records of its name. */
+export function purgedBefore(mark: FileRecord): Stamp {
+  return factOf(mark, "purgesBefore") ?? mark.stamp;
 }
 
 /** Compares records by their stamps, the newest first. */

@@ -25,6 +25,20 @@ export async function listPurged(client: RingClient, folder: string): Promise<re
   throw new RingError("notFound", text);
 }
 
+/** The earlier names of these files that have versions of them, and are not among the `names` themselves. */
+export async function listEarlierNames(remote: Remote, names: readonly string[]): Promise<readonly string[]> {
+  const found = new Set<string>();
+  try {
+    for await (const versions of remote.each(names, { act: (client, name) => client.earlierVersions(name) })) {
+      for (const { name } of versions) found.add(name);
+    }
+  } catch (error) {
+    // A server that cannot list versions yet can still purge. The purge reports all other failures.
+    if (!(error instanceof RingError)) throw error;
+  }
+  return [...found.difference(new Set(names))].sort();
+}
+
 /** Counts the contents of a file that the server has, with the current one, and their bytes. */
 export async function countVersions(
   client: RingClient,

@@ -9,6 +9,7 @@ import { allowReading, queryOf, type WebRequest } from "./http/request.ts";
 import { pagePaths, pageReply } from "./page.ts";
 import type { RingRoutes } from "./ring_routes.ts";
 import * as actions from "./status/actions.ts";
+import { empty, replyWithDeleted, undelete } from "./status/bin.ts";
 import type { Control } from "./status/control.ts";
 import { atFolder, type PastHandler, replyAtTime, replyWithLog, replyWithVersions } from "./status/past.ts";
 import { extend, relink, setAccess, share, showLink, unshare } from "./status/shares.ts";
@@ -111,6 +112,7 @@ export const routes: readonly Route[] = [
   // Older versions, previews, links and mirrors.
   { path: "_ring/log.json", ...forWriters, forKeys: writesAll, handle: past(replyWithLog) },
   { path: "_ring/versions.json", ...forWriters, forKeys: true, handle: past(replyWithVersions) },
+  { path: "_ring/deleted.json", ...forWriters, forKeys: (key) => !key.isLink, handle: past(replyWithDeleted) },
   { path: atFolder, isFolder: true, ...forWriters, forKeys: true, handle: past(replyAtTime) },
   { path: "_ring/previews.json", ...forWriters, handle: ({ parts }) => parts.previews.list() },
   { path: "_ring/shares.json", ...forWriters, handle: (routes, call) => routes.listShares(call) },
@@ -174,6 +176,8 @@ export const routes: readonly Route[] = [
     ...action(actions.restore),
     forKeys: (_, { url }) => !new URLSearchParams(queryOf(url)).has("at"),
   },
+  { path: "_ring/undelete", ...action(undelete), forKeys: (key) => !key.isLink },
+  { path: "_ring/empty", ...action(empty) },
   { path: "_ring/judge", ...action(judgeTransfer), needsSecret: true, forKeys: (key) => !key.isLink },
   { path: "_ring/publish", ...action(actions.publish) },
   { path: "_ring/forget", ...action(actions.forget) },

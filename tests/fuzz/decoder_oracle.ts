@@ -175,6 +175,8 @@ function encode(message: Message): Uint8Array {
     case "PUBLISH":
     case "RESTORE":
     case "PURGE":
+    case "DELETED":
+    case "EMPTY":
     case "ROTATE":
     case "ENDED":
     case "BODY":

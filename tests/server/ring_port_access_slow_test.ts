@@ -169,6 +169,12 @@ function rowsFor(
     ],
     RESTORE: [["- ---- r", { type: "RESTORE", item: "team/budget", stamp, replaces: "" }]],
     PURGE: [["- ---- r", { type: "PURGE", item: "team/none" }]],
+    DELETED: [["- AW-- r", { type: "DELETED", prefix: "team/", after: "" }], ["- A--- r", {
+      type: "DELETED",
+      prefix: "",
+      after: "",
+    }]],
+    EMPTY: [["- ---- r", { type: "EMPTY", prefix: "team/", after: "" }]],
     FORGET: [["- ---- r", { type: "FORGET", member: "10.0.0.9:4043" }]],
     BODIES: [["- ---- r", { type: "BODIES", hashes: [contentOf("team/budget").sha256] }]],
     GC: [["- ---- r", { type: "GC" }]],

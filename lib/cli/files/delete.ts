@@ -16,6 +16,7 @@ import { deleteMarked, hasMarker, listMarked, type MarkedFolder } from "../../sy
 import { send, type SendOptions } from "../../sync/send/send.ts";
 import { type Deletion, deletionOf } from "../../sync/send/step.ts";
 import { countText, namesText, numberText } from "../../sync/words.ts";
+import { withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { dryRunFlag, yesFlag } from "../flags/common_flags.ts";
@@ -34,7 +35,8 @@ export const deleteCommand: Command<DeleteOptions> = {
   ring delete css/            delete a folder
   ring undo                   bring back what was deleted last
 
-Deleted files stay for 30 days, unless new files need the room. \`ring purge\` frees it now.
+Deleted files stay for 30 days, unless new files need the room. The help of
+\`ring restore\` says how to get them back, and that of \`ring purge\` how to free it now.
 `,
   flags: [dryRunFlag, yesFlag],
   read: (given) => ({ names: readNames(given.argument), yes: given.has("yes"), dryRun: given.has("dry-run") }),
@@ -129,7 +131,7 @@ export async function deleteFiles(
 }
 
 const fullText =
-  "The servers need some room to keep so many deleted files: delete fewer at a time, or use `ring purge`";
+  "The servers need some room to keep so many deleted files: delete fewer at a time, or use `ring purge / --deleted`";
 
 /** Whether a change has failed because the servers have no room for it. Only the message says so. */
 export function lacksRoom({ message }: Pick<Error, "message">): boolean {
@@ -154,7 +156,7 @@ async function deleteFile(context: CommandContext, name: string): Promise<Record
       if (isMissing && isHashedName(name) && (await findDeleted(client, name)).length > 0) {
         context.note(stillSentText([name]));
       }
-      if (!await isFolder(client, { name, error })) throw error;
+      if (!await isFolder(client, { name, error })) throw await withWhereabouts(client, { name, error });
       const text = `Cannot delete ${quoteText(name)}: it is a folder; use ring delete ${name}/`;
       throw new RingError("notFound", text, { cause: error });
     }
@@ -211,7 +213,7 @@ export function confirmDrastic(
 }
 
 /** The word for what did not happen, as the user has not confirmed it. */
-type NotDone = "deleted" | "synced" | "undone" | "published";
+type NotDone = "purged" | "deleted" | "synced" | "undone" | "published";
 
 /** Asks the user whether to delete these files. Without a terminal, refuses it. */
 export function confirmDeletion(files: string, notDone: NotDone): void {

@@ -16,6 +16,7 @@ import { type Bases, contentOf, prepareBases } from "../../sync/receive_pieces.t
 import { counted } from "../../sync/report.ts";
 import { countLegacyObjects, findRecord } from "../../sync/ring_files.ts";
 import { countText, sizeText } from "../../sync/words.ts";
+import { withWhereabouts } from "../bin/whereabouts.ts";
 import { nameLogs } from "../history/past_logs.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -116,14 +117,17 @@ function getOnce(
   return context.ask(async (client) => {
     const time = at === undefined ? undefined : await resolveTime(client, at);
     if (time !== undefined) context.remark(`${name} as of ${formatTime(time)}`);
-    if (time !== undefined) await nameLogs(context, { client, name, time });
+    if (time !== undefined) {
+      await nameLogs(context, { client, name: await nameAt(context, { client, name, time }), time });
+    }
     const download = time === undefined ? client.get(name, options) : getPast(client, { name }, { time, ...options });
     const { answer } = await download.catch(async (error) => {
       if (await isFolder(client, { name, error })) {
         const text = `Cannot get ${quoteText(name)}: it is a folder; use ring get ${name}/ -o FOLDER`;
         throw new RingError("notFound", text, { cause: error });
       }
-      throw await withSiteHint(client, { name, error });
+      const explained = await withWhereabouts(client, { name, error });
+      throw explained === error ? await withSiteHint(client, { name, error }) : explained;
     });
     if (dryRun) {
       // Ends the download.
@@ -158,6 +162,17 @@ function getOnce(
   });
 }
 
+/** The name that a file had at a time. Prints it if it was another one. */
+async function nameAt(
+  context: CommandContext,
+  { client, name, time }: { client: RingClient; name: string; time: number },
+): Promise<string> {
+  const { steps: [step] } = await client.plan({ prefix: name, at: time, follows: true }, `get ${quoteText(name)}`);
+  const then = step?.to?.name ?? name;
+  if (then.normalize() !== name.normalize()) context.remark(`Its name was ${quoteText(then)} then`);
+  return then;
+}
+
 /**
  * Gets a file as it was at a time, in milliseconds since 1970.
  *
@@ -169,10 +184,10 @@ async function getPast(
   { time, ...options }: GetOptions & { readonly time: number },
 ): Promise<Download> {
   if (record !== undefined) return await client.get(name, { ...options, stamp: record.stamp });
-  const { steps: [step] } = await client.plan({ prefix: name, at: time }, `get ${quoteText(name)}`);
+  const { steps: [step] } = await client.plan({ prefix: name, at: time, follows: true }, `get ${quoteText(name)}`);
   // Without a step, the file has not changed since then.
   if (step === undefined) return await client.get(name, options);
-  if (step.to !== undefined) return await client.get(name, { ...options, stamp: step.to.stamp });
+  if (step.to !== undefined) return await client.get(step.to.name, { ...options, stamp: step.to.stamp });
   const text = `Cannot get ${quoteText(name)}: it did not exist on ${formatTime(time)}`;
   throw new RingError("notFound", text);
 }

@@ -118,7 +118,7 @@ function showKept(context: CommandContext, { names, deleted, isGone }: ChangedFi
     `The deleted ${
       sizeText(bytes)
     } stay on the servers for \`ring undo\`, until they expire or new files need the room; ` +
-      `\`ring purge ${purged}\` frees it now`,
+      `\`ring purge ${purged} --deleted\` frees it now`,
   );
 }
 

@@ -11,6 +11,7 @@ import type { Privacy } from "../../ring/request.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText, numberText, sizeText } from "../../sync/words.ts";
+import { withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { readPrefix } from "../flags/ring_names.ts";
@@ -25,6 +26,7 @@ export const listCommand: Command<ListOptions> = {
   ring list             list all files
   ring list css/        list the files in a folder
   ring list --long      with sizes, also in a pipe
+  ring list --deleted   show the deleted files that can come back
   ring list --locks     show which files are locked
 `,
   flags: [
@@ -35,17 +37,32 @@ export const listCommand: Command<ListOptions> = {
       excludes: ["locks"],
     },
     { name: "locks", help: "show which files are locked, and by whom" },
+    {
+      name: "deleted",
+      synonyms: ["trash", "bin"],
+      help: "show deleted files: when, by whom, and until when they stay",
+      excludes: ["locks"],
+    },
   ],
   ring: "reads",
   read: (given) => ({
     prefix: readPrefix(given.argument),
     locks: given.has("locks"),
+    ...(given.has("deleted") && { deleted: true }),
     long: given.has("long") || Deno.stdout.isTerminal(),
   }),
-  run: (context, options) => (options.locks ? listLocks : listFiles)(context, options),
+  async run(context, options) {
+    if (options.deleted) return await (await import("../bin/list_deleted.ts")).listDeleted(context, options.prefix);
+    return await (options.locks ? listLocks : listFiles)(context, options);
+  },
 };
 
-type ListOptions = { readonly prefix: string; readonly locks: boolean; readonly long: boolean };
+type ListOptions = {
+  readonly prefix: string;
+  readonly locks: boolean;
+  readonly long: boolean;
+  readonly deleted?: boolean;
+};
 
 /** Lists files: on a terminal or with `--long` with size, date and total; otherwise only their names, for programs. */
 function listFiles(
@@ -181,7 +198,7 @@ export async function expandNames(client: RingClient, names: readonly string[], 
     if (files.length > before || lost.length > 0) continue;
     const has = at === undefined ? "has" : "had";
     const text = `Cannot find ${quoteText(name)}: the ring ${has} no such folder`;
-    const error = new RingError("notFound", text);
+    const error = await withWhereabouts(client, { name, error: new RingError("notFound", text) });
     if (names.length === 1 || fail === undefined) throw error;
     fail({ name }, error);
   }

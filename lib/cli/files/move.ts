@@ -19,6 +19,7 @@ import { listMarked, moveMarked } from "../../sync/send/marked_folders.ts";
 import { LeftOutError, send } from "../../sync/send/send.ts";
 import type { Move } from "../../sync/send/step.ts";
 import { countText, sizeText } from "../../sync/words.ts";
+import { withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { dryRunFlag, flagsWithDefaults } from "../flags/common_flags.ts";
@@ -96,7 +97,9 @@ export async function moveFiles(
     const records = isFolder ? await collectFiles(client.list(from)) : [await findRecord(client, from) ?? []].flat();
     const marked = isFolder ? await listMarked(client, { folder: from, mounts: status.mounts }) : [];
     if (records.length + marked.length === 0) {
-      throw new RingError("notFound", `There is no file or folder ${from.replace(/\/$/, "")}`);
+      const name = from.replace(/\/$/, "");
+      const error = new RingError("notFound", `There is no file or folder ${name}`);
+      throw await withWhereabouts(client, { name: `${name}/`, error: await withWhereabouts(client, { name, error }) });
     }
     await assertProtected(client, { ...route, records, status });
     return { status, records, marked };

@@ -2,11 +2,13 @@
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { commandTime } from "../../protocol/records/command_id.ts";
+import { movedFrom, movedTo } from "../../protocol/records/move.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { logRecordsMax } from "../../protocol/wire/history_messages.ts";
 import type { LoggedCommand } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { compareStamps } from "../../storage/version_rules.ts";
 import { formatAgo } from "../../sync/past_time.ts";
 import { dateText, numberText, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
@@ -111,19 +113,27 @@ export async function foldRepeats(
 }
 
 /** Describes a command and its changes: `sync site/: 31 put, 2 deleted`. */
-export function describeCommand({ what = "", put, deleted, names }: LoggedCommand): string {
+export function describeCommand({ what = "", put, deleted, names, moved = 0, move }: LoggedCommand): string {
   const [name = ""] = names;
   const isOne = put + deleted === 1;
   if (isOne && what.endsWith(name)) return what;
-  const changes = isOne
-    ? [`${put === 1 ? "put" : "deleted"} ${name}`]
-    : [...(put === 0 ? [] : [`${numberText(put)} put`]), ...(deleted === 0 ? [] : [`${numberText(deleted)} deleted`])];
+  const changes = isOne ? [`${put === 1 ? "put" : "deleted"} ${name}`] : [
+    ...(move === undefined ? [] : [describeMove(move, moved)]),
+    ...(put > moved ? [`${numberText(put - moved)} put`] : []),
+    ...(deleted > moved ? [`${numberText(deleted - moved)} deleted`] : []),
+  ];
   const least = put + deleted >= logRecordsMax ? "at least " : "";
   return `${what === "" ? "" : `${what}: `}${least}${changes.join(", ")}`;
 }
 
+/** For example `moved a.txt to b.txt`, or `moved 24 files from a/ to b/`. */
+function describeMove({ from, to, files }: NonNullable<LoggedCommand["move"]>, moved: number): string {
+  const others = moved > files ? ` and ${numberText(moved - files)} more` : "";
+  return `moved ${files === 1 ? "" : `${numberText(files)} files from `}${from || "/"} to ${to || "/"}${others}`;
+}
+
 /** Pads all columns but the last. */
-function columns(rows: readonly (readonly string[])[]): string[] {
+export function columns(rows: readonly (readonly string[])[]): string[] {
   const widths = rows[0]?.map((_, at) => widthOf(rows.map((row) => row[at]))) ?? [];
   return rows.map((row) =>
     row.map((cell, at) => at === row.length - 1 ? cell : cell.padEnd(widths[at] ?? 0)).join("  ")
@@ -134,28 +144,41 @@ function commandJson({ from, until, ...command }: LoggedCommand): Record<string,
   return { ...command, from: new Date(from), until: new Date(until) };
 }
 
-/** Lists the versions of a file, the newest first, deletions included. */
+/** Lists the versions of a file, the newest first, with deletions and those under earlier names. */
 async function showVersions(context: CommandContext, name: string): Promise<Outcome> {
   await context.useStandIn();
   return await context.ask(async (client) => {
-    const versions = await Array.fromAsync(client.versions(name));
+    const own = await Array.fromAsync(client.versions(name));
+    const earlier = own.some(movedFrom) ? await client.earlierVersions(name) : [];
+    const versions = [...own, ...earlier].sort(compareStamps);
     if (versions.length === 0) {
       throw new RingError("notFound", `Cannot find ${quoteText(name)}: the ring has no versions of such a file`);
     }
     const rows = versions.map((record) => {
       const { command = "", by = "", what = "" } = originOf(record);
-      const size = record.deleted ? "deleted" : sizeText(record.size);
+      const [from, to] = [movedFrom(record), movedTo(record)];
+      const size = to ? "moved" : record.deleted ? "deleted" : sizeText(record.size);
+      const names = [
+        earlier.includes(record) && `as ${record.name}`,
+        from && `moved from ${from}`,
+        to && `moved to ${to}`,
+      ].filter(Boolean).join(", ");
       const date = dateText(new Date(stampMillis(record.stamp)), { hasSeconds: true });
-      return [size, date, command, by, what];
+      return [size, date, command, by, names ? `${what} (${names})` : what];
     });
     for (const line of columns(rows)) context.print(line.trimEnd());
     const json = versions.map((record) => {
       const { stamp, size, sha256, contentType, deleted } = record;
       const written = new Date(stampMillis(stamp));
       const { command: id, ...origin } = originOf(record);
+      const names = {
+        ...(earlier.includes(record) && { name: record.name }),
+        movedFrom: movedFrom(record),
+        movedTo: movedTo(record),
+      };
       return deleted
-        ? { written, deleted, stamp, id, ...origin }
-        : { written, size, sha256, contentType, stamp, id, ...origin };
+        ? { written, deleted, stamp, id, ...origin, ...names }
+        : { written, size, sha256, contentType, stamp, id, ...origin, ...names };
     });
     return { json: { name, versions: json } };
   });

@@ -5,7 +5,7 @@ import { isLive } from "../../ring/membership/member.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { asideDays, asideFolder } from "../../sync/mirror/aside_files.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
-import { countVersions, listPurged, purgeFolder } from "../../sync/purge.ts";
+import { countVersions, listEarlierNames, listPurged, purgeFolder } from "../../sync/purge.ts";
 import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import type { Deletion } from "../../sync/send/step.ts";
 import { countText, namesText, shellWord, sizeText } from "../../sync/words.ts";
@@ -25,22 +25,39 @@ const copiesElsewhere =
 export const purgeCommand: Command<PurgeOptions> = {
   argument: { value: "NAME", existing: true, isInRing: true },
   usage: `\
-  ring purge .env        a leaked key
-  ring purge films/      all files that the folder has, or has had: this makes room
+  ring purge .env                a leaked key
+  ring purge films/              all files that the folder has, or has had
+  ring purge films/ --deleted    only its deleted files: this makes room
 
 This cannot be undone. Servers that are switched off delete the file when they return.
 Copies outside the ring remain: downloads, caches, backups, and for 30 days
 .ring/replaced/ in mirrors. If the file had a password or a key, change it.
 `,
-  flags: [dryRunFlag, yesFlag],
-  read: (given) => ({ name: readNames(given.argument)[0] ?? "", yes: given.has("yes"), dryRun: given.has("dry-run") }),
+  flags: [dryRunFlag, yesFlag, {
+    name: "deleted",
+    synonyms: ["trash", "bin"],
+    help: "purge only files that are deleted already; needs all servers",
+  }],
+  read: (given) => ({
+    name: readNames(given.argument)[0] ?? "",
+    yes: given.has("yes"),
+    dryRun: given.has("dry-run"),
+    ...(given.has("deleted") && { deleted: true }),
+  }),
   async run(context, options) {
     await context.useStandIn();
+    if (options.deleted) return await (await import("../bin/purge_deleted.ts")).purgeDeleted(context, options);
     return await purge(context, options);
   },
 };
 
-type PurgeOptions = { readonly name: string; readonly yes: boolean; readonly dryRun?: boolean };
+/** The options of `ring purge`. */
+export type PurgeOptions = {
+  readonly name: string;
+  readonly yes: boolean;
+  readonly dryRun?: boolean;
+  readonly deleted?: boolean;
+};
 
 /** Purges a file. Asks before it purges a folder. */
 export async function purge(
@@ -52,11 +69,18 @@ export async function purge(
   const names = isFolder ? await context.askPast((client) => listPurged(client, name)) : [name];
   const mirrors = await findMirrors(context, names);
   const noteMirrors = () => mirrorLines(mirrors, name).forEach((line) => context.note(line));
-  const mirrored = { mirrors: mirrors.map(({ machine, path, folder }) => ({ machine, path, folder })) };
+  const earlierNames = await listEarlierNames(context, names);
+  if (earlierNames.length > 0) {
+    context.note(`Earlier names keep a copy until you purge them, too${namesText(earlierNames)}`);
+  }
+  const remaining = {
+    mirrors: mirrors.map(({ machine, path, folder }) => ({ machine, path, folder })),
+    ...(earlierNames.length > 0 && { earlierNames }),
+  };
   if (dryRun) {
     const outcome = await showPurged(context, { name, names });
     noteMirrors();
-    return { ...outcome, json: { ...outcome.json, ...mirrored } };
+    return { ...outcome, json: { ...outcome.json, ...remaining } };
   }
   if (isFolder && !yes) {
     noteMirrors();
@@ -79,7 +103,7 @@ export async function purge(
   }
   noteMirrors();
   context.note(copiesElsewhere);
-  const json = { name, ...(isFolder ? { files } : files[0]), away, ...mirrored };
+  const json = { name, ...(isFolder ? { files } : files[0]), away, ...remaining };
   return { json };
 }
 

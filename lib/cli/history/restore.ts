@@ -4,6 +4,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { keepMovedFiles } from "../../files/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
 import { emptyMirrorList, type ListedMirror } from "../../protocol/own_files/mirror_list.ts";
+import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
@@ -21,6 +22,7 @@ import { judge, reportOlderPasswords, reportVerdict } from "../../sync/send/judg
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
 import type { Step } from "../../sync/send/step.ts";
 import { countText, numberText, sizeText } from "../../sync/words.ts";
+import { withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { describeFailure, failureJson } from "../failure.ts";
@@ -56,20 +58,26 @@ undo, or a change that a mirror has made, give its ID.
 };
 
 /** `ring restore`. */
-export const restoreCommand: Command<RestoreOptions | BackupSource> = {
+export const restoreCommand: Command<RestoreOptions | BackupSource | BinSource> = {
   argument: { value: "NAME", existing: true, isInRing: true },
   usage: `\
+  ring restore photos/ --deleted                 its deleted files, and nothing else
   ring restore index.html --at "10 minutes ago"
   ring restore css/ --at yesterday --dry-run     only print what would be done
   ring restore / --at 2026-12-19                 everything, as that day began
   ring restore / --at 2al7ix8z2s                 as it was before this command
   ring restore / --from backup/                  everything, from a backup
 
-With --at, files that did not exist at that time are deleted. At a terminal, it asks
+With only --at, files that did not exist at that time are deleted. At a terminal, it asks
 before it changes a mirrored folder that you have not named, or with --from a newer file.
 \`ring undo\` takes it back.
 `,
   flags: [dryRunFlag, yesFlag, atFlag, {
+    name: "deleted",
+    synonyms: ["trash", "bin"],
+    help: "bring back deleted files; with --at, those deleted since then",
+    excludes: ["from", "lost"],
+  }, {
     name: "from",
     synonyms: ["backup", "source"],
     value: "FOLDER",
@@ -82,6 +90,7 @@ before it changes a mirrored folder that you have not named, or with --from a ne
   }],
   read: readRestore,
   async run(context, options) {
+    if ("since" in options) return await (await import("../bin/restore_deleted.ts")).restoreDeleted(context, options);
     if ("at" in options) {
       await context.useStandIn();
       return await compareAndChange(context, () => restoreFiles(context, options));
@@ -104,6 +113,9 @@ interface Restored {
 
 type RestoreOptions = Restored & { readonly at: PastTime };
 
+/** The options of `ring restore --deleted`. */
+export type BinSource = Restored & { readonly since: PastTime | undefined };
+
 /** The options of `ring restore --from FOLDER`. */
 export type BackupSource = Restored & { readonly folder: string; readonly onlyLost: boolean };
 
@@ -115,15 +127,18 @@ function readCommandId({ argument, isArgumentOfFlag }: GivenFlags): string {
   throw argument.mustBe("the ID of a command", "; `ring log` shows the IDs");
 }
 
-function readRestore(given: GivenFlags): RestoreOptions | BackupSource {
+function readRestore(given: GivenFlags): RestoreOptions | BackupSource | BinSource {
   const [name = ""] = readNames(given.argument);
   const options = { name, yes: given.has("yes"), dryRun: given.has("dry-run") };
   const folder = given.value("from")?.path;
   if (folder !== undefined) return { ...options, folder, onlyLost: given.has("lost") };
   if (given.has("lost")) throw given.error("--lost needs a backup: --from FOLDER");
   const at = given.value("at")?.pastTime();
+  if (given.has("deleted")) return { ...options, since: at };
   if (at !== undefined) return { ...options, at };
-  throw given.error(`${given.argument.flag} needs a time: --at ${timeExamples}; or a backup: --from FOLDER`);
+  throw given.error(
+    `${given.argument.flag} needs a time: --at ${timeExamples}; or a backup: --from FOLDER; or --deleted`,
+  );
 }
 
 /** Takes back a command. */
@@ -186,7 +201,11 @@ export async function restoreFiles(
     const status = isFolderName(name) ? await client.status() : undefined;
     const time = await resolveTime(client, at);
     const purpose = `restore ${name} as of ${formatTime(time)}`;
-    const { steps } = await readPlan(client, { prefix, at: time, partial: true, withLogs: true }, purpose);
+    const { steps } = await readPlan(
+      client,
+      { prefix, at: time, partial: true, withLogs: true, follows: true },
+      purpose,
+    );
     const named = steps.filter(({ item }) => isFolderName(name) || !logsOf(name).includes(item));
     if (named.every(({ to, lost }) => to === undefined && !lost)) {
       await assertExisted(client, { name, prefix, time, deletions: named.length });
@@ -197,11 +216,31 @@ export async function restoreFiles(
   context.print(`${name} as of ${formatTime(time)}`);
   const json = { name, at: new Date(time) };
   confirmMirrors(context, { prefix, steps, mirrors, asks: !yes && !dryRun });
+  const earlier = steps.find(({ item, to }) => to && to.name.normalize() !== item.normalize())?.to?.name;
+  if (earlier !== undefined) await confirmEarlierName(context, { name, earlier, asks: !yes && !dryRun });
   if (dryRun) return await printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
   // A database and its logs change together, or not at all.
-  const mode = !isFolderName(name) && steps.length > 1 ? "whole" : "together";
+  const mode = !isFolderName(name) && (steps.length > 1 || earlier !== undefined) ? "whole" : "together";
   return await carryOut(context, { steps, json, mode, status, deploy: status && deployOf(status, [name]) });
+}
+
+/** Prints the name that a file had. Asks at a terminal if it has become public by its move. */
+async function confirmEarlierName(
+  context: CommandContext,
+  { name, earlier, asks }: { readonly name: string; readonly earlier: string; readonly asks: boolean },
+): Promise<void> {
+  context.remark(`Its name was ${quoteText(earlier)} then`);
+  const status = await context.status();
+  if (status.site === undefined || isPublished(status, earlier) || !isPublished(status, name)) return;
+  const warning = `That version was private, and ${quoteText(name)} is in a public folder`;
+  if (asks && Deno.stdin.isTerminal()) confirmPublic(warning);
+  else context.note(warning);
+}
+
+/** Asks whether to go on after a warning about readers. Throws a {@linkcode LocalError} if the user declines. */
+export function confirmPublic(warning: string): void {
+  if (!confirm(`${warning}. Restore?`)) throw new LocalError("Nothing was restored");
 }
 
 /**
@@ -258,7 +297,8 @@ async function assertExisted(
   const reason = !isFolderName(name) && await isFolder(client, { name, time })
     ? `it is a folder; use ring restore ${name}/`
     : `it did not exist on ${formatTime(time)}${hint}`;
-  throw new RingError("notFound", `Cannot restore ${quoteText(name)}: ${reason}`);
+  const error = new RingError("notFound", `Cannot restore ${quoteText(name)}: ${reason}`);
+  throw await withWhereabouts(client, { name, error });
 }
 
 /** Whether there is a folder of this name, or was one at that time. */
@@ -270,9 +310,9 @@ async function isFolder(client: RingClient, { name, time }: { name: string; time
 }
 
 /** Prints the steps that would be done, and the server's verdict. */
-async function printSteps(
+export async function printSteps(
   context: CommandContext,
-  { steps, json }: { steps: readonly PlannedStep[]; json: Record<string, unknown> },
+  { steps, json, opensNew }: { steps: readonly PlannedStep[]; json: Record<string, unknown>; opensNew?: true },
 ): Promise<Outcome> {
   const counts = { restored: 0, deleted: 0 };
   const files = steps.map((step) => {
@@ -289,7 +329,7 @@ async function printSteps(
   context.print(summary({ ...counts, isPlan: true }));
   const status = await context.status();
   const verdict = await judge(context, possibleSteps(steps), { mode: "together", status });
-  const foreseen = reportVerdict(context, { ...verdict, opensNew: status.site !== undefined });
+  const foreseen = reportVerdict(context, { ...verdict, opensNew: opensNew ?? status.site !== undefined });
   return { json: { ...json, dryRun: true, files, ...foreseen } };
 }
 
@@ -329,7 +369,8 @@ function summary(
   return parts.join(", ") || "nothing to do";
 }
 
-function possibleSteps(steps: readonly PlannedStep[]): readonly Step[] {
+/** The steps for `send`, without those that have an obstacle. */
+export function possibleSteps(steps: readonly PlannedStep[]): readonly Step[] {
   return steps.filter((step) => obstacleTo(step) === undefined).map(stepOf);
 }
 
@@ -344,11 +385,13 @@ const fullText = "Nothing was changed, and the older versions stay: delete or pu
   "or give the server more room (--max-bytes, or a larger disk), and run this again";
 
 /** Carries out the steps of a plan. Files that others have changed since then stay, and are named. */
-async function carryOut(
+export async function carryOut(
   context: CommandContext,
   { steps, json, mode = "together", ...options }: Partial<Pick<SendOptions, "status" | "deploy" | "mode">> & {
     steps: readonly PlannedStep[];
     json: Record<string, unknown>;
+    /** Present to name new public files even in a ring without a site folder. */
+    opensNew?: true;
   },
 ): Promise<Outcome> {
   const tally = new Tally(context);
@@ -361,7 +404,7 @@ async function carryOut(
   if (steps.some(({ lost }) => lost)) await suggestOtherServers(context);
   const open = possibleSteps(steps);
   const [places, ruled] = [open.map(({ name }) => name), ruledFolders(open)];
-  const opensNew = (options.status ?? await context.status()).site !== undefined;
+  const opensNew = options.opensNew ?? (options.status ?? await context.status()).site !== undefined;
   const question = { places, ruled, opensNew, before: await askReaders(context, [...places, ...ruled]) };
   const verdict = ruled.length === 0 ? {} : await judge(context, open, { ...options, mode: "together" });
   const results = send(context, open, { ...options, mode, report: context });

@@ -41,8 +41,8 @@ export class PlanProgress implements Disposable {
 }
 
 /** Shows the time that is left of an undo whose plan has taken `planMs`, until the result is disposed of. */
-export function showUndoEstimate(report: Report, planMs: number): Disposable {
-  const bar = report.progress("undo", { totalBytes: 0, expectedMs: restPerPlan * planMs });
+export function showUndoEstimate(report: Report, planMs: number, label = "undo"): Disposable {
+  const bar = report.progress(label, { totalBytes: 0, expectedMs: restPerPlan * planMs });
   const timer = setInterval(() => bar.add(0), estimateMs);
   return {
     [Symbol.dispose]() {

@@ -3,6 +3,8 @@
  * the source of a move, and the status has all mounted folders. So each field is chosen, and the compiler asks for a
  * choice for each new one. Guests get even fewer (`guest_view.ts`).
  */
+import { movedFrom, movedTo } from "../../protocol/records/move.ts";
+import type { DeletedAnswer } from "../../ring/bin_request.ts";
 import type { RingEvent } from "../../status/traffic/activity.ts";
 import { commandKindOf, conflictText, hasWonConflict } from "../../protocol/records/command_kind.ts";
 import { type Facts, factsOf, withFacts } from "../../protocol/records/facts.ts";
@@ -33,6 +35,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   site: true,
   keepsSite: true,
   judges: true,
+  bin: true,
   hidesTotals: true,
   namesObjects: true,
   page: true,
@@ -64,6 +67,7 @@ const factChoice: Choice<Facts> = {
   was: true,
   guest: true,
   removes: true,
+  purgesBefore: true,
   uncovers: true,
   etag: true,
   headers: true,
@@ -81,6 +85,7 @@ const factChoice: Choice<Facts> = {
   // These can name other files.
   what: false,
   from: false,
+  moved: false,
   aclFrom: false,
   passwordFrom: false,
   key: false,
@@ -119,7 +124,10 @@ export function chooseEvent(event: RingEvent): RingEvent {
 
 /** A record for a key. One that reads all files gets all of it. */
 export function chooseRecord(record: FileRecord, key: Key): FileRecord {
-  if (record.more === undefined || key.mayRead("")) return record;
+  if (record.more === undefined) return record;
+  const other = movedFrom(record) ?? movedTo(record);
+  const hidesMove = other !== undefined && (key.isLink || !key.mayWrite(other));
+  if (key.mayRead("")) return hidesMove ? { ...record, more: withFacts(record.more, { moved: undefined }) } : record;
   const facts = factsOf(record);
   const { by, what, aclFrom, key: objectKey } = facts;
   const more = withFacts(undefined, {
@@ -128,9 +136,17 @@ export function chooseRecord(record: FileRecord, key: Key): FileRecord {
     aclFrom: aclFrom && (key.mayRead(aclFrom) ? aclFrom : ""),
     // A copy can still have the key of its source.
     key: objectKey && record.name.endsWith(objectKey.normalize()) ? objectKey : undefined,
+    moved: other === undefined || hidesMove ? undefined : facts.moved,
     deployDepth: deployDepthOf(record),
   });
   return { ...record, more };
+}
+
+/** A page of the bin for a key. */
+export function chooseDeleted(page: DeletedAnswer, key: Key): DeletedAnswer {
+  const choose = (record: FileRecord) => chooseRecord(record, key);
+  const files = page.files.map((file) => ({ ...file, record: choose(file.record), deletion: choose(file.deletion) }));
+  return { ...page, files };
 }
 
 /** The text of a command, with only its kind. `name` is a file that it has written. */

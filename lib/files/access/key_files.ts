@@ -18,7 +18,7 @@ import { type ClientFile, StatusError } from "../backend.ts";
 import { changeAllowed } from "../change.ts";
 import type { History } from "../history.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
-import { chooseRecord, chooseStatus } from "./chosen_fields.ts";
+import { chooseDeleted, chooseRecord, chooseStatus } from "./chosen_fields.ts";
 import { statusForGuest, versionsFor } from "./guest_view.ts";
 import type { Key } from "./key.ts";
 import { statusWithoutPrivateTotals } from "./totals.ts";
@@ -77,6 +77,7 @@ export function keyFiles(backend: Backend, key: Key): Backend {
     openPreview: () => Promise.resolve(refuse("open previews")),
     listPreviews: () => Promise.resolve([]),
     publish: () => Promise.resolve({ type: "CHANGE", item: changeName, ...refuse("publish previews") }),
+    emptyBin: () => Promise.resolve({ type: "ERROR", ...refuse("purge files") }),
     relink: () => Promise.reject(new StatusError(403, refuse("change links").error)),
     forget: () => ({ type: "FORGET", ...refuse("forget servers") }),
     leave: () => Promise.resolve({ type: "LEAVE", ...refuse("stop servers") }),
@@ -118,6 +119,12 @@ function pastOf(past: History, key: Key): History {
       key.mayWrite("") && !key.isLink
         ? past.log(ask)
         : Promise.resolve({ type: "LOG", status: 200, commands: [], keptFrom: past.keptFrom }),
+    bin: withMembers(past.bin, {
+      list: async (ask) => {
+        if (key.mayWrite(ask.prefix) && !key.isLink) return chooseDeleted(await past.bin.list(ask), key);
+        throw new StatusError(403, key.refuse("see these deleted files").detail);
+      },
+    }),
     planUndo: () => Promise.resolve(noPlan),
     planRestore: () => Promise.resolve(noPlan),
   });

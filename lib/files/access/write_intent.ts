@@ -59,8 +59,11 @@ function decodeIntent({ line, here, sources }: Omit<Write, "intent">, { setsAcl 
 
 /** The file that a line of a change copies. Clients move a file with two lines, of which the second one deletes it. */
 export function sourcesOf(files: readonly FileChange[], index: number): readonly Source[] {
-  const { name = "", sha256, source } = files[index] ?? {};
+  const { name = "", sha256, source, more = "" } = files[index] ?? {};
   if (source !== undefined) return [source];
+  // A version under an earlier name has the readers of that name.
+  const { name: earlier, stamp } = factOf({ more }, "restores") ?? {};
+  if (earlier !== undefined && stamp !== undefined) return [{ name: earlier, stamp, more }];
   // The line that deletes the same name in another form of Unicode may come in between.
   const next = files[index + (files[index + 1]?.name.normalize() === name ? 2 : 1)];
   return sha256 !== undefined && next?.moved === true ? [{ name: next.name }] : [];

@@ -47,7 +47,7 @@ export async function deleteFiles(
     return { text: `Not deleted: ${rest}. ${capitalize(reason)}`, ...command };
   }
   const kept = loss === "" && bytes >= largeDeletionBytes
-    ? `. ${formatSize(bytes)} stay for Undo; ring purge frees the room now`
+    ? `. ${formatSize(bytes)} stay for Undo; Empty under Deleted files frees the room`
     : "";
   return { text: `${describe(names)} deleted from all servers${kept}`, ...command };
 }

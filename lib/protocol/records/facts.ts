@@ -39,6 +39,12 @@ export interface PasswordFrom {
   readonly stamp: Stamp;
 }
 
+/** The old and the new name of a file, or of its folder. */
+export interface Move {
+  readonly from: string;
+  readonly to: string;
+}
+
 /** The checksums of S3, as it names them. */
 export const algorithms = ["CRC32", "CRC32C", "CRC64NVME", "SHA1", "SHA256"] as const;
 
@@ -80,9 +86,14 @@ export interface Facts {
   readonly was?: { readonly private?: number; readonly password?: true } | undefined;
   /**
    * Only in a write, and in no record: it brings back an earlier state of the file. `stamp` names the version, and
-   * `undoes` the command that it takes back. A line of a backup has neither.
+   * `undoes` the command that it takes back. A line of a backup has neither. `name` is present if the version has an
+   * earlier name of the file.
    */
-  readonly restores?: { readonly stamp?: Stamp; readonly undoes?: string } | undefined;
+  readonly restores?: { readonly stamp?: Stamp; readonly undoes?: string; readonly name?: string } | undefined;
+  /** The move that has written this record or tombstone (`move.ts`). */
+  readonly moved?: Move | undefined;
+  /** Only in the mark of a purge that spares newer files: the stamp of the tombstone before which it purges. */
+  readonly purgesBefore?: Stamp | undefined;
   /** The version that a client of S3 has made the newest one, by deleting those above it (`lib/web/s3/version_stack.ts`). */
   readonly uncovers?: Stamp | undefined;
   /**
@@ -158,7 +169,9 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     passwordFrom: objectOf({ name: readText, stamp: readStamp }, {}),
     staysPrivate: readTrue,
     was: objectOf({}, { private: readCount, password: readTrue }),
-    restores: objectOf({}, { stamp: readStamp, undoes: readCommand }),
+    restores: objectOf({}, { stamp: readStamp, undoes: readCommand, name: readText }),
+    moved: objectOf({ from: readText, to: readText }, {}),
+    purgesBefore: readStamp,
     uncovers: readStamp,
     guest: readBoolean,
     sender: readText,

@@ -90,6 +90,7 @@ export function factsWithoutOrigin(record: Pick<FileRecord, "more">): string | u
     staysPrivate: undefined,
     was: undefined,
     restores: undefined,
+    moved: undefined,
     uncovers: undefined,
     passwordFrom: undefined,
     series: undefined,

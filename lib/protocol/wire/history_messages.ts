@@ -54,7 +54,7 @@ const readUndo = objectOf(
 
 const readRestore = objectOf(
   { type: oneOf(["PLAN"]), prefix: textUpTo(nameBytesMax), at: readDate, after: textUpTo(nameBytesMax) },
-  { partial: readTrue, withLogs: readTrue },
+  { partial: readTrue, withLogs: readTrue, follows: readTrue },
 );
 
 const readPlan: Reader<HistoryRequest> = (value, at) =>
@@ -63,7 +63,7 @@ const readPlan: Reader<HistoryRequest> = (value, at) =>
 /** The readers of requests, by message type. */
 export const requestReaders: readonly [string, Reader<HistoryRequest>][] = [
   ["LOG", objectOf({ type: oneOf(["LOG"]) }, { before: readStamp, limit: readCount })],
-  ["VERSIONS", objectOf({ type: oneOf(["VERSIONS"]), item: readName }, { before: readStamp })],
+  ["VERSIONS", objectOf({ type: oneOf(["VERSIONS"]), item: readName }, { before: readStamp, earlier: readTrue })],
   ["PLAN", readPlan],
   [
     "RESTORE",
@@ -80,6 +80,8 @@ const readGaps = objectOf({ until: readCount }, {
   files: listOf(objectOf({ name: readName, until: readCount }), gapFilesMax),
 });
 
+const readMove = objectOf({ from: textUpTo(nameBytesMax), to: textUpTo(nameBytesMax), files: readCount });
+
 const readLogged = objectOf(
   {
     id: emptyOr(readCommandId),
@@ -89,7 +91,14 @@ const readLogged = objectOf(
     deleted: readCount,
     names: listOf(readName, logNamesMax),
   },
-  { by: readLabel, what: readWhat, folder: textUpTo(nameBytesMax), pictures: readCount },
+  {
+    by: readLabel,
+    what: readWhat,
+    folder: textUpTo(nameBytesMax),
+    pictures: readCount,
+    moved: readCount,
+    move: readMove,
+  },
 );
 
 /** The readers of answers, by message type. */

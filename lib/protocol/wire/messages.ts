@@ -67,6 +67,7 @@ import { readHabits } from "../own_files/store_habits.ts";
 import { publishedMax } from "../own_files/privacy.ts";
 import { readSeries } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
+import { answerReaders as binAnswers, requestReaders as binRequests } from "./bin_messages.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
 import { readCondition, readHealth } from "./health_messages.ts";
 import { answerReaders as historyAnswers, inCommand, requestReaders as historyRequests } from "./history_messages.ts";
@@ -343,6 +344,7 @@ const readList: Reader<ClientRequest> = (value, at) => {
 
 const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | FetchMessage>>([
   ...historyRequests,
+  ...binRequests,
   ...pieceRequests,
   ["GET", objectOf({ type: oneOf(["GET"]), item: readName }, { stamp: readStamp, brief: readTrue })],
   [
@@ -481,6 +483,7 @@ const readFetchAnswer: Reader<FetchAnswer> = (value, at) =>
 
 const answerReaders = new Map<string, Reader<ClientAnswer>>([
   ...historyAnswers,
+  ...binAnswers,
   ...pieceAnswers,
   ["JUDGE", readJudgeAnswer],
   ["GET", (value, at) => readGetStatus(value, at).status === 200 ? readFound(value, at) : readNotFound(value, at)],
@@ -563,6 +566,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         site: textUpTo(nameBytesMax),
         keepsSite: readTrue,
         judges: readTrue,
+        bin: readTrue,
         hidesTotals: readTrue,
         pastBytes: objectOf({ versions: readCount, log: readCount }),
         dropped: objectOf({ versions: readCount, bytes: readCount, lastAt: readCount }, { namesDeleted: readTrue }),

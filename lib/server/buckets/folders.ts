@@ -398,7 +398,7 @@ function diskFull(driver: FolderParts["driver"]): Refusal {
   const bytes = driver.read((store) => store.deletedBytes);
   const deleted = `; deleted files take ${
     formatSize(bytes)
-  }, and make room only for an upload of known size that fits then`;
+  }, and make room only for an upload of known size that fits then; \`ring purge / --deleted\` removes them`;
   return { status: 507, error: `There is no room left on this server's disk${bytes > 0 ? deleted : ""}` };
 }
 

@@ -53,6 +53,14 @@ export class RemoteStandIn implements StandIn {
     return this.#ask(ask);
   }
 
+  deleted(ask: Ask<"deleted">) {
+    return this.#ask(ask);
+  }
+
+  emptyBin(ask: Ask<"emptyBin">) {
+    return this.#ask({ ...ask, ...currentCommand() });
+  }
+
   openBody(record: FileRecord) {
     return this.#fetcher.open({ record, sources: [this.#address] });
   }

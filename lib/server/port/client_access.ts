@@ -3,7 +3,7 @@
  * With the ring's secret, it may use everything. With a key, the rules for files are those of HTTP
  * (`lib/files/access/key_files.ts`).
  */
-import { chooseRecord } from "../../files/access/chosen_fields.ts";
+import { chooseDeleted, chooseRecord } from "../../files/access/chosen_fields.ts";
 import type { Key } from "../../files/access/key.ts";
 import { keyFiles } from "../../files/access/key_files.ts";
 import type { Refused } from "../../files/change.ts";
@@ -50,8 +50,13 @@ export function answerFor({ key }: ClientAccess, answer: ClientAnswer): ClientAn
     case "LIST":
     case "WATCH":
       return { ...answer, files: answer.files.map(choose) };
-    case "VERSIONS":
-      return { ...answer, records: answer.records.map(choose) };
+    case "VERSIONS": {
+      // An earlier name may be outside the folders of the key.
+      const records = answer.records.filter(({ name }) => name.startsWith(purgedFolder) || key.mayWrite(name));
+      return { ...answer, records: records.map(choose) };
+    }
+    case "DELETED":
+      return chooseDeleted(answer, key);
     default:
       return answer;
   }
@@ -87,6 +92,8 @@ function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {
       const { item } = message;
       return refuseFile(key, item.startsWith(purgedFolder) ? item.slice(purgedFolder.length) : item, "write");
     }
+    case "DELETED":
+      return key.mayWrite(message.prefix) && !key.isLink ? undefined : refused(refusalToWrite(key, message.prefix));
     case "LOG":
       if (key.mayWrite("")) return undefined;
   }

@@ -359,6 +359,8 @@ export class Session {
       case "PLAN":
       case "RESTORE":
       case "PURGE":
+      case "DELETED":
+      case "EMPTY":
       case "ENDED":
         return await this.#answers.add(
           this.#shown(this.#handle(message, () => backend.history(message, this.#client))),

@@ -24,6 +24,8 @@ export function stoppingAnswer(message: Incoming): ClientAnswer | undefined {
     case "PLAN":
     case "RESTORE":
     case "PURGE":
+    case "DELETED":
+    case "EMPTY":
     case "ENDED":
     case "KEEP":
     case "OFFER":

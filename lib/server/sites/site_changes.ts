@@ -29,6 +29,7 @@ import {
 } from "../../files/change.ts";
 import { isFile, receiveFile, sourceOf } from "../../files/file_request.ts";
 import { type ChangeCounter, currentRequester } from "../../files/client_changes.ts";
+import { findMoves, withMoves } from "../../files/moves/recorded_moves.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { likeHeaders } from "../../files/site/site_headers.ts";
@@ -367,7 +368,9 @@ export class SiteChanges {
     if (refusal !== undefined) return refusal;
     const kept = await this.#admit(changes, this.#options);
     if ("status" in kept) return { ...changeAnswer, ...kept };
-    const { files, madePrivate, closed } = kept;
+    const { madePrivate, closed } = kept;
+    const look = (name: string) => this.#names.look(name) ?? this.#options.backend.past.versions(name)[0];
+    const files = await withMoves(kept.files, await findMoves(changes, look));
     // The list had only markers of folders that are private already.
     if (files.length === 0 && changes.length > 0) {
       return withPrivate({ ...changeAnswer, status: 200 }, madePrivate);

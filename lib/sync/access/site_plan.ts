@@ -355,6 +355,7 @@ export function linesOfPlan({ site, moved, copied, emptyFolders, published }: Si
       name,
       replaces: stamp,
       moved: true as const,
+      more: withFacts(undefined, { moved: { from: "", to: site } }),
     })),
   ];
 }

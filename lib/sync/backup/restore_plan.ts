@@ -1,5 +1,5 @@
 /** Chooses the files of a backup that a restore has to upload, and checks them. */
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { ownNames, placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
@@ -13,6 +13,7 @@ import { LocalError, localFailure } from "../local_error.ts";
 import { areInBucket } from "../places.ts";
 import type { Report } from "../report.ts";
 import { findRecord } from "../ring_files.ts";
+import { shellWord } from "../words.ts";
 import { type BackedFile, readBackupList, stampOf } from "./backup_list.ts";
 import { backedFile, listRecords } from "./backup_records.ts";
 import { listBackups } from "./kept_backups.ts";
@@ -52,6 +53,20 @@ export async function openBackup(
   );
 }
 
+/** A hint at the newest backup that has a name, among those that are kept beside `folder`; empty if none has it. */
+async function suggestOlder(folder: string, name: string): Promise<string> {
+  try {
+    for (const other of listBackups(dirname(folder)).toReversed()) {
+      if (!(await readBackupList(other))?.some((file) => belongsTo(name, file))) continue;
+      return `. Another backup has it: \`ring restore ${shellWord(name)} --from ${shellWord(other)}\``;
+    }
+  } catch (error) {
+    // The user has not asked for these backups, and may not be allowed to read them.
+    if (!(error instanceof LocalError)) throw error;
+  }
+  return "";
+}
+
 /** Chooses the part of a backup with this name, and compares it with the ring. */
 export async function chooseRestored(
   client: RingClient,
@@ -60,7 +75,9 @@ export async function chooseRestored(
   const wanted = backed.filter((file) => belongsTo(name, file));
   if (wanted.length === 0) {
     const isFolder = backed.some((file) => belongsTo(`${name}/`, file));
-    const reason = isFolder ? `it is a folder; use ${name}/` : `${folder} has no such file`;
+    const reason = isFolder
+      ? `it is a folder; use ${name}/`
+      : `${folder} has no such file${await suggestOlder(folder, name)}`;
     throw new RingError("notFound", `Cannot restore ${quoteText(name)}: ${reason}`);
   }
   for (const file of backed) {

@@ -4,6 +4,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import { stampZero } from "../../ring/stamp.ts";
+import { purgedBefore } from "../../storage/version_rules.ts";
 
 /** How many requests for versions are sent before their answers are read. */
 const askedAtOnceMax = 64;
@@ -56,7 +57,7 @@ export async function findPurge(client: RingClient, name: string): Promise<FileR
   // A file with a very long name cannot be purged.
   if (nameError(purgedFolder + name) !== undefined) return undefined;
   const mark = await ifAllowed(() => client.newestVersion(purgedFolder + name));
-  return mark === undefined || mark.deleted ? undefined : { ...mark, name, deleted: true };
+  return mark === undefined || mark.deleted ? undefined : { ...mark, name, stamp: purgedBefore(mark), deleted: true };
 }
 
 /** Whether a name below a folder may have a past although the ring has no record of it. Most rings have never had a GC. */

@@ -387,7 +387,7 @@ class Sender {
       case "delete":
         return await client.delete(step.name, optional("replaces", step.replaces));
       case "restore":
-        return await client.restore(step.version, { replaces: step.replaces });
+        return await client.restore({ ...step.version, name: step.name }, { replaces: step.replaces });
       case "move":
         return await moveFile({ remote: this.#remote, client, record: step.from, name: step.name });
       case "copy":

@@ -10,6 +10,8 @@ const all: Required<Facts> = {
   aclFrom: "members/",
   passwordFrom: { name: "members/a", stamp: "01a2b2641bd0-0000-f0b8715cb6c8d7252d560d8b94a050a3" },
   staysPrivate: true,
+  moved: { from: "a/", to: "b/" },
+  purgesBefore: "01a2b1f70225-0002-4367c8d9c529ea25fdea58b16815ba61",
   was: { private: 1, password: true },
   restores: { stamp: "01a2b1f70225-0002-4367c8d9c529ea25fdea58b16815ba61", undoes: "m3xk2j9a0a" },
   etag: "d41d8cd98f00b204e9800998ecf8427e-2",

@@ -51,7 +51,8 @@ export class CarriedReaders {
   /** The versions that decide about a line of an undo, a restore or a backup. `here` is the newest record of the file. */
   findRestored(line: ListedFile, here: FileRecord | undefined): Pick<MarkedWrite, "version" | "latest"> {
     const restores = factOf(line, "restores");
-    if (restores === undefined || line.sha256 === undefined) return {};
+    // A version under an earlier name is a source, as for a copy.
+    if (restores === undefined || (restores.name && restores.stamp) || line.sha256 === undefined) return {};
     const versions = this.#versionsOf(line.name, here).filter(({ record }) => record.sha256 === line.sha256);
     const version = versions.find(({ record }) => record.stamp === restores.stamp);
     const [latest] = line.sha256 === here?.sha256 ? [] : versions;

@@ -1,0 +1,60 @@
+/** `ring purge --deleted`: purges deleted files, and never deletes one (`lib/files/bin/empty_bin.ts`). */
+import type { EmptyOptions } from "../../client/bin.ts";
+import { assertFewEnough } from "../../client/files_limit.ts";
+import type { PurgedName } from "../../ring/bin_request.ts";
+import { countText, namesText, sizeText } from "../../sync/words.ts";
+import type { CommandContext, Outcome } from "../context.ts";
+import { confirmDeletion } from "../files/delete.ts";
+import type { PurgeOptions } from "../history/purge.ts";
+import { findPlace } from "./list_deleted.ts";
+
+/** Purges a deleted file. Asks before it purges those of a folder. */
+export async function purgeDeleted(context: CommandContext, { name, yes, dryRun }: PurgeOptions): Promise<Outcome> {
+  context.beginCommand(`purge ${name} --deleted`);
+  const prefix = await context.askPast((client) => findPlace(client, name));
+  let result = await emptyAll(context, { prefix, totalFiles: Infinity });
+  // Files that are deleted during the question stay in the bin.
+  const upTo = result.purged.map(({ stamp }) => stamp).sort().at(-1);
+  if (upTo !== undefined && !dryRun) {
+    const names = result.purged.filter(({ isEarlier }) => !isEarlier).map(({ name }) => name);
+    if (!yes && (prefix === "" || prefix.endsWith("/"))) {
+      confirmDeletion(`${countDeleted(names.length)}${namesText(names)} with all older versions, for good`, "purged");
+    }
+    result = await emptyAll(context, { prefix, upTo, totalFiles: result.purged.length });
+  }
+  const { purged, skipped } = result;
+  for (const { name, size, isEarlier } of purged) {
+    context.print(
+      `${dryRun ? "would purge" : "purged"} ${name}${isEarlier ? ", an earlier name" : ` ${sizeText(size)}`}`,
+    );
+  }
+  const deleted = purged.filter(({ isEarlier }) => !isEarlier);
+  const bytes = deleted.reduce((sum, { size }) => sum + size, 0);
+  context.print(`${countDeleted(deleted.length)} ${dryRun ? "to purge" : "purged"}, ${sizeText(bytes)}`);
+  if (skipped.length > 0) {
+    context.note(`These names stay, as they have the past of another file, or are too long${namesText(skipped)}`);
+  }
+  const files = purged.map(({ stamp: _, ...file }) => file);
+  return { json: { name, ...(dryRun && { dryRun }), files, skipped } };
+}
+
+function countDeleted(count: number): string {
+  return countText(count, ["deleted file", "deleted files"]);
+}
+
+/** Collects all pages, and shows the progress. */
+async function emptyAll(
+  context: CommandContext,
+  { totalFiles, ...options }: EmptyOptions & { readonly totalFiles: number },
+): Promise<{ readonly purged: readonly PurgedName[]; readonly skipped: readonly string[] }> {
+  const [purged, skipped] = [new Map<string, PurgedName>(), new Set<string>()];
+  const progress = context.progress(options.upTo === undefined ? "find" : "purge", { totalBytes: 0, totalFiles });
+  await context.askPast(async (client) => {
+    for await (const page of client.emptyBin(options)) {
+      for (const file of page.purged) assertFewEnough(purged.set(file.name, file).size);
+      for (const name of page.skipped) assertFewEnough(skipped.add(name).size);
+      progress.add(0, page.purged.length);
+    }
+  }).finally(() => progress.end());
+  return { purged: [...purged.values()], skipped: [...skipped.difference(purged)] };
+}

@@ -1,0 +1,66 @@
+/** `ring restore --deleted`: brings deleted files back, each as it was last. It replaces and deletes nothing. */
+import { RingError } from "../../client/ring_error.ts";
+import { planUndelete } from "../../files/bin/bin_steps.ts";
+import { optional } from "../../protocol/field.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import { isLog } from "../../protocol/records/sqlite_files.ts";
+import { pageRecordsMax } from "../../ring/file_record.ts";
+import { formatTime } from "../../sync/past_time.ts";
+import { namesText, shellWord } from "../../sync/words.ts";
+import type { CommandContext, Outcome } from "../context.ts";
+import { resolveTime } from "../history/log.ts";
+import { type BinSource, carryOut, confirmPublic, possibleSteps, printSteps } from "../history/restore.ts";
+import { showUndoEstimate } from "../history/undo_progress.ts";
+import { filesText, judge, mergeFiles } from "../../sync/send/judge.ts";
+import { findPlace, readBin } from "./list_deleted.ts";
+import { withWhereabouts } from "./whereabouts.ts";
+
+/** Brings back a deleted file, or those of a folder. */
+export async function restoreDeleted(
+  context: CommandContext,
+  { name, since, dryRun, yes }: BinSource,
+): Promise<Outcome> {
+  await context.useStandIn();
+  const began = performance.now();
+  const { prefix, time, status } = await context.askPast(async (client) => ({
+    prefix: await findPlace(client, name),
+    time: since === undefined ? undefined : await resolveTime(client, since),
+    status: await client.status(),
+  }));
+  const files = await readBin(context, { prefix, ...optional("since", time) });
+  if (files.length === 0) throw await explainNone(context, { name, time });
+  const planMs = performance.now() - began;
+  const { steps, skipped } = planUndelete(files, prefix);
+  if (skipped[0] !== undefined) {
+    context.note(
+      `Rule files and compressed copies stay deleted, as they would affect other files${namesText(skipped)}. ` +
+        `To get one back: ring restore ${shellWord(skipped[0])} --deleted`,
+    );
+  }
+  const json = { name, skipped };
+  if (dryRun) return await printSteps(context, { steps, json, opensNew: true });
+  if (!yes && Deno.stdin.isTerminal()) {
+    const { refusal, opened, added } = await judge(context, possibleSteps(steps), { mode: "together", status });
+    const shown = mergeFiles(opened, added);
+    if (refusal !== undefined) confirmPublic(`${refusal}. Any other files come back, also into public folders`);
+    else if (shown.count > 0) confirmPublic(`Everybody could then read ${filesText(shown)}`);
+  }
+  context.beginCommand(`restore ${prefix || "/"} --deleted`);
+  using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs, "restore") : undefined;
+  // A database and its logs come back together, or not at all.
+  const mode = steps.some(({ item }) => isLog(item)) ? "whole" : "together";
+  return await carryOut(context, { steps, json, status, mode, opensNew: true });
+}
+
+function explainNone(
+  context: CommandContext,
+  { name, time }: { name: string; time: number | undefined },
+): Promise<unknown> {
+  const reason = time !== undefined
+    ? `nothing of that name was deleted since ${formatTime(time)}`
+    : isLog(name)
+    ? "the log of a database comes back only with its deleted database"
+    : "`ring list --deleted` has no such file or folder";
+  const error = new RingError("notFound", `Cannot restore ${quoteText(name)}: ${reason}`);
+  return context.ask((client) => withWhereabouts(client, { name, error }));
+}

@@ -1,0 +1,36 @@
+/** Reads and empties the bin, page by page. */
+import type { DeletedFile, DeletedRequest, EmptyAnswer, EmptyRequest } from "../ring/bin_request.ts";
+import type { ClientAnswer } from "../ring/request.ts";
+import { refusal } from "./answer.ts";
+import type { Pipeline } from "./pipeline.ts";
+
+/** The options of `RingClient.deleted`. */
+export type DeletedOptions = Omit<DeletedRequest, "type" | "after">;
+
+/** The options of `RingClient.emptyBin`. */
+export type EmptyOptions = Omit<EmptyRequest, "type" | "after">;
+
+/** See `RingClient.deleted`. */
+export async function* readDeleted(
+  pipeline: Pipeline,
+  options: DeletedOptions,
+): AsyncGenerator<DeletedFile, void, void> {
+  for (let after: string | undefined = ""; after !== undefined;) {
+    const request: DeletedRequest = { type: "DELETED", ...options, after };
+    const answer: ClientAnswer = await pipeline.ask(request);
+    if (answer.type !== "DELETED") throw refusal(answer, request);
+    yield* answer.files;
+    after = answer.next;
+  }
+}
+
+/** See `RingClient.emptyBin`. */
+export async function* emptyPages(pipeline: Pipeline, options: EmptyOptions): AsyncGenerator<EmptyAnswer, void, void> {
+  for (let after: string | undefined = ""; after !== undefined;) {
+    const request: EmptyRequest = { type: "EMPTY", ...options, after };
+    const answer: ClientAnswer = await pipeline.ask(request);
+    if (answer.type !== "EMPTY") throw refusal(answer, request);
+    yield answer;
+    after = answer.next;
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * Empties the bin: purges deleted files, and no others.
+ *
+ * It writes only marks, and each names the tombstone before which it purges. So a file that appears meanwhile stays, and
+ * gets versions like any other. An older server would purge up to the mark itself, so the caller checks that there is none.
+ */
+import { isLongerThan } from "../../protocol/records/name.ts";
+import type { DeletedFile, EmptyAnswer, EmptyRequest, PurgedName } from "../../ring/bin_request.ts";
+import { nameBytesMax, pageOf, purgedFolder } from "../../ring/file_record.ts";
+import type { ErrorAnswer } from "../../ring/request.ts";
+import { type Stamp, stampLast } from "../../ring/stamp.ts";
+import { Turns } from "../../runtime/turn.ts";
+import { forEachFile } from "../change.ts";
+import { nameForms } from "../file_request.ts";
+import type { History } from "../history.ts";
+import { earlierVersions, holdsLivePast } from "../moves/earlier_names.ts";
+import { markPurged, type PastBackend } from "../version_requests.ts";
+
+/** The purge of one name, with its logs and earlier names. These come first, as only the file leads to them. */
+interface Purge {
+  readonly name: string;
+  readonly purged: PurgedName[];
+  readonly skipped: string[];
+}
+
+/** Answers an EMPTY. */
+export async function emptyBin(backend: PastBackend, request: EmptyRequest): Promise<EmptyAnswer | ErrorAnswer> {
+  const lack = await backend.past.findLack();
+  if (lack !== undefined) return { type: "ERROR", status: 503, error: lack };
+  const page = await backend.past.bin.readNames(request);
+  const planned: Purge[] = [];
+  const turns = new Turns();
+  for (const name of page.names) {
+    planned.push(await planPurge(backend.past, { name, upTo: request.upTo ?? stampLast }));
+    await turns.share();
+  }
+  const purges = pageOf(planned);
+  let failure: ErrorAnswer | undefined;
+  await forEachFile(request.upTo === undefined ? [] : purges, async ({ purged }) => {
+    for (const { name, stamp } of purged) {
+      if (failure !== undefined) return;
+      const { status, error = "The ring has not confirmed it" } = await markPurged(backend, { name, before: stamp });
+      if (status >= 400) failure = { type: "ERROR", status, error };
+    }
+  });
+  const next = purges.length < planned.length ? purges.at(-1)?.name : page.next;
+  return failure ?? {
+    type: "EMPTY",
+    status: 200,
+    purged: purges.flatMap(({ purged }) => purged),
+    skipped: purges.flatMap(({ skipped }) => skipped),
+    ...(next !== undefined && { next }),
+  };
+}
+
+async function planPurge(past: History, { name, upTo }: { name: string; upTo: Stamp }): Promise<Purge> {
+  const { bin } = past;
+  const purge: Purge = { name, purged: [], skipped: [] };
+  if (bin.liveFile(name) !== undefined || await bin.isLog(name)) return purge;
+  if (holdsLivePast(past, name)) return { ...purge, skipped: [name] };
+  const file = await bin.find(name);
+  if (file === undefined || file.deletion.stamp > upTo) return purge;
+  for (const logName of await bin.logsOf(name)) {
+    const log = await bin.find(logName);
+    if (log !== undefined) addFile(purge, { past, file: log });
+  }
+  addFile(purge, { past, file });
+  return purge;
+}
+
+/** Adds a deleted file, and those of its earlier names that have nothing else. */
+function addFile({ purged, skipped }: Purge, { past, file }: { past: History; file: DeletedFile }): void {
+  const { record: { name, size }, deletion: { stamp } } = file;
+  if (!mayPurge(past, name)) return void skipped.push(name);
+  for (const [earlier, own] of Map.groupBy(earlierVersions(past, name).toReversed(), (version) => version.name)) {
+    const [newest, ...older] = past.versions(earlier);
+    const hasNothingElse = newest?.deleted && older.filter(({ deleted }) => !deleted).length === own.length;
+    if (hasNothingElse && mayPurge(past, earlier)) {
+      purged.push({ name: earlier, stamp: newest.stamp, size: own.at(-1)?.size ?? 0, isEarlier: true });
+    } else skipped.push(earlier);
+  }
+  purged.push({ name, stamp, size });
+}
+
+function mayPurge(past: History, name: string): boolean {
+  return !nameForms(name).some((form) => isLongerThan(purgedFolder + form, nameBytesMax)) && !holdsLivePast(past, name);
+}

@@ -1,0 +1,96 @@
+/**
+ * Follows a file through its recorded moves (`lib/protocol/records/move.ts`).
+ *
+ * Versions stay under the name that they had. The past of a file is that of its name, and its stays under earlier names.
+ * Other files that had those names before or afterwards are no part of it.
+ */
+import { movedFrom, movedTo } from "../../protocol/records/move.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import { compareStamps } from "../../storage/version_rules.ts";
+import type { History } from "../history.ts";
+import type { PastFile } from "../past_steps.ts";
+
+/** How many moves of one file are followed. An editor may add one with each of its 100 versions. */
+export const followedMovesMax = 256;
+
+/** The time that a file has spent under an earlier name. */
+export interface Stay {
+  readonly name: string;
+  /** The record with which the file has arrived at its next name. */
+  readonly arrival: FileRecord;
+  /** Its contents, the newest first; none if they were purged or dropped. */
+  readonly versions: readonly FileRecord[];
+}
+
+/** The stays of a file under earlier names, the nearest first. */
+export function findStays(past: Pick<History, "versions">, name: string): readonly Stay[] {
+  const stays: Stay[] = [];
+  const keyOf = ({ stamp, name }: FileRecord) => stamp + name;
+  const records = new Map(past.versions(name).map((record) => [keyOf(record), record]));
+  // The loop also visits the records that it adds.
+  for (const arrival of records.values()) {
+    const from = movedFrom(arrival);
+    if (from === undefined) continue;
+    const all = past.versions(from);
+    const versions = lastStayIn(all.filter(({ stamp }) => stamp < arrival.stamp));
+    const isCopiedFact = !all.some(({ stamp }) => stamp === arrival.stamp) &&
+      all.some(({ stamp }) => stamp < arrival.stamp);
+    if (isCopiedFact) continue;
+    if (stays.push({ name: from, arrival, versions }) === followedMovesMax) break;
+    for (const version of versions) records.set(keyOf(version), version);
+  }
+  return stays;
+}
+
+/** The contents of the last file of a name. A deletion does not end it if it was part of a save, or was taken back. */
+function lastStayIn(records: readonly FileRecord[]): readonly FileRecord[] {
+  const end = records.findIndex((record, index) => {
+    const [after, before] = [records[index - 1], records[index + 1]];
+    return record.deleted && !(after && (isOneCommand(record, after) || after.sha256 === before?.sha256));
+  });
+  return records.slice(0, end === -1 ? undefined : end).filter(({ deleted }) => !deleted);
+}
+
+/** Whether one command has written both records. */
+export function isOneCommand(a: FileRecord, b: FileRecord): boolean {
+  const { command } = originOf(a);
+  return command !== undefined && command === originOf(b).command;
+}
+
+/** The versions that a file has under other names, the newest first. */
+export function earlierVersions(past: Pick<History, "versions">, name: string): readonly FileRecord[] {
+  const versions = findStays(past, name).flatMap((stay) => stay.name === name.normalize() ? [] : stay.versions);
+  return [...new Map(versions.map((record) => [record.stamp + record.name, record])).values()].sort(compareStamps);
+}
+
+/** The state of a file at a time. Earlier names count only if its name had no file then: editors save by a rename. */
+export function followedFileAt(
+  past: Pick<History, "versions" | "fileAt">,
+  { name, at }: { readonly name: string; readonly at: number },
+): PastFile {
+  const own = past.fileAt(name, at);
+  if (own === "forgotten" || (own !== "missing" && !own.deleted)) return own;
+  let isForgotten = false;
+  for (const { name: earlier, arrival, versions } of findStays(past, name)) {
+    if (stampMillis(arrival.stamp) <= at) continue;
+    const then = versions.length === 0 ? "forgotten" : past.fileAt(earlier, at);
+    if (typeof then === "object" && versions.some(({ stamp }) => stamp === then.stamp)) return then;
+    isForgotten ||= then === "forgotten";
+  }
+  return isForgotten ? "forgotten" : own;
+}
+
+/** Whether a name has versions of a file that exists under another name. */
+export function holdsLivePast(past: Pick<History, "versions">, name: string): boolean {
+  const names = new Set([name]);
+  for (const later of names) {
+    const records = past.versions(later);
+    const isLive = later !== name && records[0] !== undefined && !records[0].deleted;
+    if (isLive && findStays(past, later).some((stay) => stay.name === name && stay.versions.length > 0)) return true;
+    for (const record of records) names.add(movedTo(record) ?? name);
+    if (names.size > followedMovesMax) return true;
+  }
+  return false;
+}

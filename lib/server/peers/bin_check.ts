@@ -1,0 +1,33 @@
+/** Checks the other servers before the bin is emptied (`lib/files/bin/empty_bin.ts`). */
+import { isLive } from "../../ring/membership/member.ts";
+import type { ErrorAnswer, ListedMember, StatusAnswer } from "../../ring/request.ts";
+import { logger } from "../../runtime/log.ts";
+import type { Dialler } from "./dialler.ts";
+
+/** How long a server may take for its answer, in milliseconds. */
+const stallMs = 8000;
+
+const log = logger("fetch");
+
+/** The refusal while a server is away or older. One that is away may have moved a file that is deleted here. */
+export async function refuseEmptying(
+  { id, members }: StatusAnswer,
+  dialler: Dialler,
+): Promise<ErrorAnswer | undefined> {
+  const others = members.filter((member) => member.id !== id);
+  const error = (await Promise.all(others.map((member) => findObstacle(member, dialler)))).find(Boolean);
+  return error === undefined ? undefined : { type: "ERROR", status: 409, error };
+}
+
+async function findObstacle(member: ListedMember, dialler: Dialler): Promise<string | undefined> {
+  const { address } = member;
+  try {
+    const answer = isLive(member) ? await dialler.ask(address, { type: "STATUS" }, { stallMs }) : undefined;
+    if (answer?.type === "STATUS") {
+      return answer.bin ? undefined : `The server ${address} runs an older version of ring: update it first`;
+    }
+  } catch (error) {
+    log.debug(() => `cannot ask ${address} for its status: ${String(error)}`);
+  }
+  return `The server ${address} is away: start it, or use \`ring forget ${address}\` if it is gone for good`;
+}

@@ -1,0 +1,88 @@
+/** Answers the requests about the bin under `/_ring/`. Their parameter `name` is a file or a folder; without it, all files. */
+import { StatusError } from "../../files/backend.ts";
+import { planUndelete } from "../../files/bin/bin_steps.ts";
+import { nameError } from "../../protocol/records/name.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import type { DeletedAnswer, DeletedFile, EmptyRequest } from "../../ring/bin_request.ts";
+import type { PlanAnswer } from "../../ring/request.ts";
+import { isStamp, stampMillis } from "../../ring/stamp.ts";
+import { jsonReply, type Reply } from "../http/reply.ts";
+import { type Action, carryOut, onFiles } from "./actions.ts";
+import { lacksVersions, type PastFiles, readTime } from "./past.ts";
+
+/** About how many files one reply lists. */
+const listedMax = 1000;
+
+/** Lists deleted files, by name. */
+export async function replyWithDeleted(files: PastFiles, query: URLSearchParams): Promise<Reply> {
+  const found: DeletedFile[] = [];
+  let after: string | undefined = query.get("after") ?? "";
+  while (after !== undefined && found.length < listedMax) {
+    const page: DeletedAnswer = await readPage(files, { query, after });
+    found.push(...page.files);
+    after = page.next;
+  }
+  // The page may have ended at a name that this client may not see.
+  return jsonReply({ files: found.map(deletedJson), next: after && found.at(-1)?.record.name });
+}
+
+function deletedJson({ record: { name, size, sha256, contentType, stamp }, deletion, until, onlyByName }: DeletedFile) {
+  const { command: id, ...origin } = originOf(deletion);
+  const [written, deleted] = [stamp, deletion.stamp].map((stamp) => new Date(stampMillis(stamp)));
+  const dates = { written, deleted, until: new Date(until) };
+  return { name, size, sha256, contentType, stamp, ...dates, deletion: deletion.stamp, id, ...origin, onlyByName };
+}
+
+/** Brings deleted files back; with `at`, those that were deleted since. */
+export const undelete: Action = (context) =>
+  onFiles(context, (files, query) => {
+    const place = readPlace(query);
+    const ask = async (after: string): Promise<PlanAnswer> => {
+      const { files: deleted, next } = await readPage(files, { query, after });
+      return { type: "PLAN", status: 200, steps: planUndelete(deleted, place).steps, ...(next && { next }) };
+    };
+    return carryOut(files, query, { ask, what: `restore ${place || "/"} --deleted`, isFromBin: true });
+  });
+
+/** Purges a page of the files that were deleted up to the stamp `up-to`. */
+export const empty: Action = (context) =>
+  onFiles(context, async ({ backend, standIn, mayUse }, query) => {
+    const [prefix, after, upTo] = [readPlace(query), query.get("after") ?? "", query.get("up-to") ?? ""];
+    if (!isStamp(upTo)) {
+      return { status: 400, detail: "Give the newest deletion as up-to: /_ring/deleted.json has their stamps" };
+    }
+    const server = standIn ?? backend;
+    const request: EmptyRequest = { type: "EMPTY", prefix, after };
+    const plan = await server.emptyBin?.(request);
+    if (plan?.type !== "EMPTY") return plan ? { status: plan.status, detail: plan.error } : lacksVersions;
+    for (const name of [...plan.purged.map(({ name }) => name), ...plan.skipped, ...plan.next ? [plan.next] : []]) {
+      if (await mayUse(name)) continue;
+      return { status: 403, detail: `There are files with passwords: use "ring purge ${prefix || "/"} --deleted"` };
+    }
+    const answer = await server.emptyBin?.({ ...request, upTo }) ?? plan;
+    if (answer.type === "ERROR") return { status: answer.status, detail: answer.error };
+    const { purged, skipped, next } = answer;
+    return jsonReply({ purged: purged.filter(({ isEarlier }) => !isEarlier).length, skipped, next });
+  });
+
+/** A page of the files that the client may use. */
+async function readPage(
+  { backend: { past }, standIn, mayUse }: PastFiles,
+  { query, after }: { readonly query: URLSearchParams; readonly after: string },
+): Promise<DeletedAnswer> {
+  const since = query.has("at") ? readTime(query.get("at") ?? "") : 0;
+  if (since === undefined) throw new StatusError(400, "Give a time: at=2026-12-19T10:00");
+  const lack = standIn ? undefined : await past.findLack();
+  if (lack !== undefined) throw new StatusError(503, lack);
+  const request = { type: "DELETED", prefix: readPlace(query), after, since } as const;
+  const page = await (standIn?.deleted(request) ?? past.bin.list(request));
+  const allowed = await Promise.all(page.files.map(({ record }) => mayUse(record.name)));
+  return { ...page, files: page.files.filter((_, index) => allowed[index]) };
+}
+
+function readPlace(query: URLSearchParams): string {
+  const place = query.get("name") ?? "";
+  const error = place === "" ? undefined : nameError(place.replace(/\/$/, ""));
+  if (error !== undefined) throw new StatusError(400, error);
+  return place;
+}
