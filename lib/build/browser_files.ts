@@ -36,8 +36,8 @@ const labStyles = [
 const makers = {
   // Without indentation, which is a fifth of the page.
   "page.html": () => Promise.resolve(pageHtml.replace(/^\s+/gm, "")),
-  "page.css": () => joinStyles([baseCss, pageCss, ringCss, filesCss, narrowCss]),
-  "on_demand.css": () => joinStyles([historyCss, serversCss, photosCss, onDemandCss]),
+  "page.css": () => joinStyles([baseCss, pageCss, ringCss, filesCss, narrowCss, photosCss]),
+  "on_demand.css": () => joinStyles([historyCss, serversCss, onDemandCss]),
   "page.js": () => bundleForBrowsers("page/page.ts", "esm"),
   "on_demand.js": () => bundleForBrowsers("page/on_demand.ts", "esm"),
   "owner.js": () => bundleForBrowsers("page/owner.ts", "esm"),

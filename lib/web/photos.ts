@@ -1,5 +1,5 @@
 /** The routes for looking at photos: small pictures, the dates at which they were taken, and archives (`lib/files/photos/`). */
-import { type ClientFile, findRecord, tagOf } from "../files/backend.ts";
+import { type ClientFile, findRecord, StatusError, tagOf } from "../files/backend.ts";
 import type { Problem } from "../files/problem.ts";
 import type { Backend } from "../files/server_backend.ts";
 import { Archives, type Downloader, selectionBytesMax } from "../files/photos/archives.ts";
@@ -8,6 +8,8 @@ import { formatOf } from "../files/photos/format.ts";
 import { Pictures } from "../files/photos/pictures.ts";
 import { isOwnFile, nameError } from "../protocol/records/name.ts";
 import { pictureSizes } from "../storage/store.ts";
+import { coverOf, openingOf } from "./albums.ts";
+import type { Opening } from "./auth/link_page.ts";
 import { allowsRange } from "./files/conditional.ts";
 import { formatContentRange, parseRange } from "./files/ranges.ts";
 import { jsonReply, type Reply } from "./http/reply.ts";
@@ -31,11 +33,26 @@ export class Photos {
     this.#parts = parts;
   }
 
-  /** Lists when the photos of a folder were taken. */
+  /** Lists when the photos of a folder were taken. With `cover`, sums the folder up. */
   async dates(request: WebRequest): Promise<Reply> {
     const query = new URLSearchParams(queryOf(request.url));
     const [folder, after] = [query.get("folder") ?? "", query.get("after") ?? ""];
-    return jsonReply(await this.#dates.pageOf(this.#filesFor(request), { folder, after }));
+    const files = this.#filesFor(request);
+    if (query.has("cover")) return jsonReply(await coverOf({ files, folder }, this.#dates));
+    return jsonReply(await this.#dates.pageOf(files, { folder, after }));
+  }
+
+  /** The first paint of the album that the link of a client opens. */
+  async opening(request: WebRequest): Promise<Opening | undefined> {
+    const [folder] = this.#parts.authorization.keyOf(request)?.folders ?? [];
+    if (folder === undefined) return undefined;
+    try {
+      return await openingOf({ files: this.#filesFor(request), folder }, this.#dates);
+    } catch (error) {
+      // The page asks for the files itself, and says what is wrong.
+      if (error instanceof StatusError) return undefined;
+      throw error;
+    }
   }
 
   #filesFor(request: WebRequest): Backend {

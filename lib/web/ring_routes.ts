@@ -129,7 +129,7 @@ export class RingRoutes {
     if (this.parts.options.secret === undefined) return await pageReply(request, path);
     const key = this.parts.authorization.keyOf(request);
     const reply = key?.isLink
-      ? await this.login.showLink(request, { key, path })
+      ? await this.login.showLink(request, { key, path, opening: await this.photos.opening(request) })
       : await pageReply(request, path, withoutLink);
     return withFields(reply, { "ETag": undefined, "Cache-Control": "no-store" });
   }

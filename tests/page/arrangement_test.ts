@@ -2,7 +2,7 @@
 /** The tiles of an album: their order, their days, their lines, and the files that share one. */
 import { assertEquals } from "@std/assert";
 import { linesOf } from "../../lib/page/files/list_layout.ts";
-import { arrange, formatLength, timesOf } from "../../lib/page/photos/arrangement.ts";
+import { arrange, formatLength, timesOf } from "../../lib/status/albums/arrangement.ts";
 import { contentTypeOf } from "../../lib/protocol/records/content_type.ts";
 import type { PhotoFacts } from "../../lib/protocol/photo_facts.ts";
 

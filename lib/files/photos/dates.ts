@@ -3,7 +3,7 @@ import { type ClientFile, StatusError } from "../backend.ts";
 import { endOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
 import { dateIn, isRealDate } from "../../protocol/exif.ts";
-import { isRawPhoto, type PhotoFacts } from "../../protocol/photo_facts.ts";
+import { type DatePage, isRawPhoto, type PhotoFacts } from "../../protocol/photo_facts.ts";
 import type { BodyReader } from "../../storage/store.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { readFilm, UnknownLayout } from "./boxes.ts";
@@ -15,13 +15,6 @@ import { type Part, partsOfJpeg } from "./metadata.ts";
 /** How many files one page covers, and how many dates are remembered. */
 const pageFiles = 250;
 const rememberedMax = 20_000;
-
-/** Dates as in ISO 8601, and the lengths of films, by the names of files. `next` is present if the folder has more files. */
-export interface DatePage {
-  readonly taken: Readonly<Record<string, string>>;
-  readonly seconds: Readonly<Record<string, number>>;
-  readonly next?: string | undefined;
-}
 
 /** Reads dates for one server. */
 export class Dates {
@@ -39,7 +32,7 @@ export class Dates {
     for (const file of page) {
       const isInside = !file.name.includes("/", folder.length);
       if (!isInside || !(/^(?:image|video)\//.test(file.contentType) || isRawPhoto(file.name))) continue;
-      const facts = await this.#factsOf(files, file);
+      const facts = await this.factsOf(files, file);
       if (facts.taken !== undefined) taken.set(file.name, facts.taken);
       if (facts.seconds !== undefined) seconds.set(file.name, facts.seconds);
       await turns.share();
@@ -50,7 +43,8 @@ export class Dates {
     return { taken: Object.fromEntries(taken), seconds: Object.fromEntries(seconds), next };
   }
 
-  async #factsOf(files: Backend, file: ClientFile): Promise<PhotoFacts> {
+  /** The facts of one photo or film. */
+  async factsOf(files: Backend, file: ClientFile): Promise<PhotoFacts> {
     const key = contentKeyOf(file);
     return this.#known.get(key) ?? this.#known.set(key, await withContent(files, file, readFacts));
   }

@@ -1,7 +1,7 @@
 /** One entry of the list of files: a row of the table, or a tile. */
 import { downloadAttributes } from "../addresses.ts";
 import { element } from "../shared/element.ts";
-import { isFilm, isFolder, isPicture } from "./file_kind.ts";
+import { isFilm, isFolder, isPicture } from "../../status/albums/file_kind.ts";
 import type { Entry } from "./folder.ts";
 import { fileIcon, icon } from "../controls/icon.ts";
 import type { Lock } from "./locks.ts";
@@ -9,8 +9,14 @@ import { lastPart, parentOf } from "./names.ts";
 import { fileRoute } from "../route.ts";
 import { formatAge, formatCount, formatExactly, formatSize, stampMillis } from "../../status/units.ts";
 
-/** The rest that a row shows, and its actions. */
-interface RowOptions {
+/** Deletes files and folders, and restores an older version of a file. */
+export interface RowActions {
+  onDelete: (names: readonly string[]) => void;
+  onBringBack: (name: string, version: { stamp: string; written: string }) => void;
+}
+
+/** The rest that a row shows. */
+interface RowOptions extends RowActions {
   /** The past time that the list shows. */
   at: number | undefined;
   /** Whether the list has the results of a search. */
@@ -30,8 +36,6 @@ interface RowOptions {
   pick: readonly Node[];
   thumbnail: Node | undefined;
   lock: Lock | undefined;
-  onDelete: (names: readonly string[]) => void;
-  onBringBack: (name: string, version: { stamp: string; written: string }) => void;
 }
 
 export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement {
@@ -44,7 +48,7 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
   const age = isTile ? "" : formatAge(modified);
   const count = entry.since === undefined ? countOf(entry) : `${entry.since} since`;
   const what = !isSearch || inFolder === "" ? count : `in ${inFolder}`;
-  const place = [what, access].filter(Boolean).join(" · ");
+  const place = [!thumbnail && what, access].filter(Boolean).join(" · ");
   // An older version of a file opens in a new tab, not in the panel.
   const target = at === undefined || isFolder(entry)
     ? { href: fileRoute(name) }

@@ -26,6 +26,8 @@ export interface Entry {
   files?: number;
   /** Whether the folder has more files than `files`. */
   isMore?: boolean;
+  /** Whether most files of the folder are photos and films. */
+  isAlbum?: boolean;
   /** Whether only people with a login or a link can read it. */
   isPrivate?: boolean;
   /** Identifies an older version of a file. */
@@ -61,6 +63,7 @@ const shownFields = [
   "modified",
   "files",
   "isMore",
+  "isAlbum",
   "isPrivate",
   "stamp",
   "since",

@@ -24,7 +24,7 @@ type Line = Range & { hasHeading: boolean; headed: number };
 
 /**
  * Breaks a list into lines. Each heading begins a line, unless all its entries fit beside those of the last heading: so an
- * album with one photo a day fills the screen, too.
+ * album with one photo a day fills the screen, too. The styles of `#opening` in `photos.css` break the lines in the same way.
  *
  * @param starts the indexes of the entries that have headings, in ascending order
  */
@@ -71,12 +71,12 @@ export class ListLayout {
    */
   choose({ length, starts }: { length: number; starts: readonly number[] }, renderAgain: () => void): Range {
     const { isTiled } = this;
-    const gap = isTiled ? pixels("--tile-gap") : 0;
-    const width = isTiled ? this.#body.getBoundingClientRect().width + gap : 0;
-    const columns = Math.max(1, isTiled ? Math.floor(width / (pixels("--tile") + gap)) : 1);
-    this.#body.style.setProperty("--columns", `${columns}`);
+    const style = getComputedStyle(this.#body);
+    const numberOf = (property: string) => parseFloat(style.getPropertyValue(property));
+    const width = isTiled ? this.#body.getBoundingClientRect().width + numberOf("--tile-gap") : 0;
+    const columns = isTiled ? numberOf("--columns") : 1;
     // Tiles are squares.
-    this.#heights = { line: isTiled ? width / columns : pixels("--row"), heading: pixels("--heading") || 0 };
+    this.#heights = { line: isTiled ? width / columns : numberOf("--row"), heading: numberOf("--heading") };
     this.#lines = linesOf(this.#length = length, { columns, starts });
     if (this.#body.childElementCount === 0 && length > firstEntries) {
       requestAnimationFrame(() => setTimeout(renderAgain));
@@ -142,9 +142,4 @@ export class ListLayout {
     }
     return low;
   }
-}
-
-/** @param name of a property in the style sheet */
-function pixels(name: string): number {
-  return parseFloat(getComputedStyle(document.documentElement).getPropertyValue(name));
 }

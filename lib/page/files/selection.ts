@@ -28,6 +28,7 @@ export class Selection {
   constructor(announce: (text: string) => void) {
     this.#announce = announce;
     this.#head.addEventListener("click", () => this.#set(this.#shown, this.#head.checked));
+    find("selection-all", HTMLButtonElement).addEventListener("click", () => this.#set(this.#shown, true));
     find("selection-clear", HTMLButtonElement).addEventListener("click", () => this.clear());
     this.#choose.addEventListener("click", () => {
       if (this.isActive) return this.clear();
@@ -54,7 +55,12 @@ export class Selection {
 
   /** The files that an action on one row is about: the selection if the row is in it, or else those of the row. */
   namesWith(name: string): string[] {
-    return this.has(name) ? this.names : [name, ...this.#companions.get(name)?.map(({ name }) => name) ?? []];
+    return this.has(name) ? this.names : this.filesOfTile(name);
+  }
+
+  /** A file, and those that share its tile. */
+  filesOfTile(name: string): string[] {
+    return [name, ...this.#companions.get(name)?.map(({ name }) => name) ?? []];
   }
 
   has(name: string): boolean {
@@ -127,7 +133,8 @@ export class Selection {
     const isHidden = this.#picked.size === 0;
     const hadFocus = this.#bar.contains(document.activeElement);
     this.#bar.hidden = isHidden;
-    if (isHidden && hadFocus) this.#head.focus({ preventScroll: true });
+    // Tiles have no head.
+    if (isHidden && hadFocus) (this.#head.offsetParent ? this.#head : this.#choose).focus({ preventScroll: true });
   }
 }
 

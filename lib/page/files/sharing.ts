@@ -84,7 +84,11 @@ export async function openSharing(
   const title = lastPart(place).replace(/\/$/, "") || "all files";
   const list = element("ul", { class: "shares", "aria-label": "Links" });
   const result = element("div", { role: "status" });
-  const close = element("button", { type: "button", class: "quiet icon", "aria-label": "Close" }, icon("close"));
+  const close = element(
+    "button",
+    { type: "button", class: "quiet icon", "aria-label": "Close", title: "Close" },
+    icon("close"),
+  );
   const another = element("button", { id: "sharing-new", type: "button", hidden: true }, icon("plus"), "New link");
   const placeQuery = { [isFile(place) ? "file" : "folder"]: place };
   let facts: Facts = { isPrivate };

@@ -1,8 +1,8 @@
 /** When the photos of a folder were taken, and how long its films are. The server reads that (`lib/files/photos/dates.ts`). */
-import type { PhotoFacts } from "../../protocol/photo_facts.ts";
+import { collectFacts, type PhotoFacts } from "../../protocol/photo_facts.ts";
 import type { Entry } from "../files/folder.ts";
 import { readJson } from "../read_json.ts";
-import { timesOf } from "./arrangement.ts";
+import { timesOf } from "../../status/albums/arrangement.ts";
 
 /** How long to wait before the dates are read again, as photos often arrive in a row; in milliseconds. */
 const pauseMs = 2000;
@@ -29,7 +29,8 @@ export class FolderDates {
   async cover(entries: readonly Entry[]): Promise<void> {
     if (this.#isReading || entries.every((entry) => this.#covered.has(entry))) return;
     this.#isReading = true;
-    const facts = await readFacts(this.folder);
+    const { folder } = this;
+    const facts = await collectFacts((after) => readJson(`taken.json?${new URLSearchParams({ folder, after })}`));
     if (facts !== undefined) [this.facts, this.times, this.#covered] = [facts, timesOf(facts), new WeakSet(entries)];
     this.isRead = true;
     this.#onChange();
@@ -37,18 +38,4 @@ export class FolderDates {
     this.#isReading = false;
     this.#onChange();
   }
-}
-
-/** Returns `undefined` if the server does not answer. */
-async function readFacts(folder: string): Promise<Map<string, PhotoFacts> | undefined> {
-  const facts = new Map<string, PhotoFacts>();
-  for (let after = "" as string | undefined; after !== undefined;) {
-    const page: { taken: Record<string, string>; seconds: Record<string, number>; next?: string } | undefined =
-      await readJson(`taken.json?${new URLSearchParams({ folder, after })}`);
-    if (page === undefined) return undefined;
-    for (const [name, taken] of Object.entries(page.taken)) facts.set(name, { taken });
-    for (const [name, seconds] of Object.entries(page.seconds)) facts.set(name, { ...facts.get(name), seconds });
-    after = page.next;
-  }
-  return facts;
 }

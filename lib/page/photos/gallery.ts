@@ -1,10 +1,11 @@
-/** The part of the list that a folder of photos needs: the order of its tiles, their pictures, the viewer and the album's head. */
+/** The part of the list that a folder of photos needs: the order of its tiles, their pictures, and the viewer. */
 import { element, find, setAttributes } from "../shared/element.ts";
 import { readStored, store } from "../shared/stored.ts";
-import { isFilm, isPicture } from "../files/file_kind.ts";
+import { isFilm, isFolder, isShot } from "../../status/albums/file_kind.ts";
 import type { Entry, Folder } from "../files/folder.ts";
-import { Album } from "./album.ts";
-import { arrange, type Arrangement, formatLength } from "./arrangement.ts";
+import { describeAlbum } from "../../status/albums/album_text.ts";
+import { Covers } from "./covers.ts";
+import { arrange, type Arrangement, formatLength } from "../../status/albums/arrangement.ts";
 import { FolderDates } from "./folder_dates.ts";
 import type { Photo } from "./pictures.ts";
 import { Thumbnails } from "./thumbnails.ts";
@@ -23,19 +24,22 @@ interface List {
 export class Gallery {
   readonly #list: List;
   readonly #thumbnails = new Thumbnails();
-  readonly #album = new Album(this.#thumbnails);
+  readonly #covers = new Covers(this.#thumbnails);
   readonly #viewer: Viewer;
   readonly #button = find("files-taken", HTMLButtonElement);
+  /** The URL of the photo in the head of a guest's album. */
+  #coverUrl = "";
   #wantsDays = readStored(orderKey) !== "no";
   /** Absent for a search, and for the past. */
   #dates: FolderDates | undefined;
-  #arranged: Arrangement = { tiles: [], companions: new Map(), headings: new Map() };
+  #arranged: Arrangement<Entry> = { tiles: [], companions: new Map(), headings: new Map() };
 
   constructor(list: List, actions: ViewerActions) {
     this.#list = list;
     this.#viewer = new Viewer(this.#thumbnails, actions);
     this.#button.addEventListener("click", () => {
-      this.#choose(!this.#wantsDays);
+      this.#wantsDays = !this.#wantsDays;
+      store(orderKey, this.#wantsDays ? undefined : "no");
       list.render();
     });
   }
@@ -45,18 +49,6 @@ export class Gallery {
     return this.#dates?.isRead ?? true;
   }
 
-  /** Lets the columns of the table decide the order. Returns whether the dates have decided it. */
-  leaveDays(): boolean {
-    const wasByDay = this.#arranged.headings.size > 0;
-    if (wasByDay) this.#choose(false);
-    return wasByDay;
-  }
-
-  #choose(wantsDays: boolean): void {
-    this.#wantsDays = wantsDays;
-    store(orderKey, wantsDays ? undefined : "no");
-  }
-
   /**
    * @param entries in the order of the table
    * @param view `isAlbum` for a guest, who always sees the days. `wantsViewer` if the address names a photo
@@ -64,13 +56,13 @@ export class Gallery {
   arrange(
     entries: Entry[],
     { isTiled, isAlbum, wantsViewer }: { isTiled: boolean; isAlbum: boolean; wantsViewer: boolean },
-  ): Arrangement {
+  ): Arrangement<Entry> {
     const { folder: { name, search, at }, render } = this.#list;
     const isDated = (isTiled || wantsViewer || this.#viewer.isOpen) && search === "" && at === undefined;
     if (!isDated || this.#dates?.folder !== name) this.#dates = isDated ? new FolderDates(name, render) : undefined;
     const dates = this.#dates;
     dates?.cover(entries);
-    this.#button.hidden = !isTiled || !isDated || isAlbum;
+    this.#button.hidden = !isTiled || !isDated || isAlbum || !entries.some(isShot);
     setAttributes(this.#button, { "aria-pressed": `${this.#wantsDays}` });
     return this.#arranged = dates !== undefined && isTiled
       ? arrange(entries, {
@@ -90,7 +82,9 @@ export class Gallery {
   }
 
   /** The picture of a tile. Without a source it is not visible, and the icon is. */
-  thumbnailOf(entry: Entry): HTMLImageElement {
+  thumbnailOf(entry: Entry): HTMLElement | undefined {
+    if (isFolder(entry) && this.#list.folder.at === undefined) return this.#covers.of(entry);
+    if (!isShot(entry)) return undefined;
     const image = element("img", { alt: "" });
     this.#thumbnails.show(image, this.#list.photoOf(entry));
     return image;
@@ -101,21 +95,30 @@ export class Gallery {
     return this.#viewer.open(this.#photos, name);
   }
 
-  /**
-   * Passes the list to the open viewer, and to the head of a guest's album.
-   *
-   * @param owner who has shared the album; absent if the list is none
-   */
-  show(owner: string | undefined): void {
-    const { name: folder, isLoaded } = this.#list.folder;
-    if (this.#viewer.isOpen && isLoaded) this.#viewer.update(this.#photos);
-    this.#album.show(owner === undefined ? undefined : { folder, owner, photos: this.#photos });
+  /** Passes the list to the open viewer. */
+  updateViewer(): void {
+    if (this.#viewer.isOpen && this.#list.folder.isLoaded) this.#viewer.update(this.#photos);
+  }
+
+  /** The dates and numbers of the tiles, for the head of a guest's album. */
+  get summary(): string {
+    return describeAlbum(this.#arranged.tiles, this.#dates?.times ?? new Map());
+  }
+
+  /** Shows the first photo in that head. */
+  showCover(): void {
+    const shots = this.#arranged.tiles.filter(isShot);
+    const first = shots.find((shot) => !isFilm(shot)) ?? shots[0];
+    const cover = first && this.#list.photoOf(first);
+    if (cover === undefined || cover.url === this.#coverUrl) return;
+    this.#coverUrl = cover.url;
+    this.#thumbnails.show(find("album-cover", HTMLImageElement), cover);
   }
 
   get #photos(): ViewedPhoto[] {
     const { photoOf } = this.#list;
     const { tiles, companions } = this.#arranged;
-    return tiles.filter((entry) => isPicture(entry) || isFilm(entry)).map((entry) => ({
+    return tiles.filter(isShot).map((entry) => ({
       ...photoOf(entry),
       taken: this.#dates?.times.get(entry.name),
       companions: companions.get(entry.name)?.map(photoOf) ?? [],

@@ -3,17 +3,22 @@ import { element } from "../shared/element.ts";
 import { formatSize } from "../../status/units.ts";
 import { downloadAttributes } from "../addresses.ts";
 import { icon } from "../controls/icon.ts";
-import { describeKind } from "../files/file_kind.ts";
+import { describeKind } from "../../status/albums/file_kind.ts";
 import { lastPart } from "../files/names.ts";
 import { fileRoute } from "../route.ts";
-import { formatClock, formatDay } from "./arrangement.ts";
+import { formatClock, formatDay } from "../../status/albums/arrangement.ts";
 import type { ViewedPhoto } from "./viewer.ts";
 
 export function describePhoto(photo: ViewedPhoto): HTMLElement[] {
   const { taken, companions } = photo;
   const files = [photo, ...companions].map((file) => {
     const name = lastPart(file.name);
-    const download = { ...downloadAttributes(file.name), class: "button icon", "aria-label": `Download ${name}` };
+    const download = {
+      ...downloadAttributes(file.name),
+      class: "button icon",
+      title: "Download",
+      "aria-label": `Download ${name}`,
+    };
     return item(
       name,
       `${describeKind(file)}, ${formatSize(file.size ?? 0)}`,

@@ -14,6 +14,18 @@ const searchedMax = 200;
 /** The photos of which a server makes small pictures. */
 const photoType = /^image\/(?:jpeg|png|webp|gif|avif|hei[cf])/;
 
+/** How many tiles the first paint has: more than a large screen shows. */
+const openingTiles = 80;
+
+/** The album of a link, as far as the first paint shows it. */
+export interface Opening {
+  readonly look: "tiles" | "covers";
+  /** Its dates and numbers. */
+  readonly summary: string;
+  /** The number of tiles of each day. Folders come first, without a heading. */
+  readonly groups: readonly { readonly heading: string | undefined; readonly tiles: number }[];
+}
+
 /** The file or folder that a link opens. */
 export function placeOfKey({ folders, added, files }: Key): string {
   return [...folders, ...added, ...files][0] ?? "";
@@ -45,22 +57,47 @@ async function findCover(key: Key, backend: Backend): Promise<string | undefined
 }
 
 /** Turns the HTML of the ring's page into that of a link. `visit` stands for a browser that keeps no cookies. */
-export function withLink(html: string, { key, head, visit }: { key: Key; head: string; visit: string }): string {
+export function withLink(
+  html: string,
+  { key, head, visit, opening }: { key: Key; head: string; visit: string; opening: Opening | undefined },
+): string {
   const ticket = linkTicketOf(key);
   const rights = { read: [...key.folders, ...key.files], write: key.written, add: key.added };
   const status = { isLink: true, user: key.name, from: key.from, rights };
   const facts = { ticket, visit, status, place: placeOfKey(key), ...(key.part === undefined && { name: key.name }) };
   const meta = `<meta name="ring-link" content="${escapeHtml(JSON.stringify(facts))}">`;
   const folder = html.includes('="./_ring/') ? "./_ring/" : "./";
-  return html.replace("<title>ring</title>", () => `${head}\n${meta}`)
-    // The first paint has only the name. The script shows the files when they are in their places.
-    .replace("<body>", '<body class="guest" data-link>')
-    .replace(/<main [^>]*>/, (main) => `${main}<h1 id="opening">${escapeHtml(titleOf(key))}</h1>`)
+  return withOpening(html, { key, opening }).replace("<title>ring</title>", () => `${head}\n${meta}`)
     // The owner gets here, too: with the cookie of a link, after the end of a login.
     .replace(/<button id="log-in"/, `<a id="leave-link" class="small soft" href="${folder}login">Log in</a>$&`)
     // An app on the home screen would start without the link.
     .replace(/<link rel="manifest"[^>]*>/, "")
     .replace('zip?name="', `zip?name=&amp;ticket=${ticket}"`);
+}
+
+/** Fills in the head of the album, and empty tiles in the places where the script will show the photos. */
+function withOpening(html: string, { key, opening }: { key: Key; opening: Opening | undefined }): string {
+  const { look = "rows", summary, groups = [] } = opening ?? {};
+  const classes = Object.entries({
+    "guest": true,
+    "reading": key.written.length === 0,
+    "adds": key.added.length > 0,
+    "adding": key.folders.length + key.files.length === 0,
+    "in-album": opening !== undefined,
+  }).flatMap(([name, isSet]) => isSet ? name : []);
+  const facts = [key.from && `From ${key.from}`, summary].filter(Boolean).join(" · ");
+  let [places, left] = ["", openingTiles];
+  for (const { heading, tiles } of groups) {
+    if (left <= 0) break;
+    places += `<div>${heading ? `<b>${escapeHtml(heading)}</b>` : ""}${"<i></i>".repeat(Math.min(tiles, left))}</div>`;
+    left -= tiles;
+  }
+  return html.replace("<body>", `<body class="${classes.join(" ")}" data-link data-look="${look}">`)
+    .replace('class="album" hidden', 'class="album"')
+    .replace('id="album-title">', (tag) => tag + escapeHtml(titleOf(key)))
+    .replace('id="album-facts">', (tag) => tag + escapeHtml(facts))
+    .replace('id="bar"', "$& inert")
+    .replace('<table id="files-table"', (tag) => `<div id="opening" aria-hidden="true">${places}</div>${tag}`);
 }
 
 /** Marks the HTML of the ring's page, so that its requests never use the cookie of a link. */

@@ -7,6 +7,7 @@ import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
 import { modifiedAt } from "../../ring/file_record.ts";
 import { nextTurn } from "../../runtime/turn.ts";
+import { isShot, isSideFile } from "../../status/albums/file_kind.ts";
 import { type Entry, findFolder, incompleteList, jsonOf, listFolder } from "../files/listing.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 
@@ -31,6 +32,8 @@ interface FolderContent {
   readonly modified: number;
   /** Present, and true, if there are more files than were counted. */
   readonly isMore?: true;
+  /** Present, and true, if most of the files are photos and films. */
+  readonly isAlbum?: true;
 }
 
 /** The part of a folder that is asked for. */
@@ -59,23 +62,34 @@ export async function replyWithFolder(backend: Backend, { name, after, isQuick =
     const missing = entries.length > 0 || access.here.isPrivate ? undefined : await findMissing(backend, name);
     return jsonReply({ folder: name, ...access.here, entries, missing });
   }
-  const entries: Record<string, unknown>[] = [];
-  const folders = listing.entries.filter(({ type }) => type === "folder").length;
-  const max = Math.max(1, Math.floor(countedMax / folders / countedStep)) * countedStep;
+  const contents = await countFolders(backend, { name, entries: listing.entries });
+  const entries = listing.entries.map((entry) => ({ ...entryJson(entry, contents.get(entry)), ...access.of(entry) }));
+  return jsonReply({ folder: name, ...access.here, ...listing, entries });
+}
+
+/** Counts the files in the subfolders among the `entries` of the folder `name`, as far as the limits allow. */
+export async function countFolders(
+  backend: Backend,
+  { name, entries }: { readonly name: string; readonly entries: readonly Entry[] },
+): Promise<ReadonlyMap<Entry, FolderContent>> {
+  const contents = new Map<Entry, FolderContent>();
+  const folders = entries.filter(({ type }) => type === "folder");
+  const max = Math.max(1, Math.floor(countedMax / folders.length / countedStep)) * countedStep;
   let left = countedMax;
   let countedInTurn = 0;
-  for (const entry of listing.entries) {
+  for (const entry of folders) {
     // Otherwise this server would have to ask another server, or a bucket, for each folder.
-    const isCounted = entry.type === "folder" && left > 0 && isOnDisk(backend, name + entry.name);
+    const isCounted = left > 0 && isOnDisk(backend, name + entry.name);
     const content = isCounted ? await countFiles(backend, name + entry.name, max) : undefined;
-    left -= content?.files ?? 0;
-    entries.push({ ...entryJson(entry, content), ...access.of(entry) });
-    countedInTurn += content?.files ?? 0;
+    if (content === undefined) continue;
+    contents.set(entry, content);
+    left -= content.files;
+    countedInTurn += content.files;
     if (countedInTurn < countedAtOnce) continue;
     countedInTurn = 0;
     await nextTurn();
   }
-  return jsonReply({ folder: name, ...access.here, ...listing, entries });
+  return contents;
 }
 
 async function findMissing(backend: Backend, name: string): Promise<string | undefined> {
@@ -121,18 +135,21 @@ function firstOf(entries: readonly Entry[]): readonly Entry[] {
 /** Counts the files in a folder, up to `max`: a multiple of {@linkcode countedAtOnce}. */
 async function countFiles(backend: Backend, prefix: string, max: number): Promise<FolderContent | undefined> {
   const now = Date.now();
-  let [files, bytes, modified, after] = [0, 0, 0, ""];
+  let [files, bytes, modified, shots, others, after] = [0, 0, 0, 0, 0, ""];
+  const content = (): FolderContent => ({ files, bytes, modified, ...(shots > others && { isAlbum: true }) });
   while (true) {
     const found = await backend.list({ prefix, after, limit: countedAtOnce });
     if (found === undefined) return undefined;
-    if (files === max && found.length > 0) return { files, bytes, modified, isMore: true };
+    if (files === max && found.length > 0) return { ...content(), isMore: true };
     files += found.length;
     for (const file of found) {
       bytes += file.size;
+      if (isShot(file)) shots++;
+      else if (!isSideFile(file)) others++;
       modified = Math.max(modified, modifiedAt(file, now));
     }
     after = found.at(-1)?.name ?? "";
-    if (found.length < countedAtOnce) return { files, bytes, modified };
+    if (found.length < countedAtOnce) return content();
     await nextTurn();
   }
 }

@@ -6,8 +6,7 @@
  */
 import { groupBy } from "../../runtime/group_by.ts";
 import { isRawPhoto, type PhotoFacts } from "../../protocol/photo_facts.ts";
-import { isFilm, isFolder, isPicture } from "../files/file_kind.ts";
-import type { Entry } from "../files/folder.ts";
+import { isFilm, isFolder, isPicture, isShot, type Listed, stemOf } from "./file_kind.ts";
 
 /** The longest film of a Live Photo, in seconds. */
 const liveSecondsMax = 6;
@@ -21,7 +20,7 @@ const zoneStepMs = 15 * 60_000;
 /** The heading of the files that are no photos and no films. */
 const othersHeading = "Other files";
 
-export interface Arrangement {
+export interface Arrangement<Entry> {
   readonly tiles: Entry[];
   /** The further files of a tile, by its name: the film of a Live Photo, and a raw file. */
   readonly companions: ReadonlyMap<string, readonly Entry[]>;
@@ -53,18 +52,16 @@ export function timesOf(facts: ReadonlyMap<string, PhotoFacts>): Map<string, num
  *
  * @param entries in the order that the user has chosen, folders first
  */
-export function arrange(
+export function arrange<Entry extends Listed>(
   entries: readonly Entry[],
   { facts, times, isByDay }: {
     facts: ReadonlyMap<string, PhotoFacts>;
     times: ReadonlyMap<string, number>;
     isByDay: boolean;
   },
-): Arrangement {
+): Arrangement<Entry> {
   const companions = new Map<string, Entry[]>();
-  const isPhoto = (entry: Entry) => isPicture(entry) || isFilm(entry);
-  const stemOf = ({ name }: Entry) => name.slice(0, name.lastIndexOf(".")).toLowerCase();
-  for (const files of groupBy(entries.filter(isPhoto), stemOf).values()) {
+  for (const files of groupBy(entries.filter(isShot), stemOf).values()) {
     const main = files.find((file) => isPicture(file) && !isRawPhoto(file.name));
     if (main === undefined || files.length === 1) continue;
     const others = files.filter((file) => {
@@ -81,7 +78,7 @@ export function arrange(
   const headings = new Map<number, string>();
   if (!isByDay) return { tiles, companions, headings };
   const folders = tiles.filter(isFolder);
-  const photos = tiles.filter(isPhoto).map((entry) => ({
+  const photos = tiles.filter(isShot).map((entry) => ({
     entry,
     time: times.get(entry.name) ?? (Math.floor(clockHere(entry.modified) / dayMs) + 1) * dayMs - 1,
   })).sort((a, b) => a.time - b.time);
@@ -91,7 +88,7 @@ export function arrange(
     if (day !== lastDay) headings.set(folders.length + index, formatDay(time));
     lastDay = day;
   }
-  const others = tiles.filter((entry) => !isFolder(entry) && !isPhoto(entry));
+  const others = tiles.filter((entry) => !isFolder(entry) && !isShot(entry));
   if (others.length > 0) headings.set(folders.length + photos.length, othersHeading);
   return { tiles: [...folders, ...photos.map(({ entry }) => entry), ...others], companions, headings };
 }
