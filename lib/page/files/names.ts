@@ -10,6 +10,13 @@ export function lastPart(name: string): string {
   return name.slice(parentOf(name).length);
 }
 
+/** The innermost folder that has all these files, and has or is each of these folders. */
+export function commonFolder(names: readonly string[]): string {
+  let folder = names[0]?.replace(/[^/]+$/, "") ?? "";
+  while (folder !== "" && !names.every((name) => name.startsWith(folder))) folder = parentOf(folder);
+  return folder;
+}
+
 /** The top folder that a name is in, or is; empty for a file at the top. */
 export function topOf(name: string): string {
   return name.slice(0, name.indexOf("/") + 1);

@@ -18,9 +18,12 @@ interface Command {
   id: string;
   /** The IP address of the client. */
   by?: string;
+  /** The name of its computer. */
+  computer?: string;
   /** The command as users type it, or the name of the program that has written the files. */
   what?: string;
-  /** When it ended. */
+  /** When it began, and when it ended. */
+  from?: string;
   until: string;
   /** How many files the command has uploaded; `deleted` is how many it has deleted. */
   put: number;
@@ -31,6 +34,21 @@ interface Command {
   folder?: string;
   /** How many of the uploaded files are pictures. */
   pictures?: number;
+  /** How many files it has moved. They count as put and as deleted, too. */
+  moved?: number;
+  /** Its last move, of one file or of so many in a folder. */
+  move?: { from: string; to: string; files: number };
+}
+
+/** The numbers of files that one or more commands have changed. Each file counts once for a command. */
+export interface Tally {
+  added: number;
+  /** How many of the added files are pictures. */
+  pictures: number;
+  deleted: number;
+  moved: number;
+  /** The folder that has them all. */
+  folder: string;
 }
 
 /** One entry of the history: an action of a user, or an event. */
@@ -46,6 +64,10 @@ export interface Deed {
   more: string;
   /** Of the first files that were put or deleted. */
   names?: readonly string[];
+  /** Absent for an undo. */
+  tally?: Tally;
+  /** A time at which the ring had all these `names`, as in ISO 8601; absent if none is known. */
+  existedAt?: string;
   tone: "good" | "bad" | "plain";
   /** Its name. */
   icon: string;
@@ -172,7 +194,8 @@ function readLog(before?: string): Promise<{ commands: Command[]; next?: string;
 export function describeCommands(commands: readonly Command[], canUndo: boolean): Deed[] {
   const undone = new Set<string>();
   return commands.map((command) => {
-    const { id, by, until, put, deleted, names } = command;
+    const { id, until, from = until, put, deleted, names, folder = "", pictures = 0 } = command;
+    const by = command.computer ?? command.by;
     const kind = commandKindOf(command);
     const target = kind.type === "undo" ? kind.id : "";
     const isUndone = undone.has(id);
@@ -180,19 +203,32 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
     if (target !== "" && !isUndone) undone.add(target);
     const count = put + deleted;
     const rest = count > Math.min(names.length, namedMax) ? " …" : "";
-    const isMove = kind.type === "move" && put > 0 && deleted > 0;
+    // Older releases do not record moves.
+    const { moved = kind.type === "move" ? Math.min(put, deleted) : 0 } = command;
+    const added = Math.max(0, put - moved);
+    const tally = {
+      added,
+      pictures: pictures === put ? added : 0,
+      deleted: Math.max(0, deleted - moved),
+      moved,
+      folder,
+    };
+    const isMove = moved > 0 && added + tally.deleted === 0;
     const isPurge = kind.type === "purge";
+    const text = isMove
+      ? describeMove({ ...command, moved }, kind.type === "move" ? kind.names : "")
+      : count === 1
+      ? `${put === 1 ? "added" : "deleted"} ${names[0] ?? "a file"}`
+      : describeTally(tally);
+    const existedAt = deleted === 0 ? until : put === 0 ? new Date(Date.parse(from) - 1).toISOString() : "";
     return {
       at: Date.parse(until),
       kind: "files",
-      text: isMove
-        ? describeMove(command, kind.names)
-        : target === ""
-        ? describeDeed(command)
-        : `undid a change: ${describeDeed(command)}`,
+      ...(target === "" ? { text, tally } : { text: `undid a change: ${text}` }),
+      ...(existedAt !== "" && canUndo && !isPurge && { existedAt }),
       ...(by === undefined ? {} : { by }),
-      names: [...new Set(names)].slice(0, namedMax),
-      more: rest,
+      names: isMove ? [] : [...new Set(names)].slice(0, namedMax),
+      more: isMove ? "" : rest,
       tone: "plain",
       icon: target !== "" ? "back" : isMove ? "folder" : put === 0 && deleted > 0 ? "bin" : "up",
       ...(canUndo && id !== "" && !isUndone && !isPurge ? { undo: id } : {}),
@@ -206,9 +242,13 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
 /**
  * For example `moved trip/ to 2024/trip/`.
  *
- * @param names the old and the new one, with `to` or only a space between them
+ * @param names the old and the new one as they were typed, with `to` or only a space between them
  */
-function describeMove({ put, names: files }: Command, names: string): string {
+function describeMove({ moved, move, names: files }: Command & { moved: number }, names: string): string {
+  const count = formatCount(moved, "file");
+  if (move?.files === moved) {
+    return `moved ${moved === 1 ? "" : `${count} from `}${move.from || "/"} to ${move.to || "/"}`;
+  }
   const words = names.split(" ");
   const splits = words.slice(1).map((
     _,
@@ -217,19 +257,15 @@ function describeMove({ put, names: files }: Command, names: string): string {
   const isNamed = (name: string) => files.some((file) => file === name || file.startsWith(name.replace(/\/?$/, "/")));
   const [from, to] = splits.find((split) => split.some(isNamed)) ?? [];
   if (words.includes("to")) return `moved ${names}`;
-  return from === undefined ? `moved ${formatCount(put, "file")}` : `moved ${from} to ${to}`;
+  return from === undefined ? `moved ${count}` : `moved ${from} to ${to}`;
 }
 
 /** For example `added 40 photos to holiday/`. */
-function describeDeed({ put, deleted, names, folder, pictures }: Command): string {
-  const [first = ""] = names;
-  if (put + deleted === 1) return `${put === 1 ? "added" : "deleted"} ${first || "a file"}`;
-  const place = folder === undefined ? "" : ` ${deleted === 0 ? "to" : "in"} ${folder}`;
-  const deeds = [
-    ...(put === 0 ? [] : [`added ${formatCount(put, pictures === put ? "photo" : "file")}`]),
-    ...(deleted === 0 ? [] : [`deleted ${formatCount(deleted, "file")}`]),
-  ];
-  return `${deeds.join(" and ")}${place}`;
+export function describeTally({ added, pictures, deleted, moved, folder }: Tally): string {
+  const place = folder === "" ? "" : ` ${deleted + moved === 0 ? "to" : "in"} ${folder}`;
+  const deeds = Object.entries({ added, moved, deleted }).filter(([, count]) => count > 0)
+    .map(([verb, count]) => `${verb} ${formatCount(count, verb === "added" && pictures === added ? "photo" : "file")}`);
+  return new Intl.ListFormat("en-GB").format(deeds) + place;
 }
 
 /**

@@ -1,13 +1,23 @@
-/** The history as a list: day by day, with Undo. */
+/** The history as a list: day by day, one row for a sitting, with Undo. */
 import { element, find, replaceContent, setText } from "../shared/element.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import type { Deed, History } from "./history.ts";
 import { icon } from "../controls/icon.ts";
 import { logIn } from "../login/log_in.ts";
 import { fileRoute } from "../route.ts";
+import { commonFolder, lastPart } from "../files/names.ts";
+import { Thumbnails } from "../photos/thumbnails.ts";
+import { lastingIn, type Sitting, sittingsOf, sumUp } from "./sittings.ts";
+import { versionUrl } from "./versions.ts";
 import { daysBetween } from "../../status/units.ts";
 
 type Filter = "all" | Deed["kind"];
+
+/** The most pictures in a row. */
+const picturesMax = 5;
+
+/** The log has names, and no types. */
+const photoName = /\.(?:jpe?g|png|webp|gif|avif|hei[cf])$/i;
 
 /** Shows the entries of the history. */
 export class HistoryView {
@@ -20,6 +30,11 @@ export class HistoryView {
   #filters = find("history-filters", HTMLElement);
   #lookBack = find("look-back", HTMLFormElement);
   #filter: Filter = "all";
+  #thumbnails = new Thumbnails();
+  /** The times of the changes in the sittings that the user has opened. A sitting can grow at both ends. */
+  #opened = new Set<number>();
+  /** The entries that are shown, as JSON. They are rendered again only after a change, so that no click is lost. */
+  #shown = "";
 
   /** @param actions undo a command, and restore all files as they were at a time, in milliseconds since 1970 */
   constructor(
@@ -48,20 +63,63 @@ export class HistoryView {
       button.setAttribute("aria-pressed", `${button.dataset.filter === this.#filter}`);
     }
     const shown = deeds.filter(({ kind }) => this.#filter === "all" || kind === this.#filter);
-    const days = groupBy(shown, ({ at }) => dayOf(at));
-    const items = [...days].flatMap((
-      [day, deeds],
-    ) => [
-      element("h2", { class: "sub" }, day),
-      element("ol", {}, ...deeds.map((deed) => deedItem(deed, { onUndo: this.#onUndo }))),
-    ]);
-    const none = element("p", { class: "soft" }, "Nothing has happened yet.");
-    replaceContent(this.#list, ...(items.length === 0 ? [none] : items));
+    this.#showDays([...groupBy(shown, ({ at }) => dayOf(at))]);
     this.#more.hidden = !hasMore;
     this.#login.hidden = !isReader;
     this.#lookBack.hidden = isReader || keptFrom === 0;
     const date = new Date(keptFrom).toLocaleDateString("en-GB", { day: "numeric", month: "long" });
     setText(this.#kept, keptFrom === 0 ? "" : `Every version of every file is kept since ${date}.`);
+  }
+
+  #showDays(days: readonly (readonly [day: string, deeds: readonly Deed[]])[]): void {
+    const shown = JSON.stringify(days);
+    if (shown === this.#shown) return;
+    this.#shown = shown;
+    const items = days.flatMap(([day, deeds]) => [
+      element("h2", { class: "sub" }, day),
+      element("ol", {}, ...sittingsOf(deeds).map((sitting) => this.#itemOf(sitting))),
+    ]);
+    const none = element("p", { class: "soft" }, "Nothing has happened yet.");
+    replaceContent(this.#list, ...(items.length === 0 ? [none] : items));
+  }
+
+  /** The row of a sitting. If it has several changes, a button shows them, each with Undo. */
+  #itemOf(sitting: Sitting): HTMLLIElement {
+    const [onUndo, pictures] = [this.#onUndo, this.#picturesOf(lastingIn(sitting))];
+    if (sitting.length === 1) return deedItem(sitting[0], { onUndo, pictures });
+    const item = deedItem(sumUp(sitting), { onUndo, pictures });
+    const changes = element("ol", {}, ...sitting.map((deed) => deedItem(deed, { onUndo })));
+    const button = element("button", { type: "button", class: "quiet" }, `${sitting.length} changes`, icon("next"));
+    const show = (isOpen: boolean) => {
+      changes.hidden = !isOpen;
+      button.setAttribute("aria-expanded", `${isOpen}`);
+      for (const { at } of sitting) this.#opened[isOpen ? "add" : "delete"](at);
+    };
+    show(sitting.some(({ at }) => this.#opened.has(at)));
+    button.addEventListener("click", () => show(changes.hidden === true));
+    item.append(button, changes);
+    return item;
+  }
+
+  /** Small pictures of the first photos, as they were then. Each leads to its file. */
+  #picturesOf(deeds: readonly Deed[]): HTMLElement[] {
+    const photos = new Map(
+      deeds.flatMap(({ names = [], existedAt }) =>
+        existedAt === undefined
+          ? []
+          : names.filter((name) => photoName.test(name)).map((name) => [name, existedAt] as const)
+      ),
+    );
+    return [...photos].slice(0, picturesMax).map(([name, written]) => {
+      const image = element("img", { alt: "" });
+      this.#thumbnails.show(image, { name, written, modified: 0, url: versionUrl(name, { written }) });
+      return element(
+        "a",
+        { href: fileRoute(name), title: lastPart(name), "aria-label": lastPart(name) },
+        icon("picture"),
+        image,
+      );
+    });
   }
 }
 
@@ -72,22 +130,28 @@ export class HistoryView {
  */
 export function deedItem(
   deed: Deed,
-  { onUndo, when = clockOf(deed.at) }: { onUndo: (command: string) => void; when?: string },
+  { onUndo, when = clockOf(deed.at), pictures = [] }: {
+    onUndo: (command: string) => void;
+    when?: string;
+    pictures?: readonly HTMLElement[];
+  },
 ): HTMLLIElement {
   const { at, text, by, more, names = [], undo, isUndone } = deed;
   const time = element("time", { datetime: new Date(at).toISOString() }, when);
+  const folder = commonFolder(names);
   const links = names.flatMap((
     name,
     index,
   ) => [
     ...(index === 0 ? [] : [", "]),
-    element("a", { href: fileRoute(name) }, names.length === 1 ? "See its versions" : name),
+    element("a", { href: fileRoute(name) }, names.length === 1 ? "See its versions" : name.slice(folder.length)),
   ]);
   const words = element(
     "div",
     {},
     element("p", {}, ...(by === undefined ? [] : [element("b", {}, by), " "]), text),
     element("small", {}, ...(isUndone ? ["undone; "] : []), ...links, more),
+    element("div", { class: "pictures" }, ...pictures),
   );
   const button = element("button", { type: "button", "aria-label": undoLabel(deed) }, "Undo");
   button.addEventListener("click", () => undo !== undefined && onUndo(undo));

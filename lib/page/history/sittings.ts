@@ -1,0 +1,56 @@
+/** Sittings: the changes of files that one person has made without a long pause. The history has one row for each. */
+import { commonFolder } from "../files/names.ts";
+import { type Deed, describeTally, type Tally } from "./history.ts";
+
+/** The longest pause within a sitting, in milliseconds. */
+const pauseMsMax = 30 * 60_000;
+
+/** The newest first. An event of servers or links stands alone. */
+export type Sitting = [Deed, ...Deed[]];
+
+/** @param deeds the newest first */
+export function sittingsOf(deeds: readonly Deed[]): Sitting[] {
+  const sittings: Sitting[] = [];
+  const open = new Map<string | undefined, Sitting>();
+  for (const deed of deeds) {
+    const sitting = deed.kind === "files" ? open.get(deed.by) : undefined;
+    if (sitting !== undefined && (sitting.at(-1)?.at ?? 0) - deed.at <= pauseMsMax) sitting.push(deed);
+    else {
+      const begun: Sitting = [deed];
+      sittings.push(begun);
+      if (deed.kind === "files" && deed.by !== undefined) open.set(deed.by, begun);
+    }
+  }
+  return sittings;
+}
+
+/** The changes of a sitting that are in effect: neither undone, nor an undo. */
+export function lastingIn(sitting: Sitting): Deed[] {
+  return sitting.filter(({ tally, isUndone }) => tally !== undefined && !isUndone);
+}
+
+/** A sitting as one entry, which cannot be undone as a whole. */
+export function sumUp(sitting: Sitting): Deed {
+  const [{ at, by }] = sitting;
+  const lasting = lastingIn(sitting);
+  const [first = sitting[0]] = lasting;
+  const tallies = lasting.flatMap(({ tally }) => tally ?? []);
+  const sum = (field: Exclude<keyof Tally, "folder">) => tallies.reduce((sum, tally) => sum + tally[field], 0);
+  const folder = commonFolder(tallies.map(({ folder }) => folder));
+  const total = {
+    added: sum("added"),
+    pictures: sum("pictures"),
+    deleted: sum("deleted"),
+    moved: sum("moved"),
+    folder,
+  };
+  return {
+    at,
+    ...(by !== undefined && { by }),
+    kind: "files",
+    text: lasting.length > 1 ? describeTally(total) : first.text,
+    more: "",
+    tone: "plain",
+    icon: lasting.every(({ icon }) => icon === first.icon) ? first.icon : "pen",
+  };
+}
