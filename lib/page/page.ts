@@ -101,10 +101,11 @@ const ring = new Ring({
     if (part === "files" && rest === change.record.name) filePanel.show(rest, files.entryOf(rest));
   },
   onLock: () => files.locks.load(),
+  onShare: handleShare,
   onOwn: handleOwn,
   onHealth: showRing,
 });
-const moving: Context = { ring, isPrivate: (name) => files.entryOf(name)?.isPrivate === true };
+const moving: Context = { ring, files, isPrivate: (name) => files.entryOf(name)?.isPrivate === true };
 /** Absent until files are added. */
 let uploads: Uploads | undefined;
 /** Both are absent until {@linkcode startOwnerParts} is done, and for a guest with a link. */
@@ -114,7 +115,7 @@ const panel = new Panel();
 const filePanel = new FilePanel(panel, ring, {
   onRename: rename,
   onShare: ({ name, isPrivate = false }) => share({ name, isPrivate }),
-  onDelete: remove,
+  onDelete: (names) => remove(names.flatMap((name) => selection.filesOfTile(name))),
   onBringBack: async (name, version) => showDone(await bringBack(name, version)),
 });
 const loginMenu = new LoginMenu(() => {
@@ -182,8 +183,6 @@ document.addEventListener("click", async ({ target }) => {
 startDropZone((chosen) => addFiles(chosen, files.folder));
 openInbox(ringUrl(home));
 addEventListener("hashchange", showRoute);
-// The user may come back from a terminal, and have made a link there.
-addEventListener("focus", loadLinks);
 find("skip", HTMLElement).addEventListener("click", (event) => {
   // Sets the focus here, because following the link would replace the route, and leave the folder.
   event.preventDefault();
@@ -255,10 +254,7 @@ async function share(
     isPrivate,
     site: ring.status?.site,
     onAccess,
-    onLinks: () => {
-      loadLinks();
-      history?.refresh();
-    },
+    onLinks: handleShare,
   });
 }
 
@@ -395,6 +391,11 @@ function showFolder(): void {
   find("rename-folder", HTMLElement).hidden = folder === "" || !mayChange(ring.status, parentOf(folder));
 }
 
+function handleShare(): void {
+  loadLinks();
+  history?.refresh();
+}
+
 function loadLinks(): void {
   if (document.body.classList.contains("owner")) files.links.load();
 }
@@ -422,6 +423,7 @@ async function handleOwn(isHeard: boolean): Promise<undefined> {
     return void await leaveIfEnded(() => Boolean(uploads?.left));
   }
   const loaded = files.load();
+  loadLinks();
   // Reads the history after the files, because the history of a large ring keeps the server busy for a while.
   if (readRoute().part === "files") await loaded;
   await startOwnerParts();

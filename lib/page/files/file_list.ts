@@ -110,6 +110,11 @@ export class FileList {
     return this.#rows.view.listed;
   }
 
+  /** The same with those that the list leaves out. */
+  get entries(): Entry[] {
+    return [...this.#folder.entries.values()];
+  }
+
   get #tiles(): Entry[] {
     return this.#rows.view.tiles;
   }
@@ -222,7 +227,7 @@ export class FileList {
 
   #render(): void {
     const sign = this.#isDescending ? -1 : 1;
-    const sorted = [...this.#folder.entries.values()].filter((entry) => !isOfSystem(entry)).sort((a, b) =>
+    const sorted = this.entries.filter((entry) => !isOfSystem(entry)).sort((a, b) =>
       Number(isFolder(b)) - Number(isFolder(a)) || sign * this.#compare(a, b) || collator.compare(a.name, b.name)
     );
     const { tiles, companions } = this.#rows.view = this.#gallery.arrange(sorted, {

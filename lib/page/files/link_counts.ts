@@ -28,8 +28,10 @@ export function placeOf({ read, write, add = [], files = [] }: Share): string {
 }
 
 export class LinkCounts {
-  /** One for each link that works. */
-  #places: string[] = [];
+  /** The links that work. */
+  #links: Share[] = [];
+  /** Counts the requests: the answer to an earlier one may arrive later. */
+  #requests = 0;
   #onChange;
 
   constructor(onChange: () => void) {
@@ -37,19 +39,33 @@ export class LinkCounts {
   }
 
   async load(): Promise<void> {
+    const request = ++this.#requests;
     const { shares }: { shares?: Share[] } = await readJson("shares.json") ?? {};
-    const places = shares?.filter(({ isLink }) => isLink).map(placeOf);
-    if (places === undefined || `${places.length}${places}` === `${this.#places.length}${this.#places}`) return;
-    this.#places = places;
+    const links = shares?.filter(({ isLink }) => isLink);
+    if (links === undefined || request < this.#requests || JSON.stringify(links) === JSON.stringify(this.#links)) {
+      return;
+    }
+    this.#links = links;
     this.#onChange();
   }
 
   /** For example `3 links`; empty if there is none. With `isOpenFolder`, those of the folders around it count, too. */
   describe(name: string, { isOpenFolder = false } = {}): string {
-    const own = name.normalize();
-    const { length } = this.#places.filter((place) =>
-      place === own || (isOpenFolder && /(^|\/)$/.test(place) && own.startsWith(place))
+    const { length } = this.#links.filter((link) =>
+      isOpenFolder ? opens(link, name) : placeOf(link) === name.normalize()
     );
     return length === 0 ? "" : formatCount(length, "link");
   }
+
+  /** The names of the links that show a file or a folder. */
+  readersOf(name: string): string[] {
+    return this.#links.filter((link) => link.read.length + link.write.length > 0 && opens(link, name))
+      .map(({ name, label = name }) => label);
+  }
+}
+
+/** Whether a link is for this file or folder, or for a folder around it. */
+function opens(link: Share, name: string): boolean {
+  const [place, own] = [placeOf(link), name.normalize()];
+  return place === own || (/(^|\/)$/.test(place) && own.startsWith(place));
 }

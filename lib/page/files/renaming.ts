@@ -14,6 +14,8 @@ import {
 import { mayWrite } from "../login/log_in.ts";
 import { lastPart, parentOf } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
+import { sideMovesOf } from "../photos/side_files.ts";
+import type { FileList } from "./file_list.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 import { formatCount } from "../../status/units.ts";
@@ -29,6 +31,7 @@ const notesMax = 3;
 /** The parts of the page's first script. */
 export interface Context {
   ring: Ring;
+  files: Pick<FileList, "entries" | "links">;
   /** Whether the list shows a file or a folder as private. */
   isPrivate: (name: string) => boolean;
 }
@@ -48,8 +51,25 @@ export async function rename(
   const stays = parentOf(to) === parentOf(from) && (parentOf(to) !== "" || context.ring.status?.site === undefined);
   const prepared = stays ? { note: "" } : await prepareMoves([{ from, to }], { ...context, headers, verb: "Move" });
   if (prepared === undefined || "error" in prepared) return prepared;
-  const note = [prepared.note, await describeMirrors([from], context)].filter(Boolean).join(" ");
-  return await transfer("MOVE", { from, to, headers }) ?? { command: id, note };
+  const notes = [prepared.note, describeNewReaders([{ from, to }], context), await describeMirrors([from], context)];
+  const sideMoves = sideMovesOf([{ from, to }], context.files.entries);
+  const failure = await transfer("MOVE", { from, to, headers });
+  if (failure !== undefined) return failure;
+  for (const move of sideMoves) {
+    const { error } = await transfer("MOVE", { ...move, headers }) ?? {};
+    if (error !== undefined) notes.push(`${lastPart(move.from)} stays: ${error}.`);
+  }
+  return { command: id, note: notes.filter(Boolean).join(" ") };
+}
+
+/** A sentence about the guests who see files only after these moves; empty if there are none. */
+function describeNewReaders(moves: readonly Move[], { files: { links } }: Context): string {
+  const readers = new Set(moves.flatMap(({ from, to }) => {
+    const before = links.readersOf(from);
+    return links.readersOf(to).filter((reader) => !before.includes(reader));
+  }));
+  const list = new Intl.ListFormat("en-GB").format(readers);
+  return list && `${list} can now see ${moves.length === 1 ? "it" : "them"}, with a link.`;
 }
 
 /** A sentence about the mirrors that lose their folders when these names move; empty if there are none. */
@@ -85,17 +105,25 @@ export async function moveTo(
   if (prepared === undefined) return undefined;
   if ("error" in prepared) return { text: `Not ${past}: ${prepared.error}` };
   const errors: string[] = [];
-  const notes = [prepared.note, isCopy ? "" : await describeMirrors(moves.map(({ from }) => from), context)];
+  const arrived = new Set<string>();
+  const sideMoves = sideMovesOf(moves, context.files.entries).map((move) => ({ ...move, headers }));
+  const notes = [
+    prepared.note,
+    describeNewReaders(moves, context),
+    isCopy ? "" : await describeMirrors(moves.map(({ from }) => from), context),
+  ];
   const carryOut = async (move: typeof moves[number]) => {
     const answer = await transfer(method, move);
-    if (answer !== undefined) errors.push(answer.error);
-    else notes.push(await closeMoved(move.to, { ...context, headers }));
+    if (answer !== undefined) return void errors.push(answer.error);
+    arrived.add(move.from);
+    notes.push(await closeMoved(move.to, { ...context, headers }));
   };
   const [first, ...others] = moves;
   // The first one makes the folder if there is none.
   if (first !== undefined) await carryOut(first);
   await forEachAtOnce(others, { atOnce: parallelMax, act: carryOut });
-  const done = moves.length - errors.length;
+  await forEachAtOnce(sideMoves.filter(({ photo }) => arrived.has(photo)), { atOnce: parallelMax, act: carryOut });
+  const done = arrived.size;
   const [error] = errors;
   const results = [
     ...(done === 0 ? [] : [`${formatCount(done, "file")} ${past} to ${place}`]),

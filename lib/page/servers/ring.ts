@@ -114,6 +114,8 @@ interface RingHandlers {
   onFile: (id: string, change: FileChange) => void;
   /** A file was locked or unlocked. */
   onLock: () => void;
+  /** A link or a key was made, moved or ended. */
+  onShare: () => void;
   /** The stream of the server that the page came from was opened or has ended. */
   onOwn: (isHeard: boolean) => void;
   /** A request for the health has ended. */
@@ -299,6 +301,8 @@ export class Ring {
         return this.#handleFile(id, data);
       case "lock":
         return this.#handlers.onLock();
+      case "share":
+        return web === home ? this.#handlers.onShare() : undefined;
       case "check":
         this.#answers.set(data.to, [data.milliseconds, ...this.#answers.get(data.to) ?? []].slice(0, answersMax));
     }

@@ -27,7 +27,7 @@ const hiddenMs = 30_000;
 /** The most streams that are open at the same time. */
 const streamsMax = 64;
 
-const types = ["list", "hop", "file", "lock", "check", "numbers"] as const;
+const types = ["list", "hop", "file", "lock", "share", "check", "numbers"] as const;
 
 export type EventType = typeof types[number];
 
