@@ -82,6 +82,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "web/restic.ts": { pageRecords: 2 },
   "web/s3/deletions.ts": { objectsAtOnce: 2 },
   "web/s3/merged_keys.ts": { groupedRecords: 2 },
+  "web/albums.ts": { pageFiles: 2 },
   "web/status/folder.ts": { countedAtOnce: 2 },
   "web/status/shared_place.ts": { pageMarkers: 2 },
   "files/photos/archives.ts": { pageFiles: 2, crcsMax: 2 },

@@ -91,7 +91,7 @@ const collectFactor = 10;
 const togetherMs = 10_000;
 
 /** The most names of files in an entry. */
-const namedMax = 3;
+export const namedMax = 3;
 
 /** The history of one server as sentences. */
 export class History {

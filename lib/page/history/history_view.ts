@@ -5,7 +5,7 @@ import type { Deed, History } from "./history.ts";
 import { icon } from "../controls/icon.ts";
 import { logIn } from "../login/log_in.ts";
 import { fileRoute } from "../route.ts";
-import { commonFolder, lastPart } from "../files/names.ts";
+import { lastPart } from "../files/names.ts";
 import { Thumbnails } from "../photos/thumbnails.ts";
 import { lastingIn, type Sitting, sittingsOf, sumUp } from "./sittings.ts";
 import { versionUrl } from "./versions.ts";
@@ -138,13 +138,12 @@ export function deedItem(
 ): HTMLLIElement {
   const { at, text, by, more, names = [], undo, isUndone } = deed;
   const time = element("time", { datetime: new Date(at).toISOString() }, when);
-  const folder = commonFolder(names);
   const links = names.flatMap((
     name,
     index,
   ) => [
     ...(index === 0 ? [] : [", "]),
-    element("a", { href: fileRoute(name) }, names.length === 1 ? "See its versions" : name.slice(folder.length)),
+    element("a", { href: fileRoute(name), title: name }, names.length === 1 ? "See its versions" : lastPart(name)),
   ]);
   const words = element(
     "div",

@@ -1,6 +1,6 @@
 /** Sittings: the changes of files that one person has made without a long pause. The history has one row for each. */
 import { commonFolder } from "../files/names.ts";
-import { type Deed, describeTally, type Tally } from "./history.ts";
+import { type Deed, describeTally, namedMax, type Tally } from "./history.ts";
 
 /** The longest pause within a sitting, in milliseconds. */
 const pauseMsMax = 30 * 60_000;
@@ -24,9 +24,10 @@ export function sittingsOf(deeds: readonly Deed[]): Sitting[] {
   return sittings;
 }
 
-/** The changes of a sitting that are in effect: neither undone, nor an undo. */
+/** The changes of a sitting that are in effect: neither undone, nor an undo. Repeated saves of a file count once. */
 export function lastingIn(sitting: Sitting): Deed[] {
-  return sitting.filter(({ tally, isUndone }) => tally !== undefined && !isUndone);
+  const lasting = sitting.filter(({ tally, isUndone }) => tally !== undefined && !isUndone);
+  return lasting.filter((deed) => deed.names?.length !== 1 || deed === lasting.find(({ text }) => text === deed.text));
 }
 
 /** A sitting as one entry, which cannot be undone as a whole. */
@@ -44,12 +45,14 @@ export function sumUp(sitting: Sitting): Deed {
     moved: sum("moved"),
     folder,
   };
+  const names = [...new Set(lasting.flatMap(({ names = [] }) => names))];
   return {
     at,
     ...(by !== undefined && { by }),
     kind: "files",
     text: lasting.length > 1 ? describeTally(total) : first.text,
-    more: "",
+    names: names.slice(0, namedMax),
+    more: names.length > namedMax || lasting.some(({ more }) => more !== "") ? " …" : "",
     tone: "plain",
     icon: lasting.every(({ icon }) => icon === first.icon) ? first.icon : "pen",
   };

@@ -14,7 +14,11 @@ export function formatDates(times: readonly number[], format: Intl.DateTimeForma
   const sorted = times.toSorted((a, b) => a - b);
   const [first, last] = [sorted[0], sorted.at(-1)];
   if (first === undefined || last === undefined) return "";
-  return new Intl.DateTimeFormat("en-GB", { ...format, timeZone: "UTC" }).formatRange(first, last);
+  // The server and the browsers put different spaces around the dash.
+  return new Intl.DateTimeFormat("en-GB", { ...format, timeZone: "UTC" }).formatRange(first, last).replace(
+    /\s*–\s*/,
+    " – ",
+  );
 }
 
 /** For example `6 photos, 1 film`, from numbers by their nouns. A line does not break after a number. */

@@ -1,6 +1,7 @@
 /** The history on the page: look at older versions, restore files, and undo changes. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { needsBrowser } from "./browser.ts";
+import { showChange } from "./owner_page.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
 
 async function put(url: string, body: string): Promise<void> {
@@ -31,7 +32,7 @@ Deno.test({
       await page.click("#panel button[aria-label='Delete']");
       await waitForFile(`${second}/docs/a.txt`, undefined);
       await page.click("#tabs a:text('History')");
-      await page.click("#history-list li:has-text('deleted docs/a.txt') a");
+      await (await showChange(page, "deleted docs/a.txt")).locator("a").click();
       await watched.waitForText("#panel", "It was deleted: ");
       await page.click("#panel .versions button >> nth=1");
       await watched.waitForText("#panel pre", "two");
@@ -67,7 +68,7 @@ Deno.test({
       await page.click("#question-confirm");
       await waitForFile(`${first}/css/a.css`, undefined);
       await watched.waitForText("#toast-text", "2 files deleted");
-      await page.waitForSelector("#history-list li.undone:has-text('added 2 files to css/')");
+      await page.waitForSelector("#history-list li.undone:has-text('added 2 files to css/')", { state: "attached" });
       await page.click("#toast-action");
       await waitForFile(`${first}/css/a.css`, "a");
       // This message comes after the files, and would replace the next one.
@@ -104,6 +105,6 @@ Deno.test({
       released.resolve();
       await (await late).finished();
       await page.evaluate("new Promise((drawn) => requestAnimationFrame(() => setTimeout(drawn)))");
-      assertStringIncludes(await page.innerText("#history-list"), "b.txt");
+      assertStringIncludes(await page.textContent("#history-list") ?? "", "b.txt");
     }),
 });

@@ -50,7 +50,11 @@ Deno.test({
         await slow.page.route("**/page.js", (route) => script.promise.then(() => route.continue()));
         await slow.page.route(/events|status\.json/, () => {});
         await slow.page.goto(link, { waitUntil: "commit" });
-        await until(slow, "document.querySelector('main')?.innerText.trim() === 'Trip'");
+        await until(
+          slow,
+          "document.styleSheets.length > 0 && document.querySelector('#album')?.innerText.startsWith('Trip')",
+        );
+        assertEquals(await slow.page.evaluate("document.body.innerText.match(/server|history|all files/i)"), null);
         script.resolve();
         await hasPhotos(slow, 2);
         assertEquals(await slow.page.evaluate("document.body.innerText.match(/servers|history|all files/i)"), null);

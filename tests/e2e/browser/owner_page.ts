@@ -1,6 +1,7 @@
 /** The page of a ring's owner, with the steps that tests of readers repeat. */
-import type { Browser } from "playwright-core";
+import type { Browser, Page } from "playwright-core";
 import { lastPart, parentOf } from "../../../lib/page/files/names.ts";
+import { eventually } from "../../eventually.ts";
 import type { startAlbum } from "./album.ts";
 import { WatchedPage } from "./watched_page.ts";
 
@@ -32,4 +33,16 @@ export async function openAsOwner(browser: Browser, album: Awaited<ReturnType<ty
   }
 
   return { watched, page, go, answer, transfer, [Symbol.asyncDispose]: () => watched[Symbol.asyncDispose]() };
+}
+
+/** Opens the sittings in the history until a change is visible. Returns its row. */
+export async function showChange(page: Page, text: string) {
+  const row = page.locator("#history-list li:not(:has(li))", { hasText: text }).last();
+  await eventually(async () => {
+    await page.evaluate(
+      "document.querySelectorAll('#history-list [aria-expanded=false]').forEach((one) => one.click())",
+    );
+    return await row.isVisible();
+  }, { what: `"${text}" in the history`, withinMs: 60_000 });
+  return row;
 }

@@ -6,6 +6,7 @@ import { jpeg, png } from "../../files/photos/samples.ts";
 import { Machine } from "../ring_process.ts";
 import { webOrigin } from "../web_front.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
+import { showChange } from "./owner_page.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
 import { WatchedPage } from "./watched_page.ts";
 
@@ -224,6 +225,7 @@ Deno.test({
       await waitForFile(`${origins[2]}/best/3.txt`, "3.txt");
 
       await page.click("#tabs a:text('History')");
+      await showChange(page, "added 2.txt");
       await page.click("#history-list button[aria-label$='added 2.txt']");
       await watched.waitForText("#question-title", "Undo this, and delete 1 file?");
       await page.click("#question-confirm");

@@ -22,7 +22,8 @@ Deno.test({
     await Deno.writeTextFile(album.machine.path("site/index.html"), "start");
     await drop(page, [album.machine.path("site")]);
     await watched.waitForText("#toast-text", "1 file added. Visitors see a site only in www/.");
-    await watched.waitForText("tr[data-name='site/'] .path", "private");
+    await watched.waitForText("tr[data-name='site/'] .path", "1 file");
+    assertEquals(await page.locator("#access, tr[data-name='site/'] .path").allTextContents(), ["private", "1 file"]);
 
     await owner.go("www/");
     await watched.waitForText("#files-empty h2", "Your site goes here");
