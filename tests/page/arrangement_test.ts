@@ -2,6 +2,8 @@
 /** The tiles of an album: their order, their days, their lines, and the files that share one. */
 import { assertEquals } from "@std/assert";
 import { linesOf } from "../../lib/page/files/list_layout.ts";
+import { sideMovesOf } from "../../lib/page/photos/side_files.ts";
+import { lookOf } from "../../lib/status/albums/file_kind.ts";
 import { arrange, formatLength, timesOf } from "../../lib/status/albums/arrangement.ts";
 import { contentTypeOf } from "../../lib/protocol/records/content_type.ts";
 import type { PhotoFacts } from "../../lib/protocol/photo_facts.ts";
@@ -73,4 +75,22 @@ Deno.test("short days share a line, and a long one has its own lines", () => {
 
 Deno.test("formatLength() shows the length of a film", () => {
   assertEquals([0.2, 47, 600, 3723, 36_000].map(formatLength), ["0:01", "0:47", "10:00", "1:02:03", "10:00:00"]);
+});
+
+Deno.test("a folder has covers if most of its entries are albums, but not at the top of the ring", () => {
+  const album = { name: "album/", modified: 0, files: 3, isAlbum: true };
+  const [other, uncounted] = [{ name: "css/", modified: 0, files: 3 }, { name: "later/", modified: 0 }];
+  const looks = [[album, album, other], [album, uncounted, uncounted], [album, other], []]
+    .map((entries) => lookOf(entries, { folder: "a/", isShared: false }));
+  assertEquals(looks, ["covers", "covers", "rows", "rows"]);
+  assertEquals(lookOf([album], { folder: "", isShared: false }), "rows");
+});
+
+Deno.test("side files follow their photo to its new name, unless another photo still needs them", () => {
+  const targets = (names: string) => {
+    const listed = names.split(" ").map((name) => ({ name, contentType: name.endsWith("jpg") ? "image/jpeg" : "" }));
+    return sideMovesOf([{ from: "a.jpg", to: "x/b.jpg" }], listed).map(({ to }) => to);
+  };
+  assertEquals(targets("a.jpg a.AAE a.jpg.xmp a.txt aa.xmp y/a.xmp"), ["x/b.AAE", "x/b.jpg.xmp"]);
+  assertEquals(targets("a.jpg a.nef a.xmp a.jpg.xmp"), ["x/b.jpg.xmp"]);
 });

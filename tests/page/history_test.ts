@@ -3,6 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { authorOf } from "../../lib/page/history/authors.ts";
 import { describeChanges, describeCommands } from "../../lib/page/history/history.ts";
+import { sittingsOf, sumUp } from "../../lib/page/history/sittings.ts";
 
 type Command = Parameters<typeof describeCommands>[0][number];
 type Change = Parameters<typeof describeChanges>[0][number];
@@ -43,6 +44,42 @@ Deno.test("describeCommands() calls a move a move, also with spaces in its names
   );
   const whole = "moved trip/ to Our trip/";
   assertEquals(texts, [whole, whole, "moved trip to Our trip", "moved 2 files"]);
+});
+
+Deno.test("describeCommands() names the computer, and calls no moved file added or deleted", () => {
+  const commands = [
+    { put: 1, deleted: 1, moved: 1, move: { from: "a", to: "b/a", files: 1 } },
+    { put: 24, deleted: 24, moved: 24, move: { from: "a/", to: "", files: 24 } },
+    { put: 3, deleted: 3, moved: 3, move: { from: "a/", to: "b/", files: 2 } },
+    { put: 5, deleted: 4, moved: 3 },
+  ].map((change, index) => command(index, { ...change, computer: "laptop" }));
+  assertEquals(describeCommands(commands, true).map(({ by, text }) => `${by} ${text}`), [
+    "laptop moved a to b/a",
+    "laptop moved 24 files from a/ to /",
+    "laptop moved 3 files",
+    "laptop added 2 files, moved 3 files and deleted 1 file",
+  ]);
+});
+
+Deno.test("a sitting has the changes of one person up to a pause of half an hour, and sums up those in effect", () => {
+  const minute = 60_000;
+  const save = { by: "Tom", put: 1, names: ["a.txt"] };
+  const mistake = command(4 * minute, { by: "Anna", deleted: 9 });
+  const commands = [
+    command(0, { by: "Anna", put: 2, pictures: 2, folder: "trip/day 1/" }),
+    command(minute, save),
+    command(2 * minute, { by: "Anna", put: 9, what: `undo ${mistake.id}` }),
+    command(3 * minute, save),
+    mistake,
+    command(34 * minute, { by: "Anna", put: 3, pictures: 3, folder: "trip/day 2/" }),
+    command(65 * minute, { by: "Anna", deleted: 2 }),
+  ];
+  const sittings = sittingsOf(describeCommands(commands, true));
+  assertEquals(sittings.map((sitting) => [sitting.length, sumUp(sitting).by, sumUp(sitting).text]), [
+    [4, "Anna", "added 5 photos to trip/"],
+    [2, "Tom", "added a.txt"],
+    [1, "Anna", "deleted 2 files"],
+  ]);
 });
 
 Deno.test("authorOf() says You, the name of a key, or the name of a machine", () => {

@@ -1,8 +1,11 @@
 /** The address of a link, and of one of its photos: what it opens, and who learns it. */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { request } from "node:https";
+import { json } from "node:stream/consumers";
 import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { Home } from "./link_home.ts";
+import { ip, Ring } from "./ring.ts";
 import { testWithNet } from "../permission.ts";
 
 const browser = { "accept": "text/html", "user-agent": "Mozilla/5.0 Gecko" };
@@ -166,3 +169,35 @@ testWithNet(
     }
   },
 );
+
+testWithNet("with --domain, the whole address of a link has that name, wherever the page was opened", async () => {
+  const secret = new Secret(Secret.generate());
+  const web = { ip, port: 0, plainPort: 0, domains: [{ name: "photos.example", folder: "" }] };
+  await using ring = await Ring.start({ size: 1, server: { secret, web } });
+  const { port } = new URL(ring.server().web ?? "");
+  const { link, url } = await new Promise((resolve, reject) =>
+    request(`https://${ip}:${port}/_ring/share?name=Oma&folder=Trip/&kind=add&page=http://nas/`, {
+      method: "POST",
+      headers: { authorization: `Bearer ${secret.reveal()}` },
+      agent: false,
+      // Without an authority, the server's certificate stays self-signed.
+      rejectUnauthorized: false,
+    }, (answer) => resolve(json(answer))).on("error", reject).end()
+  ) as { link: string; url: string };
+  assertMatch(link, /^_ring\//);
+  assertEquals(url.replace(/:\d+/, ""), `https://photos.example/${link}`);
+});
+
+testWithNet("the first paint and covers tell a guest nothing beyond the link", async () => {
+  await using home = await Home.start(["Trip/1.jpg", "Trip/1.nef", "Trip/2.mp4", "Trip/.3.jpg", "Other/secret.jpg"]);
+  await home.do("POST _ring/access?folder=Other/&acl=private");
+  const seen = [];
+  for (const query of ["folder=Trip/&kind=read", "folder=Trip/&kind=add", "file=Trip/1.jpg&kind=read"]) {
+    const { link, send } = await share(home, query);
+    const tiles = /id="opening".*?<table/.exec((await home.send(`GET ${link}`, browser)).text)?.[0].match(/<i>/g);
+    const { photos = 0, films = 0, photo } = JSON.parse((await send("GET _ring/taken.json?cover&folder=")).text);
+    seen.push([tiles?.length, photos, films, photo?.name]);
+  }
+  assertEquals(seen, [[2, 1, 1, "Trip/1.jpg"], [undefined, 0, 0, undefined], [undefined, 1, 0, "Trip/1.jpg"]]);
+  assertEquals((await home.send("GET _ring/taken.json?cover&folder=Other/")).text.includes("secret"), false);
+});

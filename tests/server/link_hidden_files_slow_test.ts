@@ -29,7 +29,7 @@ for (const [kind, closed] of [["read", "/"], ["album", "Trip/"]]) {
         assertEquals([list, text.match(/bin|thumbnails|\/(@|%40)eaDir/)], [list, null]);
       }
     }
-    for (const path of ["Trip?list-type=2", "_ring/taken.json?folder=Trip/"]) {
+    for (const path of ["Trip?list-type=2", "_ring/taken.json?folder=Trip/", "_ring/taken.json?cover&folder=Trip/."]) {
       assertEquals([path, (await home.send(`GET ${path}`, guest)).text.includes("bin")], [path, false]);
     }
   });

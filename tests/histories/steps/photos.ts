@@ -19,6 +19,7 @@ export const lookAt: StepKind<{ readonly name: string } & ByGuest> = {
       const folder = encodePath(parentOf(name));
       await actor.http({ method: "PUT", path, body: textOf("forged") });
       await actor.http({ method: "GET", path: `_ring/taken.json?folder=${folder}` });
+      await actor.http({ method: "GET", path: `_ring/taken.json?cover&folder=${folder}` });
       await actor.http({ method: "GET", path: `_ring/zip?name=${folder}` });
       return await actor.http({ method: "GET", path });
     },
