@@ -308,26 +308,40 @@ export function withMoves<Transfer extends Put | Get>(
   transfers: readonly Transfer[],
   deletions: readonly { readonly name: string; readonly sha256: string }[],
 ): readonly Transfer[] {
-  const taken = new Set<string>();
-  const pair = (steps: readonly Transfer[], keyOf: (name: string, sha256: string) => string) => {
-    const left = deletions.filter(({ name }) => !taken.has(name)).reverse();
-    const byKey = Map.groupBy(left, ({ name, sha256 }) => keyOf(name, sha256));
-    return steps.map((step) => {
-      if (step.from !== undefined) return step;
-      const sha256 = step.type === "put" ? step.sha256 : step.record.sha256;
-      const from = byKey.get(keyOf(step.name, sha256))?.pop()?.name;
-      if (from === undefined) return step;
-      taken.add(from);
-      return { ...step, from };
-    });
-  };
-  // Equal files in a renamed folder keep the ends of their paths, and so each keeps its own permission.
-  const depthMax = deletions.reduce((max, { name }) => Math.max(max, name.split("/").length), 0);
-  let named = transfers;
-  for (let depth = depthMax; depth > 0; depth--) {
-    named = pair(named, (name, sha256) => sha256 + name.split("/").slice(-depth).join("/"));
+  if (deletions.length === 0) return transfers;
+  const sources = Map.groupBy(deletions, ({ sha256 }) => sha256);
+  const moves = new Map<Transfer, string>();
+  for (const [sha256, steps] of Map.groupBy(transfers.filter(({ from }) => from === undefined), contentOf)) {
+    const names = sources.get(sha256)?.map(({ name }) => name) ?? [];
+    for (const [step, from] of pairByNames(steps, names)) moves.set(step, from);
   }
-  return pair(named, (_, sha256) => sha256);
+  return transfers.map((step) => moves.has(step) ? { ...step, from: moves.get(step) } : step);
+}
+
+function contentOf(step: Put | Get): string {
+  return step.type === "put" ? step.sha256 : step.record.sha256;
+}
+
+/** Chooses the old names of equal files. In a renamed folder they keep the ends of their paths, and so their permissions. */
+function pairByNames<Transfer extends Put | Get>(
+  steps: readonly Transfer[],
+  names: readonly string[],
+): Iterable<readonly [step: Transfer, from: string]> {
+  const [[first], [only]] = [steps, names];
+  if (first === undefined || only === undefined) return [];
+  if (steps.length === 1 && names.length === 1) return [[first, only]];
+  const [pairs, left] = [new Map<Transfer, string>(), new Set(names.toReversed())];
+  for (let depth = names.reduce((max, name) => Math.max(max, name.split("/").length), 0); depth >= 0; depth--) {
+    const endOf = (name: string) => depth === 0 ? "" : name.split("/").slice(-depth).join("/");
+    const byEnd = Map.groupBy(left, endOf);
+    for (const step of steps) {
+      const from = pairs.has(step) ? undefined : byEnd.get(endOf(step.name))?.pop();
+      if (from === undefined) continue;
+      pairs.set(step, from);
+      left.delete(from);
+    }
+  }
+  return pairs;
 }
 
 /** Adds the old name to each renamed file that the ring cannot move. Empty files are all equal, and get none. */
