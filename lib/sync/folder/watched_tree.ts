@@ -4,6 +4,8 @@
  * On Linux, each folder that takes part has a watch of its own. So links, folders that are left out and folders that may
  * not be read do no harm. But Deno compares the event of a deleted file with all watched paths. So in a large tree, a
  * plain part (`folder_survey.ts`) has one recursive watch. Other systems watch a whole tree by themselves.
+ *
+ * A root with few subfolders has no recursive watch: that would report all that a mirror writes in `.ring`.
  */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
@@ -14,6 +16,9 @@ import { type Depth, Watches } from "./watches.ts";
 
 /** Up to this number of folders, each has a watch of its own. */
 export const singleWatchesMax = 256;
+
+/** Up to this number of subfolders of the root, each has a watch of its own in a large tree, too. */
+const topWatchesMax = singleWatchesMax / 4;
 
 const watchesTrees = system.watcher.coversTrees;
 
@@ -42,6 +47,8 @@ export class WatchedTree implements Disposable {
   #watches: Watches | undefined;
   /** From this number of watches on, all are planned again: a tree may have grown large by one folder after another. */
   #watchesMax = 0;
+  /** Whether the tree had too many folders for single watches when all were planned. */
+  #isLarge = false;
   /** The last of the changes of the watches, which run one after another. */
   #updated: Promise<void> = Promise.resolve();
   #isClosed = false;
@@ -70,7 +77,9 @@ export class WatchedTree implements Disposable {
       this.#leftOut.clear();
       this.withPipe = undefined;
       const top = watchesTrees ? undefined : await this.#survey(this.#root);
-      const depths = planWatches(top, { isLarge: (top?.count ?? 0) > singleWatchesMax });
+      this.#isLarge = (top?.count ?? 0) > singleWatchesMax;
+      const isPlain = top?.isPlain === true && top.subfolders.length > topWatchesMax;
+      const depths = planWatches(top && { ...top, isPlain }, { isLarge: this.#isLarge });
       this.#watches?.[Symbol.dispose]();
       this.#watches = undefined;
       // All events pass through the watch of the root.
@@ -167,7 +176,7 @@ export class WatchedTree implements Disposable {
         this.isStale ||= !(folder?.isPlain ?? isHarmless(path));
         continue;
       }
-      const isLarge = watches.depths.size + depths.size + (folder?.count ?? 0) > singleWatchesMax;
+      const isLarge = this.#isLarge || watches.depths.size + depths.size + (folder?.count ?? 0) > singleWatchesMax;
       planWatches(folder, { isLarge, depths });
     }
     await this.#add(depths);
@@ -216,7 +225,7 @@ function planWatches(
   { isLarge, depths = new Map() }: { isLarge: boolean; depths?: Map<string, Depth> },
 ): ReadonlyMap<string, Depth> {
   if (folder === undefined) return depths;
-  const isTree = isLarge && folder.isPlain && folder.count > 1;
+  const isTree = isLarge && folder.isPlain;
   if (!folder.hasPipe) depths.set(folder.path, isTree ? "tree" : "entries");
   for (const inner of isTree ? [] : folder.subfolders) planWatches(inner, { isLarge, depths });
   return depths;

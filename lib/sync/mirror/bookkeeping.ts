@@ -195,17 +195,30 @@ export class Bookkeeping {
     { stamp, isSent = false }: Pick<FileRecord, "stamp"> & { readonly isSent?: boolean },
     file?: Content & Pick<SyncedFile, "isOwn" | "series">,
   ): void {
-    const { state, ring } = this.#parts;
-    if (file === undefined) state.noteDeleted(name, stamp);
-    else state.noteFile(name, { ...file, stamp });
+    this.#noteSynced(name, stamp, file);
     // The state may be saved much later, as without a network. A backup from before must be recognized meanwhile.
     // One renewal covers all writes of a change: they have one stamp, and the folder had them all before.
     if (!isSent || stamp !== this.#sealedStamp) this.#parts.folder.renewSeal();
     this.#sealedStamp = stamp;
-    this.done.files++;
-    this.done.bytes += file?.facts.size ?? 0;
     this.#unsavedFolders.add(parentOf(name));
     if (file !== undefined) this.#parts.folder.noteFilled(parentOf(name));
+  }
+
+  /** As {@linkcode noteEqual}, for the files of a folder that has just been renamed into place. */
+  noteNewFolder(folder: string, files: ReadonlyMap<string, SyncedFile>): void {
+    for (const [name, file] of files) this.#noteSynced(name, file.stamp, file);
+    this.#parts.folder.renewSeal();
+    // The folders above it may be new, too.
+    for (const name of ["", ...foldersOf(folder), folder]) this.#unsavedFolders.add(name);
+    this.#parts.folder.noteFilled(folder);
+  }
+
+  #noteSynced(name: string, stamp: Stamp, file: Omit<SyncedFile, "stamp"> | undefined): void {
+    const { state, ring } = this.#parts;
+    if (file === undefined) state.noteDeleted(name, stamp);
+    else state.noteFile(name, { ...file, stamp });
+    this.done.files++;
+    this.done.bytes += file?.facts.size ?? 0;
     this.settle(name, stamp);
     if (!ring.changed.has(name)) ring.noteShown(name);
   }

@@ -1,7 +1,8 @@
 /** Looks at each name that has changed on one side, and reads what `waiting.ts` and the planner need to know of it. */
 import { hash } from "node:crypto";
 import { basename } from "node:path";
-import { nameError } from "../../protocol/records/name.ts";
+import { nameError, parentOf } from "../../protocol/records/name.ts";
+import { system } from "../../runtime/system/system.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { exclusionLines, exclusionSentence, reasonText } from "../folder/excluded_files.ts";
 import { hashFile, textBytesMax } from "../folder/read_file.ts";
@@ -41,6 +42,8 @@ interface Turn {
   readonly erased: ReadonlySet<string>;
   /** The contents that are being sent, and whose files have changed meanwhile. */
   readonly leaving: ReadonlySet<string>;
+  /** Whether the folders of new files of the ring are absent here. */
+  readonly free: Map<string, boolean>;
   /** Collects the contents of the files that are ready. */
   readonly contents: Map<string, Content>;
   /** Collects the files and folders of the ring that are left out. */
@@ -94,7 +97,8 @@ export class DueNames {
       hasGone: this.#hasGone,
     };
     const budget = new TurnBudget(now === endOfTime ? undefined : load);
-    return { now, budget, leaving, erased: await this.#findErased(), contents: new Map(), missed: [], links: [] };
+    const erased = await this.#findErased();
+    return { now, budget, leaving, erased, free: new Map(), contents: new Map(), missed: [], links: [] };
   }
 
   async #observeAll(names: readonly string[], turn: Turn): Promise<readonly Observation[]> {
@@ -187,6 +191,7 @@ export class DueNames {
     const entry = { name, synced: last, remote: ring.find(name) };
     // The folder has never had this file.
     if (entry.remote?.deleted && last === undefined && !folder.changed.has(name)) return void this.#books.settle(name);
+    if (last === undefined && this.#isInFreeFolder(name, turn)) return { type: "ready", name, entry };
     const found = tree.look(name);
     if (found.type === "reserved") return this.#leaveReserved(name);
     const isChanged = synced !== undefined && (found.type !== "file" || !isSameFile(found.facts, synced.facts));
@@ -200,6 +205,13 @@ export class DueNames {
     }
     if (found.type === "absent") return { type: "ready", name, entry };
     return this.#observeObstacle(entry, { obstacle: found.type, turn });
+  }
+
+  /** Whether a file of the ring needs no look, as its folder was absent in this turn. Its step checks the name again. */
+  #isInFreeFolder(name: string, { free }: Turn): boolean {
+    const { tree, folder } = this.#parts;
+    if (folder.changed.has(name) || !system.allowsName(name)) return false;
+    return free.getOrInsertComputed(parentOf(name), (parent) => tree.isFree(parent));
   }
 
   async #observeFile(

@@ -4,14 +4,15 @@ import { RingError } from "../../client/ring_error.ts";
 import { conflictText, hasWonConflict } from "../../protocol/records/command_kind.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
-import { foldersOf } from "../../protocol/records/name.ts";
+import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { filesOfDatabase, isLog } from "../../protocol/records/sqlite_files.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import { ifFound } from "../../storage/data_directory.ts";
-import { Turns } from "../../runtime/turn.ts";
+import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { exists } from "../folder/write_file.ts";
+import { LocalError, localFailure } from "../local_error.ts";
 import { currentVersion, receive, type Received } from "../receive.ts";
 import { receiveSmall } from "../receive_small.ts";
 import { FileChangedError } from "../send/put_file.ts";
@@ -27,7 +28,8 @@ import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
 import { findProven } from "./proofs.ts";
 import { RenamedFolders } from "./renamed_folders.ts";
 import { uploadOf } from "./ring_steps.ts";
-import type { FileFacts } from "./state.ts";
+import { canStage, StagedFolder } from "./staged_folder.ts";
+import type { FileFacts, SyncedFile } from "./state.ts";
 import { TaskQueue } from "./task_queue.ts";
 import { batchBytesMax, cutBatches, groupSteps, type Transfers } from "./transfers.ts";
 
@@ -45,6 +47,12 @@ interface Replacing {
   readonly contents: Contents;
   /** The names whose contents the ring has. */
   findProven(): Promise<ReadonlySet<string>>;
+}
+
+/** A step, and the content that has arrived for it. */
+interface Arrived {
+  readonly step: Get;
+  readonly bytes: Uint8Array;
 }
 
 /** Changes the folder as the ring has changed. */
@@ -147,25 +155,33 @@ export class FolderChanges {
     const replacing = { contents, findProven: () => proving ??= prove(replaced) };
     // Small files get their proofs before their download, large ones after it. The steps that need them report a failure.
     if (gets.every(({ record }) => record.size <= batchBytesMax)) await replacing.findProven().catch(() => {});
-    const wanted: Get[] = [];
+    const inNewFolders = this.#findInNewFolders(gets);
+    const wanted = [...inNewFolders];
     const queue = new TaskQueue(copiesAtOnceMax);
-    await Promise.all(gets.map((step) =>
-      queue.run(() =>
-        attempt(step, async () => {
-          const result = await this.#getHere(step, replacing);
-          if (result === "wanted") wanted.push(step);
-          return result === true;
-        })
-      )
-    ));
+    await Promise.all(
+      gets.filter((step) => !inNewFolders.has(step)).map((step) =>
+        queue.run(() =>
+          attempt(step, async () => {
+            const result = await this.#getHere(step, replacing);
+            if (result === "wanted") wanted.push(step);
+            return result === true;
+          })
+        )
+      ),
+    );
     // Each file replaces nothing, so it does no harm if the ring has a newer version by now.
     const added = wanted.filter(({ name }) => !contents.has(name)).map((step) => ({ ...step.record, step }));
     const rest = new Set(wanted);
     const bytes = added.reduce((sum, { size }) => sum + (size <= inlineBytesMax ? size : 0), 0);
     if (bytes > 0) this.#parts.writer.aside.makeRoom(bytes);
-    for await (const { file: { step }, bytes } of receiveSmall(remote, added)) {
-      rest.delete(step);
-      await attempt(step, () => this.#placeBytes(step, { bytes, contents }));
+    for await (const [folder, files] of byFolder(receiveSmall(remote, added))) {
+      for (const { step } of files) rest.delete(step);
+      if (turns.isOver) await turns.share();
+      if (files.every(({ step }) => inNewFolders.has(step)) && await this.#placeFolder(folder, files)) {
+        done.get += files.length;
+        continue;
+      }
+      for (const { step, bytes } of files) await attempt(step, () => this.#placeBytes(step, { bytes, contents }));
     }
     await this.#download([...rest], (result) =>
       attempt(result.file, async () => {
@@ -179,6 +195,44 @@ export class FolderChanges {
     if (done.get + done.erase > 1) {
       report.print(`${path}: ${numberText(done.get)} got, ${numberText(done.erase)} deleted`);
     }
+  }
+
+  /** The steps that only add a small file to a folder that does not exist yet: folder by folder, the outer ones first. */
+  #findInNewFolders(gets: readonly Get[]): ReadonlySet<Get> {
+    const { tree, state } = this.#parts;
+    const isPlain = ({ sha256, from, record }: Get) => (sha256 ?? from) === undefined && record.size <= inlineBytesMax;
+    const folders = Map.groupBy(canStage(tree.traits) ? gets.filter(isPlain) : [], ({ name }) => parentOf(name));
+    const isNew = (folder: string) => folder !== "" && tree.isFree(folder) && !state.hasFolder(folder);
+    return new Set(folders.keys().filter(isNew).toArray().sort().flatMap((folder) => folders.get(folder) ?? []));
+  }
+
+  /** Creates a folder together with its files. Returns whether that was possible. */
+  async #placeFolder(name: string, files: readonly Arrived[]): Promise<boolean> {
+    const { tree, folder, writer, report } = this.#parts;
+    const synced = new Map<string, SyncedFile>();
+    try {
+      using staged = new StagedFolder(tree);
+      await forEachInTurns(files, ({ step: { name, record }, bytes }) => {
+        const { sha256, stamp, modified } = record;
+        const file = { bytes, modified, isExecutable: isExecutable(record) };
+        synced.set(name, {
+          sha256,
+          stamp,
+          facts: staged.add(name, file),
+          isExecutable: file.isExecutable,
+          isOwn: false,
+        });
+      });
+      if (this.#books.flushing !== undefined) await this.#books.flushing;
+      if (!folder.isThere || writer.makeFolders(name) !== undefined || !staged.place(name)) return false;
+    } catch (error) {
+      // The files are placed one by one, which reports the error.
+      if (localFailure(error, `create ${name}`) instanceof LocalError) return false;
+      throw error;
+    }
+    this.#books.noteNewFolder(name, synced);
+    for (const { step } of files) report.printFile(gotText(step));
+    return true;
   }
 
   /** Gets a file without a download. Returns whether the folder has it now, or that its content is `wanted` from the ring. */
@@ -300,7 +354,7 @@ export class FolderChanges {
     const wasOwn = state.findFile(name)?.isOwn === true;
     const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), isOwn: false };
     this.#books.noteEqual(name, record, file);
-    report.printFile(`got ${name} ${sizeText(record.size)}`);
+    report.printFile(gotText(step));
     const { what = "" } = wasOwn && !keep ? originOf(record) : {};
     if (step.isExecutable !== undefined) this.#books.planAgain(name);
     // The winner may mirror another folder of the ring, and uses its own names.
@@ -408,6 +462,25 @@ async function findLeaving({ name, keep }: Get, { contents, findProven }: Replac
   const facts = contents.get(name)?.facts;
   if (facts === undefined) return undefined;
   return { facts, keptIn: keep ? "folder" : (await findProven()).has(name) ? "ring" : "nowhere" };
+}
+
+/** Collects the files of one folder that arrive one after another. */
+async function* byFolder(
+  received: AsyncIterable<{ readonly file: { readonly step: Get }; readonly bytes: Uint8Array }>,
+): AsyncGenerator<readonly [folder: string, files: readonly Arrived[]], void, void> {
+  let [folder, files]: [string, Arrived[]] = ["", []];
+  for await (const { file: { step }, bytes } of received) {
+    if (parentOf(step.name) !== folder) {
+      if (files.length > 0) yield [folder, files];
+      [folder, files] = [parentOf(step.name), []];
+    }
+    files.push({ step, bytes });
+  }
+  if (files.length > 0) yield [folder, files];
+}
+
+function gotText({ name, record }: Get): string {
+  return `got ${name} ${sizeText(record.size)}`;
 }
 
 function lateWriteText(name: string, copy: string): string {

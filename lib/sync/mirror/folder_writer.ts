@@ -18,8 +18,16 @@ import { isPartName, keptPathIn, removePartsIn } from "../folder/part_files.ts";
 import { exists, removeIfExists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { AsideFiles } from "./aside_files.ts";
-import { type DiskTraits, factsOf, type LocalTree, type Obstacle, ownFolder } from "./local_tree.ts";
+import {
+  type DiskTraits,
+  factsOf,
+  type LocalTree,
+  type Obstacle,
+  ownFolder,
+  withExecutableBits,
+} from "./local_tree.ts";
 import { isExecutable } from "./plan.ts";
+import { removeStaged } from "./staged_folder.ts";
 import type { FileFacts } from "./state.ts";
 
 const temporaryFolder = `${ownFolder}/tmp`;
@@ -61,6 +69,7 @@ export function prepareDisk(root: string): DiskTraits {
   for (const { name } of Deno.readDirSync(folder)) {
     if (!isPartName(name)) Deno.removeSync(`${folder}/${name}`);
   }
+  removeStaged(root);
   const probe = `${folder}/a`;
   Deno.writeTextFileSync(probe, "");
   const keepsModes = [0o700, 0o600].every((mode) => {
@@ -259,13 +268,13 @@ export class FolderWriter {
     }
   }
 
-  /** Gives `path` the permissions of `like`, and the executable bit of `record`. Everybody who may read an executable file may run it, as with git. */
+  /** Gives `path` the permissions of `like`, and the executable bit of `record`. */
   #setMode(path: string, { record, like }: { record: Pick<FileRecord, "more">; like: string }): void {
     if (!this.#tree.traits.keepsModes) return;
     const before = (Deno.lstatSync(like).mode ?? 0) & 0o777;
     const isAsWanted = ((before & 0o100) !== 0) === isExecutable(record);
     if (isAsWanted && like === path) return;
-    const changed = isExecutable(record) ? before | (before & 0o444) >> 2 : before & 0o666;
+    const changed = isExecutable(record) ? withExecutableBits(before) : before & 0o666;
     Deno.chmodSync(path, isAsWanted ? before : changed);
   }
 

@@ -4,7 +4,7 @@
  * All names are those of the ring. The folder may encode their accents in another way, as on a Mac. If it has one
  * name in two encodings, these are twins. Neither is mirrored: either could replace the other, or seem to delete its files.
  */
-import { parentOf } from "../../protocol/records/name.ts";
+import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { system } from "../../runtime/system/system.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { type FileFacts, isSameFile, sizeAndDate } from "./state.ts";
@@ -130,6 +130,17 @@ export class LocalTree {
     }
   }
 
+  /** Whether a folder is absent, and nothing is in the way of creating it. */
+  isFree(folder: string): boolean {
+    try {
+      const unknown = [...foldersOf(folder), folder].values().filter((name) => !this.#folders.has(name));
+      return unknown.map((name) => this.look(name).type).find((type) => type !== "folder") === "absent";
+    } catch (error) {
+      if (!(error instanceof LocalError)) throw error;
+      return false;
+    }
+  }
+
   /** Runs `ask`, which gives a file a new change time, and changes nothing else. The file keeps its facts. */
   probe<Result>(name: string, ask: (path: string) => Result): Result {
     const before = this.findFacts(name);
@@ -236,4 +247,9 @@ export class LocalTree {
 
 export function factsOf({ size, mtime, ctime }: Deno.FileInfo): FileFacts {
   return { size, modified: mtime?.getTime() ?? 0, changed: ctime?.getTime() ?? 0 };
+}
+
+/** The permissions of a file that becomes executable. Everybody who may read it may run it, as with git. */
+export function withExecutableBits(mode: number): number {
+  return (mode & 0o777) | (mode & 0o444) >> 2;
 }

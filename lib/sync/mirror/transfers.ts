@@ -7,6 +7,7 @@
  */
 import { foldersOf } from "../../protocol/records/name.ts";
 import { databaseOf } from "../../protocol/records/sqlite_files.ts";
+import { inlineBytesMax } from "../../ring/file_record.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import type { FolderStep, RingStep } from "./plan.ts";
 
@@ -75,14 +76,17 @@ export function groupSteps<Kind extends Step>(
 /**
  * Cuts groups into batches. Moves and deletions come first, and are never divided. Then come the files that replace
  * others, and then the new ones, the smallest first. If there are several batches, the first is a quick one.
+ * Very many small new files keep their order, so that a batch has whole folders.
  */
 export function cutBatches<Kind extends Step>(groups: readonly Group<Kind>[]): Group<Kind>[] {
   const rankOf = ({ steps }: Group) => steps.some(({ type }) => type === "remove") ? 0 : steps.every(isNew) ? 2 : 1;
+  const sizeOf = (group: Group) =>
+    groups.length > batchFilesMax / 2 && rankOf(group) === 2 ? Math.max(group.bytes, inlineBytesMax) : group.bytes;
   const batches: { steps: Kind[]; bytes: number }[] = [];
   const total = groups.reduce((sum, { bytes }) => sum + (bytes > batchBytesMax ? 0 : bytes), 0);
   let bytesMax = total > batchBytesMax ? quickBytesMax : batchBytesMax;
   let open: (typeof batches)[number] | undefined;
-  for (const group of groups.toSorted((a, b) => rankOf(a) - rankOf(b) || a.bytes - b.bytes)) {
+  for (const group of groups.toSorted((a, b) => rankOf(a) - rankOf(b) || sizeOf(a) - sizeOf(b))) {
     const { steps, bytes } = group;
     if (bytes > batchBytesMax) {
       batches.push({ steps: [...steps], bytes });

@@ -152,8 +152,18 @@ Deno.test("a link that is moved into a plain part of a large tree does no harm",
   await folder.save("year/may/a");
 });
 
-Deno.test("a large tree has one watch if its ignored folders are small", onLinux, async () => {
+Deno.test("a large tree with few top folders has no watch that enters an ignored one", onLinux, async () => {
   using folder = new Watched(["ignored/a", ...manyFolders]);
+  await folder.scan();
+  Deno.mkdirSync(folder.path("new"));
+  await folder.event("new");
+  await folder.save("new/a");
+  assertEquals(folder.watches, new Set(["", "many/**", "new/**"]));
+});
+
+Deno.test("a large tree with many top folders has one watch if its ignored folders are small", onLinux, async () => {
+  const tops = Array.from({ length: 70 }, (_, index) => `top ${index}`);
+  using folder = new Watched(["ignored/a", ...tops, ...manyFolders]);
   await folder.scan();
   assertEquals(folder.watches, new Set(["/**"]));
   for (const name of manyFolders) {
@@ -161,7 +171,7 @@ Deno.test("a large tree has one watch if its ignored folders are small", onLinux
   }
   folder.watcher.noteNewRules();
   await folder.scan();
-  assertEquals(folder.watches, new Set(["", "many/**"]));
+  assertEquals(folder.watches, new Set(["", "many/**", ...tops.map((name) => `${name}/**`)]));
 });
 
 Deno.test("a folder is watched whose event was lost in an overflow", onDisk, async () => {
