@@ -122,7 +122,7 @@ const readFirstLine = objectOf({}, {
 });
 
 /** The facts about a backup as a whole. */
-interface Heading {
+export interface Heading {
   /** A time in milliseconds, later than that of earlier backups. */
   readonly order?: number | undefined;
   /** The IDs of the ring's servers: a ring has no ID of its own. */
