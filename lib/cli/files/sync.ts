@@ -3,9 +3,10 @@
  * (`deploy_plan.ts` beside it), and then carries out or prints the steps (`sync_steps.ts`).
  */
 import { basename, join, resolve } from "node:path";
-import { isHeadersFile, isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
+import { isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
 import { describeMissing, planDeploy, restBefore, restMs } from "../../sync/deploy/deploy_plan.ts";
 import { needsForecast, planReaders } from "../../sync/deploy/forecast/deploy_readers.ts";
+import { mayChangeSkipped } from "../../sync/deploy/forecast/skipped_readers.ts";
 import { observeDeploy } from "../../sync/deploy/observe.ts";
 import { findPasswordGaps } from "../../sync/deploy/password_gaps.ts";
 import { WatchedFolder } from "../../sync/folder/watched_folder.ts";
@@ -88,7 +89,7 @@ function readSync(given: GivenFlags) {
 /** A sync whose folder in the ring is known: empty for all files, or with a slash at its end. */
 type PlacedSync = SyncOptions & {
   readonly prefix: string;
-  /** Whether it changes a `_headers`, which may change the readers of every file. */
+  /** Whether it changes a `_headers` that may change the readers of private files. */
   readonly changesRules?: true;
 };
 
@@ -174,7 +175,7 @@ async function compareAndSync(context: CommandContext, wanted: PlacedSync, watch
   const needsAll = wanted.changesRules || wanted.deletesPrivate || context.isVerbose || context.json;
   const seen = await observeDeploy(context, { ...wanted, secrets: context.secrets, needsAll, watched });
   const plan = planDeploy(seen, wanted);
-  if (!seen.isWhole && plan.steps.some(({ name }) => isHeadersFile(name))) {
+  if (await mayChangeSkipped(context, { ...seen, steps: plan.steps })) {
     return await compareAndSync(context, { ...wanted, changesRules: true }, watched);
   }
   const postponed = watched && await awaitRest(context, { wanted, seen, plan, watched, changedAt });
@@ -182,7 +183,7 @@ async function compareAndSync(context: CommandContext, wanted: PlacedSync, watch
   // A preview deletes nothing yet, and `ring publish` asks.
   if (!preview) assertHasFiles({ wanted, seen, plan });
   const forecast = needsForecast(seen.status)
-    ? await planReaders(context, { ...seen, privacy: seen.status, plan, spared: plan.spared })
+    ? await planReaders(context, { ...seen, plan, spared: plan.spared })
     : undefined;
   const uploads = new Uploads(context);
   uploads.warn(await findPasswordGaps(context, { files: seen.files, deleted: plan.deleted }));

@@ -190,7 +190,7 @@ async function reportOtherFiles(
     spared,
     readers: seen.before,
     isVerbose: context.isVerbose,
-    isWhole: seen.isWhole,
+    isWhole: seen.skipped.length === 0,
   });
   const isPlaced = wanted.prefix !== "" || seen.found.places.length > 0;
   const missed = await reportBesidePrivate(context, {

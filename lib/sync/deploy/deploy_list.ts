@@ -33,15 +33,15 @@ interface DeployListing {
   readonly readers: ReaderMap;
 }
 
-/** Lists the files of a deploy's folder. `isWhole` is false if it has skipped some. */
+/** Lists the files of a deploy's folder. Of the `skipped` folders, it has only some. */
 export async function listForDeploy(
   client: RingClient,
   prefix: string,
   { status, files, needsAll, lost, readers }: DeployListing,
-): Promise<{ readonly listed: readonly FileRecord[]; readonly isWhole: boolean }> {
+): Promise<{ readonly listed: readonly FileRecord[]; readonly skipped: readonly string[] }> {
   const maySkip = prefix === "" && !needsAll && status.listsMarked === true;
   const findSkipped = maySkip ? skipRule(await listPrivateFolders(client), { status, files }) : undefined;
-  let isWhole = true;
+  const skipped: string[] = [];
   async function* list(): AsyncGenerator<FileRecord, void, void> {
     for (let next: string | undefined = ""; next !== undefined;) {
       const records: AsyncIterable<FileRecord> = client.list(prefix, { after: next, lost, readers });
@@ -50,7 +50,7 @@ export async function listForDeploy(
         yield record;
         const folder = findSkipped?.(record);
         if (folder === undefined) continue;
-        isWhole = false;
+        skipped.push(folder);
         next = endOf(folder);
         for await (const marked of client.list(folder, { after: record.name, marked: true, readers })) {
           if (!marked.name.startsWith(next)) yield marked;
@@ -60,7 +60,7 @@ export async function listForDeploy(
     }
   }
   const listed = await collectFiles(list());
-  return { listed, isWhole };
+  return { listed, skipped };
 }
 
 /** Returns a function that gets each listed record. It returns a folder if the rest of that can be skipped. */

@@ -56,9 +56,9 @@ export interface Observed {
   readonly incomplete: ReadonlySet<LocalFile>;
   readonly same: ReadonlySet<LocalFile>;
   readonly status: StatusAnswer;
-  /** The files of the ring in the deployed folder, whether these are all, and their readers. */
+  /** The files of the ring in the deployed folder, the folders of which these are only some, and their readers. */
   readonly listed: readonly FileRecord[];
-  readonly isWhole: boolean;
+  readonly skipped: readonly string[];
   readonly before: ReaderMap;
   readonly markers: readonly FileRecord[];
   /** The `listed` files without those of other sites. */

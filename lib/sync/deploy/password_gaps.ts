@@ -99,7 +99,7 @@ async function findGaps(
 }
 
 /** The decoded path of a rule up to its first placeholder, without the slash at its beginning. */
-function fixedStartOf(path: string): string {
+export function fixedStartOf(path: string): string {
   const [start = ""] = path.split(/\*|(?<=\/):/, 1);
   return decodeURIComponent(start.slice(1)).normalize();
 }

@@ -68,6 +68,23 @@ testAsOwner("a deploy says which files of a large private folder a new password 
   await fillPrivate(owner);
   owner.save({ "site/_headers": "/box/*\n  Basic-Auth: ada:wonder\n" });
   assertMatch((await owner.run("sync ~/site/")).output, /A password in _headers protects 300 files/);
+  owner.save({ "site/_headers": "/*\n  X-Frame-Options: DENY\n" });
+  assertMatch((await owner.run("sync ~/site/ --yes")).output, /^Closed 300 files/m);
+});
+
+testAsOwner("a password for the site skips a large private folder, except for its public files", async (owner) => {
+  await fillPrivate(owner);
+  await owner.send({ method: "PUT", target: "/box/open.txt", body: "open" });
+  await owner.set("public box/open.txt");
+  await owner.run("sync ~/site/");
+  owner.save({ "site/_headers": "/*\n  Basic-Auth: ada:wonder\n" });
+  const { output } = await owner.run("sync ~/site/");
+  assertMatch(output, /^Kept at least/m);
+  assertMatch(output, /A password in _headers protects 2 files/);
+  owner.save({ "site/_headers": undefined });
+  assertEquals((await owner.run("sync ~/site/ --yes")).json.opened, ["index.html"]);
+  owner.save({ "site/_headers": "/*\n  X-Frame-Options: DENY\n" });
+  assertEquals(((await owner.run("sync ~/site/ --json")).json.kept as string[]).length, 301);
 });
 
 testAsOwner("a file of a mirror deep in a large private folder still claims the folder above", async (owner) => {

@@ -9,7 +9,7 @@ import type { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
 import { folderAbove, isWithin } from "../../../protocol/records/name.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
-import type { Privacy, StatusAnswer } from "../../../ring/status_answer.ts";
+import type { StatusAnswer } from "../../../ring/status_answer.ts";
 import { addMounted, askReaders, type ReadersQuestion, ruledFolders } from "../../access/readers_report.ts";
 import type { LocalFile, LocalFiles } from "../../folder/local_files.ts";
 import { hashFile } from "../../folder/read_file.ts";
@@ -22,6 +22,7 @@ import { countText, namesText } from "../../words.ts";
 import { listWithContents } from "../deploy_list.ts";
 import { findLosingPassword } from "./removed_passwords.ts";
 import { type AddedFile, findRenamed } from "./renamed_files.ts";
+import { placesBesideSkipped } from "./skipped_readers.ts";
 
 /** Whether a command has to make its own forecast. */
 export function needsForecast({ site, judges }: StatusAnswer): boolean {
@@ -36,10 +37,10 @@ interface PlannedDeploy {
   readonly spared: readonly FileRecord[];
   /** The files of the ring in its folder, and their readers. */
   readonly listed: readonly FileRecord[];
-  /** Whether no private files were skipped (`deploy_list.ts`). */
-  readonly isWhole: boolean;
+  /** The private folders of which only some files are listed (`deploy_list.ts`). */
+  readonly skipped: readonly string[];
   readonly before: ReaderMap;
-  readonly privacy: Privacy;
+  readonly status: StatusAnswer;
   /** Whether it can change the record of a file without an upload, at the same moment as its files. */
   readonly canRewrite: boolean;
 }
@@ -63,11 +64,12 @@ export interface DeployReaders {
  */
 export async function planReaders(
   remote: Remote,
-  { plan: { steps, deleted }, found, spared, listed, isWhole, before, privacy, canRewrite }: PlannedDeploy,
+  { plan: { steps, deleted }, found, spared, listed, skipped, before, status, canRewrite }: PlannedDeploy,
 ): Promise<DeployReaders> {
-  const opened = new Set(await findLosingPassword(remote, steps));
+  const isWhole = skipped.length === 0;
+  const opened = new Set(await findLosingPassword(remote, { pending: steps, listed: isWhole ? undefined : listed }));
   // In a ring with a site folder, a password protects an address, and no file is private by itself.
-  const records = privacy.site === undefined ? listed.filter(({ name }) => opened.has(name.normalize())) : [];
+  const records = status.site === undefined ? listed.filter(({ name }) => opened.has(name.normalize())) : [];
   const closed = findMissing({ files: found.files, records, isKept: () => false });
   if (closed.length > 0 && !canRewrite) {
     throw new LocalError(
@@ -83,18 +85,19 @@ export async function planReaders(
     size: file.size,
     hash: () => hashOf(file),
   }));
-  const skipped = isWhole ? [] : await findSkipped(remote, { added, listed, before });
-  const formerNames = await findRenamed({ added, deleted, spared: [...spared, ...skipped], before });
+  const unlisted = isWhole ? [] : await findSkipped(remote, { added, listed, before });
+  const formerNames = await findRenamed({ added, deleted, spared: [...spared, ...unlisted], before });
   const renamed = await findPublishing(remote, { formerNames, found });
   const places = [...uploads, ...closed].map(({ name }) => name);
   const ruled = ruledFolders(steps);
   await addMounted(remote, { readers: before, places: ruled });
+  const asked = isWhole || !ruled.includes("") ? ruled : placesBesideSkipped({ skipped, listed, status });
   return {
     // With `aclFrom`, an undo of the deploy takes the permission back.
     steps: closed.map((record) => factsChangeOf(record, { acl: "private", aclFrom: "" })),
     losingPassword: [...opened],
     renamed,
-    question: { before, places, formerNames, ruled },
+    question: { before, places, formerNames, ruled: asked },
   };
 }
 

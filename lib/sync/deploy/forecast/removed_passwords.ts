@@ -23,21 +23,27 @@ interface Pending {
 }
 
 /** The files that these changes would take a password from, and that are in no private place. */
-export async function findLosingPassword(remote: Remote, pending: readonly Pending[]): Promise<readonly string[]> {
+export async function findLosingPassword(remote: Remote, { pending, listed }: {
+  readonly pending: readonly Pending[];
+  /** Stands for all files of the ring, if the others are private. */
+  readonly listed: readonly FileRecord[] | undefined;
+}): Promise<readonly string[]> {
   const changed = pending.map(({ name }) => name.normalize()).filter(isHeadersFile);
   if (changed.length === 0) return [];
   return await remote.ask(async (client) => {
     const found = await Promise.all(changed.map((name) => findRecord(client, name)));
-    const read = await readHeaders(client, found.filter((record) => record !== undefined));
+    const read = await downloadHeaders(client, found.filter((record) => record !== undefined));
     const old: Headers = new Map(read.entries().filter(([, one]) => one.hasPasswords));
     if (old.size === 0) return [];
     const folder = commonName([...old.keys()]).replace(/[^/]*$/, "");
     // Private places, and the passwords of folders above this one. A key would get those of this folder, too.
     const places = new Set<string>();
-    const records = await collectFiles(client.list(folder, client.secret?.user === undefined ? { places } : {}));
+    const records = folder === "" && listed !== undefined
+      ? listed
+      : await collectFiles(client.list(folder, client.secret?.user === undefined ? { places } : {}));
     const acls = new Map(records.map((record) => [record.name.normalize(), factOf(record, "acl")]));
     const names = new Set(records.map(({ name }) => name.normalize()));
-    const headers = await readHeaders(client, records);
+    const headers = await downloadHeaders(client, records);
     for (const { name: given, path } of pending) {
       const name = given.normalize();
       headers.delete(name);
@@ -61,7 +67,10 @@ function hasPassword(name: string, headers: Headers): boolean {
 }
 
 /** Downloads the files among these that the servers use as `_headers`. */
-async function readHeaders(client: RingClient, records: readonly FileRecord[]): Promise<Map<string, SiteHeaders>> {
+export async function downloadHeaders(
+  client: RingClient,
+  records: readonly FileRecord[],
+): Promise<Map<string, SiteHeaders>> {
   const headers = new Map<string, SiteHeaders>();
   for (const record of records) {
     if (!isHeadersFile(record.name) || isFromGuest(record) || record.size > ruleBytesMax) continue;
