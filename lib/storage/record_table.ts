@@ -97,20 +97,23 @@ const countQuery = `
 const searchedNames = 20_000;
 const foundFiles = 1000;
 
+/** How many names it reads if it needs their rows, too. */
+const searchedRows = 2000;
+
 /** The last name that one step of a search reads. */
 const lastNameQuery = `
   SELECT name FROM records INDEXED BY records_by_name
   WHERE ${namesFrom} AND name < ${prefixEnd}
-  ORDER BY name LIMIT 1 OFFSET ${searchedNames - 1}`;
+  ORDER BY name LIMIT 1 OFFSET ?3 - 1`;
 
 /**
  * The files with the text ?3 in their names, up to the name ?4 if there is one. SQLite reads the other names from the
- * index, without their rows.
+ * index, without their rows. If there are texts ?6 and ?7, the facts must have one of them.
  */
 const searchQuery = `
   SELECT ${columns} FROM records INDEXED BY records_by_name
   WHERE ${namesFrom} AND name <= ifnull(?4, ${prefixEnd})
-    AND instr(lower(name), ?3) AND deleted = 0
+    AND instr(lower(name), ?3) AND deleted = 0 AND (?6 IS NULL OR instr(more, ?6) OR instr(more, ?7))
   ORDER BY name LIMIT ?5 + 0`;
 
 /** The records after a sort key and name, and before another sort key. */
@@ -343,10 +346,10 @@ export class RecordTable {
   }
 
   /** See {@linkcode Store.search}. */
-  search({ text, prefix, after, limit = foundFiles }: SearchOptions): SearchPage {
+  search({ text, prefix, after, moreWith, limit = foundFiles }: SearchOptions): SearchPage {
     const count = Math.min(limit, foundFiles);
-    const end = this.#lastName.get(after, prefix)?.name ?? null;
-    const rows = this.#search.all(after, prefix, text, end, count);
+    const end = this.#lastName.get(after, prefix, moreWith ? searchedRows : searchedNames)?.name ?? null;
+    const rows = this.#search.all(after, prefix, text, end, count, ...moreWith ?? [null, null]);
     const [, lastName] = rows.at(-1) ?? [];
     const last = rows.length === count ? lastName : end;
     return { files: rows.flatMap((row) => decodeRecord(row) ?? []), ...(typeof last === "string" && { next: last }) };

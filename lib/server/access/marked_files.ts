@@ -3,7 +3,7 @@
  * and `ring private` need only these few.
  *
  * Their names are in memory, as older releases cannot open a database with another index. The first request after a start
- * reads all records once.
+ * lets the database search for them once.
  */
 import type { Activity } from "../../status/traffic/activity.ts";
 import { factOf } from "../../protocol/records/facts.ts";
@@ -20,6 +20,9 @@ const markedNamesMax = 100_000;
 
 /** How long one request waits for the first reading of all records, in milliseconds: less than the timeout of a client. */
 const waitMsMax = 4000;
+
+/** The facts of each marked file have one of these texts. */
+const moreWith = ['"acl"', '"sync"'] as const;
 
 /** A page of a LIST. */
 interface PageQuery {
@@ -73,10 +76,11 @@ export class MarkedFiles {
     this.#activity.storeListeners.add(this.#note);
     const [end, turns] = [performance.now() + waitMsMax, new Turns()];
     while (this.#readUpTo !== undefined && this.#names !== undefined && performance.now() < end) {
-      const query = { after: this.#readUpTo, limit: pageRecordsMax, tombstones: true };
-      const page = this.#driver.read((store) => store.scan(query));
+      const query = { prefix: "", after: this.#readUpTo, limit: pageRecordsMax };
+      const found = this.#driver.read((store) => store.search({ ...query, text: "", moreWith }));
+      const page = found?.files ?? this.#driver.read((store) => store.scan({ ...query, tombstones: true }));
       page.forEach(this.#note);
-      this.#readUpTo = page.at(-1)?.name;
+      this.#readUpTo = found === undefined ? page.at(-1)?.name : found.next;
       await turns.share();
     }
   }
