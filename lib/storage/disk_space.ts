@@ -15,6 +15,7 @@
  *
  * The log of the database is on the same disk. When the log is copied into the database file, that file grows, and the
  * reserve must have room for this. So the growth is limited: the log is copied early, and transactions are small.
+ * While the log may be longer (`long_log.ts`), the reserve is larger by as much.
  *
  * While there is room, the log keeps its size and is overwritten. A growing log would make every commit slower, because
  * the file system would also have to sync the new size and the new blocks.
@@ -23,7 +24,7 @@ import { randomBytes } from "node:crypto";
 import { statfsSync } from "node:fs";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { ifFound, syncDirectory } from "./data_directory.ts";
-import { attempt, ifRoom } from "./disk_error.ts";
+import { attempt, ifRoom, isTooManyOpenFiles } from "./disk_error.ts";
 import { logBytesMax, pageBytes } from "./schema.ts";
 import type { WriteAheadLog } from "./write_ahead_log.ts";
 
@@ -133,9 +134,13 @@ export class DiskSpace {
     return this.#missingBytes + Math.max(0, this.#read("page_count") - this.#checkedPages) * pageBytes;
   }
 
-  /** The free bytes that the file system reports; `undefined` without the permission to ask. */
+  /**
+   * The free bytes that the file system reports; `undefined` without the permission to ask. The room of a longer log and
+   * its reserve counts as free: no version may be dropped for it.
+   */
   get bytesLeft(): number | undefined {
-    return freeBytes(this.directory);
+    const bytes = freeBytes(this.directory);
+    return bytes === undefined ? undefined : bytes + 2 * this.#log.extraBytes;
   }
 
   /** The size of the disk; `undefined` without the permission to ask. */
@@ -143,9 +148,25 @@ export class DiskSpace {
     return sizesOf(this.directory)?.inAll;
   }
 
+  /** Lets the log be so many bytes longer than usual, if the reserve can be as much larger. */
+  extendLog(extraBytes: number): void {
+    const growth = extraBytes - this.#log.extraBytes;
+    if (growth === 0 || !this.#hasReserve) return;
+    if (growth < 0 && !this.#log.truncate()) return this.releaseReserve();
+    try {
+      const resize = () => resizeRandom(`${this.directory}/${reserveName}`, reserveBytes + extraBytes);
+      if (ifRoom("keep space in reserve", resize)) this.#limitLog(extraBytes);
+      else this.releaseReserve();
+    } catch (error) {
+      // The log and the reserve keep their sizes.
+      if (!isTooManyOpenFiles(error)) throw error;
+    }
+  }
+
   /** Empties the log, and checks the disk again, unless that cannot find more room. Returns whether it has. */
   shrinkLog(): boolean {
-    if (!this.#isUnchecked && this.#log.bytes === 0) return false;
+    if (!this.#isUnchecked && this.#log.bytes + this.#log.extraBytes === 0) return false;
+    this.extendLog(0);
     if (!this.#hasReserve || !this.#log.truncate()) this.releaseReserve();
     this.noteRemoval();
     return true;
@@ -200,6 +221,7 @@ export class DiskSpace {
     this.#isUnchecked = true;
     this.#removeReserve();
     this.#truncateLog();
+    this.#limitLog(0);
   }
 
   /** Notes that a write has found no room. The store is full until the next regular check. */
@@ -236,6 +258,7 @@ export class DiskSpace {
    * would start to copy the log, and fail.
    */
   close(): void {
+    this.extendLog(0);
     if (this.#hasReserve) this.#log.copyNow();
     else this.#writeReserve();
   }
@@ -279,7 +302,12 @@ export class DiskSpace {
 
   /** Empties the log, if the reserve is large enough for the copy. */
   #truncateLog(): void {
-    if (this.#log.growth <= growthBytesMax) this.#log.truncate();
+    if (this.#log.growth <= growthBytesMax + this.#log.extraBytes) this.#log.truncate();
+  }
+
+  #limitLog(extraBytes: number): void {
+    this.#log.extraBytes = extraBytes;
+    this.#database.prepare(`PRAGMA journal_size_limit = ${logBytesMax + extraBytes}`).get();
   }
 
   #limitPages(pages: number): void {
@@ -331,14 +359,23 @@ function isWhole(path: string, bytes: number): boolean {
   return size === bytes && (blocks === null || blocks * blockBytes >= bytes);
 }
 
+/** Replaces a file by one with random bytes. */
+function writeRandom(path: string, size: number): true {
+  Deno.createSync(path).close();
+  return resizeRandom(path, size);
+}
+
 /**
+ * Cuts a file off, or fills it up, durably.
  * Writes random bytes, as a file system could compress zeros. They repeat, as making all of them takes 50 ms, and a full
  * disk is checked again and again.
  */
-function writeRandom(path: string, size: number): true {
-  using file = Deno.openSync(path, { create: true, write: true, truncate: true });
+function resizeRandom(path: string, size: number): true {
+  using file = Deno.openSync(path, { create: true, write: true });
+  const before = file.seekSync(0, Deno.SeekMode.End);
+  if (before > size) file.truncateSync(size);
   const bytes = randomBytes(randomBytesMax);
-  for (let left = size; left > 0;) left -= file.writeSync(bytes.subarray(0, left));
+  for (let left = size - before; left > 0;) left -= file.writeSync(bytes.subarray(0, left));
   file.syncDataSync();
   return true;
 }

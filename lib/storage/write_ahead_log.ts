@@ -149,6 +149,8 @@ export interface WriteAheadLogOptions {
 
 /** The log of an open database that only this process uses. */
 export class WriteAheadLog implements Disposable {
+  /** The bytes that are added to all limits of its length and growth. The reserve has as many more (`disk_space.ts`). */
+  extraBytes = 0;
   readonly #path: string;
   readonly #copyBytes: number;
   /** Each file is open twice: a handle that syncs in the background cannot be used meanwhile. */
@@ -204,9 +206,14 @@ export class WriteAheadLog implements Disposable {
     return Number(this.#logState.get()?.log) * this.#pageBytes;
   }
 
+  /** The size of the database file after the next copy. */
+  get databaseBytes(): number {
+    return Number(this.#pageCount.get()?.page_count) * this.#pageBytes;
+  }
+
   /** By how many bytes the database file will grow when the log is copied. */
   get growth(): number {
-    const bytes = Number(this.#pageCount.get()?.page_count) * this.#pageBytes;
+    const bytes = this.databaseBytes;
     if (bytes - this.#fileBytes <= copyGrowthBytes) return bytes - this.#fileBytes;
     this.#fileBytes = Deno.statSync(this.#path).size;
     return bytes - this.#fileBytes;
@@ -235,7 +242,8 @@ export class WriteAheadLog implements Disposable {
    */
   isWithin({ bytes, growth }: { bytes: number; growth: number }): boolean {
     const isCertain = () =>
-      this.#measured.bytes + this.#writtenBytesMax < bytes && this.#measured.growth + this.#writtenBytesMax < growth;
+      this.#measured.bytes + this.#writtenBytesMax < bytes + this.extraBytes &&
+      this.#measured.growth + this.#writtenBytesMax < growth + this.extraBytes;
     if (isCertain()) return true;
     this.#measured = { bytes: this.bytes, growth: this.growth };
     this.#writtenBytesMax = 0;
@@ -296,14 +304,14 @@ export class WriteAheadLog implements Disposable {
     this.#syncing = undefined;
   }
 
-  /** Copies the log into the database file if it has become long. All of the log has to be durable. */
-  copyIfLong(): void {
-    if (this.#syncing !== undefined || this.#isBackgroundBusy) return;
-    if (this.isWithin({ bytes: this.#copyBytes, growth: copyGrowthBytes })) return;
+  /** Copies the log into the database file if it has become long, and returns whether it has. All of it has to be durable. */
+  copyIfLong(): boolean {
+    if (this.#syncing !== undefined || this.#isBackgroundBusy) return false;
+    if (this.isWithin({ bytes: this.#copyBytes, growth: copyGrowthBytes })) return false;
     this.#withoutSync.get();
     try {
       // If the disk is full, a part of the log is copied. It is copied again the next time.
-      if (ifRoom("copy the log into the database", () => this.#copy.get()) === undefined) return;
+      if (ifRoom("copy the log into the database", () => this.#copy.get()) === undefined) return false;
     } finally {
       this.#withSync.get();
       this.#markFile();
@@ -314,6 +322,7 @@ export class WriteAheadLog implements Disposable {
       if (this.#syncing === syncing) this.#syncing = undefined;
     }, (cause) => this.#fail(cause));
     this.#syncing = syncing;
+    return true;
   }
 
   /**

@@ -42,7 +42,7 @@ export async function putPacks(
     readonly done: (task: Upload, kept: KeptFile & { readonly size: number }) => void;
   },
 ): Promise<void> {
-  const queue = new SmallFiles(tasks.values().filter(isSmall));
+  const queue = new SmallFiles(tasks.filter(isSmall).sort(compareHashes).values());
   let [bytesMax, isRefused] = [bytesAtFirst, false];
   const work = async () => {
     for (;;) {
@@ -74,6 +74,12 @@ export async function putPacks(
 /** The most bytes of files in a pack, after one with `bytesMax` was answered in `ms` milliseconds. */
 export function bytesAfter(bytesMax: number, ms: number): number {
   return ms <= quickMs ? Math.min(packedBytesMax, 2 * bytesMax) : bytesMax;
+}
+
+/** Orders files by their hashes, if these are known. A server sorts staged files so, and then writes fewer pages. */
+function compareHashes(a: Upload, b: Upload): number {
+  const [first, second] = [a.expected?.sha256 ?? "", b.expected?.sha256 ?? ""];
+  return first < second ? -1 : Number(first > second);
 }
 
 function bytesIn(files: readonly SmallFile[]): number {

@@ -40,7 +40,19 @@ const tests = [
   { what: "starts, deletes and undoes on", child: "./deletions_child.ts", flags: serverFlags },
 ];
 
-const cases = disks.flatMap((disk) => tests.map((test) => ({ disk, ...test })));
+/** A log becomes long only on a disk with much room. */
+const largerDisk: SmallDisk = {
+  what: "a disk that another program fills",
+  unshare: ["-rm"],
+  script: 'mkdir "$1/disk" && mount -t tmpfs -o size=400m tmpfs "$1/disk"',
+};
+
+const cases = [...disks.flatMap((disk) => tests.map((test) => ({ disk, ...test }))), {
+  disk: largerDisk,
+  what: "copies a long log on",
+  child: "./long_log_child.ts",
+  flags: ["--allow-sys"],
+}];
 for (const { disk, what, child: module, flags = [] } of cases) {
   testInDirectory(`DiskStore ${what} ${disk.what}, and loses nothing`, async (directory) => {
     const child = [

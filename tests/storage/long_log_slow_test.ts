@@ -1,0 +1,57 @@
+import { assert, assertEquals } from "@std/assert";
+import { reserveBytes } from "../../lib/storage/disk_space.ts";
+import { type DiskStoreOptions, openDiskStore } from "../../lib/storage/disk_store.ts";
+import { extraBytesMax, nextExtraBytes, restMs, stepBytes } from "../../lib/storage/long_log.ts";
+import { eventually } from "../eventually.ts";
+import { TestClock } from "../test_clock.ts";
+import { testInDirectory } from "./in_directory.ts";
+import { addFiles, assertHasAll, copyAsAfterCrash, fillLongLog } from "./long_logs.ts";
+import { SmallDisk } from "./small_disk.ts";
+
+/** Opens a store on a disk with 10 GB of room. */
+function open(directory: string, options: DiskStoreOptions = {}) {
+  const stack = new DisposableStack();
+  const store = stack.adopt(openDiskStore(directory, { ...options, now: () => 0 }), (store) => store.close());
+  stack.use(new SmallDisk(directory, { freeBytes: 1e10, isReported: true }));
+  const sizeOf = (name: string) => Deno.statSync(`${directory}/${name}`).size;
+  return Object.assign(stack, { store, sizeOf });
+}
+
+Deno.test("the log grows step by step, but only on a quick disk with much room", () => {
+  const usual = { extraBytes: 2 * stepBytes, tookMs: 100, databaseBytes: 1e9, roomBytes: 1e10 };
+  const cases = [
+    [{}, 3 * stepBytes],
+    [{ extraBytes: extraBytesMax }, extraBytesMax],
+    [{ tookMs: 1500 }, 2 * stepBytes],
+    [{ tookMs: 5000 }, stepBytes],
+    [{ tookMs: 5000, extraBytes: 0 }, 0],
+    [{ databaseBytes: 1e7 }, 0],
+    [{ roomBytes: 2e8 }, stepBytes],
+    [{ roomBytes: 1e8 }, 0],
+  ] as const;
+  for (const [facts, bytes] of cases) {
+    assertEquals(nextExtraBytes({ ...usual, ...facts }), bytes, JSON.stringify(facts));
+  }
+});
+
+testInDirectory("a long log survives a crash, and gives its room back at a start and at rest", async (directory) => {
+  using clock = new TestClock();
+  using running = open(`${directory}/running`);
+  const count = await fillLongLog(running.store, `${directory}/running`);
+  assert(running.sizeOf("reserve") > running.sizeOf("ring.db-wal"));
+  copyAsAfterCrash(`${directory}/running`, `${directory}/crashed`);
+  using crashed = open(`${directory}/crashed`);
+  clock.advance(restMs);
+  for (const { store, sizeOf } of [crashed, running]) {
+    await eventually(() => sizeOf("reserve") === reserveBytes);
+    assertEquals(sizeOf("ring.db-wal"), 0);
+    assertHasAll(store, count);
+  }
+});
+
+testInDirectory("the log stays short if the quota has little room left", async (directory) => {
+  using opened = open(directory, { quota: { bytesMax: 1e8 } });
+  while (opened.store.summary().bytes < 4 * stepBytes) await addFiles(opened.store);
+  assertEquals(opened.sizeOf("reserve"), reserveBytes);
+  assert(opened.sizeOf("ring.db-wal") < reserveBytes);
+});
