@@ -14,6 +14,7 @@ import pageCss from "../page/page.css" with { type: "text" };
 import ringCss from "../page/servers/ring.css" with { type: "text" };
 import filesCss from "../page/files/files.css" with { type: "text" };
 import photosCss from "../page/photos/photos.css" with { type: "text" };
+import binCss from "../page/bin/bin.css" with { type: "text" };
 import historyCss from "../page/history/history.css" with { type: "text" };
 import serversCss from "../page/servers/servers.css" with { type: "text" };
 import narrowCss from "../page/narrow.css" with { type: "text" };
@@ -38,6 +39,7 @@ const makers = {
   "page.html": () => Promise.resolve(pageHtml.replace(/^\s+/gm, "")),
   "page.css": () => joinStyles([baseCss, pageCss, ringCss, filesCss, narrowCss, photosCss]),
   "on_demand.css": () => joinStyles([historyCss, serversCss, onDemandCss]),
+  "bin.css": () => joinStyles([binCss]),
   "page.js": () => bundleForBrowsers("page/page.ts", "esm"),
   "on_demand.js": () => bundleForBrowsers("page/on_demand.ts", "esm"),
   "owner.js": () => bundleForBrowsers("page/owner.ts", "esm"),

@@ -45,6 +45,8 @@ export type Undone = {
   kept: number;
   names: string[];
   opened?: number;
+  /** How many files only get an earlier name back. They count as restored and as deleted. */
+  moved?: number;
   otherPasswords?: number;
 };
 
@@ -74,7 +76,8 @@ export function restoreAll(
   return changeBack("restore", { ...query, ...(isDryRun ? { "dry-run": "" } : {}) }, `restore ${folder || "/"}`);
 }
 
-async function changeBack(
+/** Sends an action that brings files back, part by part. `what` is its text in the log. */
+export async function changeBack(
   action: string,
   parameters: Record<string, string>,
   what: string,
@@ -90,7 +93,7 @@ async function changeBack(
     if (part.refusal !== undefined && ("dry-run" in parameters || part.restored + part.deleted === 0)) {
       return { error: part.refusal };
     }
-    for (const effect of ["opened", "otherPasswords"] as const) {
+    for (const effect of ["opened", "moved", "otherPasswords"] as const) {
       done[effect] = (done[effect] ?? 0) + (part[effect] ?? 0);
     }
     done.restored += part.restored;

@@ -79,6 +79,7 @@ const assets = new Map<string, () => Asset | Promise<Asset>>([
   ["/", home],
   ["/_ring/", built(html, "page.html")],
   ["/_ring/page.css", built(css, "page.css")],
+  ["/_ring/bin.css", built(css, "bin.css")],
   ["/_ring/on_demand.css", built(css, "on_demand.css")],
   ...iconSizes.map((size) => [`/_ring/icon-${size}.png`, once(() => asset("image/png", drawAppIcon(size)))] as const),
   ["/_ring/manifest.json", always(asset("application/manifest+json", JSON.stringify(manifest)))],

@@ -13,7 +13,7 @@ const scripts = [
   "inbox_worker.js",
   "lab/lab.js",
 ] as const;
-const sheets = ["page.css", "on_demand.css", "lab/lab.css"] as const;
+const sheets = ["page.css", "on_demand.css", "bin.css", "lab/lab.css"] as const;
 
 /** The later styles that only refine the look. */
 const optionalStyles = ["accent-color", "scrollbar-width", "text-wrap"];

@@ -103,7 +103,8 @@ export class FilePanel {
   #present(): HTMLParagraphElement[] {
     const name = this.#name;
     if (this.#file === undefined) {
-      const [{ deleted, written } = { deleted: false, written: "" }] = this.#versions;
+      const { deleted, written = "", movedTo } = this.#versions[0] ?? {};
+      if (movedTo) return [element("p", {}, "It was moved to ", element("a", { href: fileRoute(movedTo) }, movedTo))];
       const text = deleted
         ? `It was deleted: ${formatMoment(Date.parse(written))}. View a version to bring it back.`
         : "There is no such file.";
@@ -119,7 +120,7 @@ export class FilePanel {
     const back = element("button", { type: "button", class: "primary" }, icon("back"), "Bring this one back");
     back.addEventListener("click", () => this.#actions.onBringBack(this.#name, version));
     return [
-      previewOf({ ...version, name: this.#name, url: versionUrl(this.#name, version) }),
+      previewOf({ name: this.#name, ...version, url: versionUrl(this.#name, version) }),
       element("div", { class: "buttons" }, back),
     ];
   }

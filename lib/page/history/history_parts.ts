@@ -1,5 +1,6 @@
 /** Puts together all parts that show or change the past: the tabs "History" and "Deploys", "Lately", and the time slider. */
 import { formatBriefly } from "../../status/units.ts";
+import { BinButton } from "../bin/bin.ts";
 import type { Done } from "../command.ts";
 import type { Toast } from "../controls/toast.ts";
 import type { FileList } from "../files/file_list.ts";
@@ -31,6 +32,7 @@ export class HistoryParts {
   readonly #undoing: Undoing;
   readonly #view: HistoryView;
   readonly #deploys: Deploys;
+  readonly #bin: BinButton;
   readonly timeSlider: TimeSlider;
 
   constructor(page: Page) {
@@ -40,6 +42,7 @@ export class HistoryParts {
     const onUndo = (command: string) => undoing.askAndUndo(command);
     this.#view = new HistoryView(history, { onUndo, onRestore: (at) => undoing.restoreTo(at) });
     this.#deploys = new Deploys(ring, history, { onDone, onUndo });
+    this.#bin = new BinButton(page);
     this.timeSlider = new TimeSlider({
       onLook: (at) => {
         files.lookBack(at);
@@ -73,6 +76,7 @@ export class HistoryParts {
     const { deeds, isReader, keptFrom } = this.#history;
     const isOpen = readRoute().part === "history";
     this.timeSlider.offer(ring.status?.undoBytes !== undefined && !isReader ? keptFrom : 0);
+    this.#bin.show();
     if (isOpen) this.#view.show();
     this.#showDeploys();
     files.noteLast(deeds.find(({ kind }) => kind === "files"));

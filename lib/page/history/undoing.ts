@@ -24,11 +24,12 @@ export class Undoing {
   async askAndUndo(command: string): Promise<void> {
     const plan = await undoCommand(command, { isDryRun: true });
     if ("error" in plan) return this.#show(plan);
-    const { deleted } = plan.done;
+    const { deleted, moved } = countApart(plan.done);
     const { names = [] } = this.#history.deeds.find(({ undo }) => undo === command) ?? {};
     const more = deleted > names.length ? " …" : "";
     const readers = describeReaders(plan.done);
-    const deletion = `${names.join(", ")}${more}. You can bring ${deleted === 1 ? "it" : "them"} back`;
+    const which = moved > 0 ? `It also moves ${formatCount(moved, "file")} back` : names.join(", ") + more;
+    const deletion = `${which}. You can bring ${deleted === 1 ? "it" : "them"} back`;
     const answer = deleted + readers.length === 0 ? "" : await ask({
       title: deleted === 0 ? "Undo this?" : `Undo this, and delete ${formatCount(deleted, "file")}?`,
       text: `${[...deleted === 0 ? [] : [deletion], ...readers].join(". ")}.`,
@@ -53,12 +54,13 @@ export class Undoing {
       this.#show(plan);
       return false;
     }
-    const { restored, deleted } = plan.done;
+    const { restored, deleted, moved } = countApart(plan.done);
     const answer = await ask({
       title: `Bring ${folder || "everything"} back to ${formatExactly(at)}?`,
       text: `This ${
         [
           ...(restored === 0 ? [] : [`brings back ${formatCount(restored, "file")}`]),
+          ...(moved === 0 ? [] : [`moves ${formatCount(moved, "file")} back`]),
           ...(deleted === 0 ? [] : [`deletes ${formatCount(deleted, "file")} that did not exist then`]),
         ].join(", and ")
       }. ${[...describeReaders(plan.done), "You can undo it"].join(". ")}.`,
@@ -72,9 +74,10 @@ export class Undoing {
 
   #show(undone: Awaited<ReturnType<typeof undoCommand>>): void {
     if ("error" in undone) return this.#toast.show(`Not taken back: ${undone.error}`);
-    const { restored, deleted, kept, names } = undone.done;
+    const { restored, deleted, moved, kept, names } = countApart(undone.done);
     const parts = [
       ...(restored === 0 ? [] : [`${formatCount(restored, "file")} restored`]),
+      ...(moved === 0 ? [] : [`${formatCount(moved, "file")} moved back`]),
       ...(deleted === 0 ? [] : [`${formatCount(deleted, "file")} deleted`]),
       ...(kept === 0 ? [] : [
         `${
@@ -84,10 +87,15 @@ export class Undoing {
     ];
     this.#onDone({
       text: [parts.join(", ") || "Nothing has changed since", ...describeReaders(undone.done)].join(". "),
-      ...(restored + deleted === 0 ? {} : { command: undone.id }),
+      ...(restored + deleted + moved === 0 ? {} : { command: undone.id }),
     });
     this.#history.refresh();
   }
+}
+
+/** Counts moved files only as moved. */
+function countApart({ restored, deleted, moved = 0, ...rest }: Undone): Undone & { moved: number } {
+  return { ...rest, restored: restored - moved, deleted: deleted - moved, moved };
 }
 
 /** The sentences about the people who read files again after an undo or a restore. */

@@ -13,6 +13,10 @@ export interface Version {
   /** When the version was written. */
   written: string;
   stamp: string;
+  /** Present if the file had another name then. */
+  name?: string;
+  movedFrom?: string;
+  movedTo?: string;
   /** Whether this version is a deletion. */
   deleted?: boolean;
   size?: number;
@@ -27,11 +31,11 @@ const shownMax = 20;
 
 /** Requests the versions of a file, the newest first. The list is empty if this user may not see them. */
 export async function readVersions(name: string): Promise<Version[]> {
-  return (await readJson(`versions.json?${new URLSearchParams({ name })}`))?.versions ?? [];
+  return (await readJson(`versions.json?${new URLSearchParams({ name })}&earlier`))?.versions ?? [];
 }
 
 /** The URL of an older version of a file. */
-export function versionUrl(name: string, { written }: Pick<Version, "written">): string {
+export function versionUrl(current: string, { written, name = current }: Pick<Version, "written" | "name">): string {
   return ringUrl(home, `at/${written}/${encodeName(name)}`);
 }
 
@@ -42,10 +46,10 @@ export function versionUrl(name: string, { written }: Pick<Version, "written">):
  */
 export async function bringBack(
   name: string,
-  version: Pick<Version, "written" | "stamp">,
+  version: Pick<Version, "written" | "stamp" | "name">,
 ): Promise<{ text: string; command?: string }> {
   const { id, headers } = beginCommand(`restore ${name}`);
-  const query = new URLSearchParams({ name, stamp: version.stamp });
+  const query = new URLSearchParams({ name, stamp: version.stamp, ...(version.name && { earlier: version.name }) });
   const answer = await send(ringUrl(home, `restore?${query}`), { method: "POST", headers });
   if ("error" in answer) return { text: `Not brought back: ${answer.error}` };
   const passwords = (await answer.reply.json()).otherPasswords ? ". Its older passwords work again" : "";
@@ -69,9 +73,14 @@ export function versionList(
   { seen, ring, onView }: { seen: string; ring: Ring; onView: (version: Version) => void },
 ): HTMLElement {
   const items = versions.slice(0, shownMax).map((version, index) => {
-    const { stamp, deleted, size = 0, by } = version;
+    const { name, movedFrom, movedTo, stamp, deleted, size = 0, by } = version;
     const moment = momentOf(version);
-    const details = [...(by === undefined ? [] : [authorOf(by, ring)]), deleted ? "deleted" : formatSize(size)];
+    const details = [
+      ...(by === undefined ? [] : [authorOf(by, ring)]),
+      movedTo ? `moved to ${movedTo}` : deleted ? "deleted" : formatSize(size),
+      name && `as ${name}`,
+      movedFrom && `moved from ${movedFrom}`,
+    ];
     const view = element(
       "button",
       { type: "button", class: "quiet", "aria-label": `View the version of ${moment}` },
@@ -80,7 +89,7 @@ export function versionList(
     view.addEventListener("click", () => onView(version));
     const end = deleted ? [] : stamp === seen ? [element("small", {}, "shown")] : [view];
     const kind = stamp === seen && index > 0 ? "seen" : index === 0 && !deleted ? "now" : "";
-    const words = element("span", {}, moment, element("small", {}, details.join(", ")));
+    const words = element("span", {}, moment, element("small", {}, details.filter(Boolean).join(", ")));
     return element("li", { class: kind }, words, ...end);
   });
   const count = versions.filter(({ deleted }) => !deleted).length;

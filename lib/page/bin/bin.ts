@@ -1,0 +1,155 @@
+/** "Deleted files": a dialog with the deleted files of a folder, which restores or purges them. */
+import { isWithin } from "../../protocol/records/name.ts";
+import { formatCount, formatSize } from "../../status/units.ts";
+import { home, ringUrl } from "../addresses.ts";
+import { beginCommand, changeBack, type Done, send } from "../command.ts";
+import { icon } from "../controls/icon.ts";
+import { ask } from "../controls/question.ts";
+import type { Ring } from "../servers/ring.ts";
+import { element, find } from "../shared/element.ts";
+import { BinList, type Deleted } from "./bin_list.ts";
+
+/** The parts of the page that the bin uses. */
+interface Page {
+  readonly ring: Ring;
+  readonly files: { readonly folder: string };
+  readonly onDone: (done: Done) => void;
+}
+
+/** The button among the tools of a folder. */
+export class BinButton {
+  readonly #page: Page;
+  readonly #button = element("button", {
+    id: "bin-open",
+    type: "button",
+    class: "quiet icon writers",
+    "aria-label": "Deleted files",
+    title: "Deleted files",
+  }, icon("bin"));
+
+  constructor(page: Page) {
+    this.#page = page;
+    this.#button.addEventListener("click", () => new BinDialog(page).open());
+    find("tools", HTMLElement).append(this.#button);
+    // Guests load the other style sheets, too.
+    document.head.append(element("link", { rel: "stylesheet", href: ringUrl(home, "bin.css") }));
+  }
+
+  /** Shows the button to users who have logged in. Its class hides it in folders that they cannot change. */
+  show(): void {
+    const { status } = this.#page.ring;
+    this.#button.hidden = status?.undoBytes === undefined || Boolean(status.needsLogin || status.isLink);
+  }
+}
+
+class BinDialog {
+  readonly #page: Page;
+  readonly #folder: string;
+  readonly #list: BinList;
+  readonly #dialog = element("dialog", { class: "bin", "aria-labelledby": "bin-title" });
+  readonly #state = element("p", { class: "soft", role: "status" });
+  readonly #progress = element("progress", { "aria-label": "Progress" });
+  readonly #close = element("button", { type: "button", autofocus: true }, "Close");
+  readonly #empty = element("button", { type: "button" }, "Empty");
+  readonly #restoreAll = element("button", { type: "button", class: "primary" }, "Restore all");
+  #files: Deleted[] = [];
+
+  constructor(page: Page) {
+    [this.#page, this.#folder] = [page, page.files.folder];
+    const onRestore = (place: string) => this.#work(() => this.#restore(place));
+    this.#list = new BinList({ ring: page.ring, folder: this.#folder, onRestore });
+    this.#restoreAll.addEventListener("click", () => onRestore(this.#folder));
+    this.#empty.addEventListener("click", () => this.#work(() => this.#purge()));
+    this.#empty.hidden = page.ring.status?.rights !== undefined;
+    this.#close.addEventListener("click", () => this.#dialog.close());
+    this.#dialog.addEventListener("close", () => this.#dialog.remove());
+  }
+
+  open(): Promise<void> {
+    this.#dialog.append(
+      element("h2", { id: "bin-title" }, `Deleted files${this.#folder && ` in ${this.#folder}`}`),
+      ...[this.#state, this.#progress, this.#list.root],
+      element("div", { class: "buttons" }, this.#empty, this.#close, this.#restoreAll),
+    );
+    document.body.append(this.#dialog);
+    this.#dialog.showModal();
+    return this.#work(() => this.#load(this.#folder));
+  }
+
+  /** Shows progress during a task, and then its sentence with the totals. */
+  async #work(task: () => Promise<string>): Promise<void> {
+    this.#setBusy(true);
+    const sentence = await task();
+    this.#setBusy(false);
+    const bytes = this.#files.reduce((sum, { size }) => sum + size, 0);
+    const totals = this.#files.length === 0
+      ? ""
+      : `${formatCount(this.#files.length, "deleted file")}, ${formatSize(bytes)}`;
+    this.#state.textContent = `${[sentence, totals].filter(Boolean).join(". ") || "There are no deleted files here"}.`;
+    this.#list.show(this.#files);
+    this.#close.focus();
+  }
+
+  #setBusy(isBusy: boolean): void {
+    this.#progress.hidden = !isBusy;
+    this.#progress.removeAttribute("value");
+    this.#list.root.inert = isBusy;
+    this.#empty.disabled = this.#restoreAll.disabled = isBusy || this.#files.length === 0;
+  }
+
+  /** Reads the files of a place again. Returns an error, or an empty text. */
+  async #load(name: string): Promise<string> {
+    this.#files = this.#files.filter((file) => !isWithin(file.name, name));
+    for (let after: string | undefined = ""; after !== undefined && this.#dialog.open;) {
+      const answer = await send(ringUrl(home, `deleted.json?${new URLSearchParams({ name, after })}`), {});
+      if ("error" in answer) return `Cannot list the deleted files: ${answer.error}`;
+      const page: { files: Deleted[]; next?: string } = await answer.reply.json();
+      this.#state.textContent = `${formatCount(this.#files.push(...page.files), "file")} so far…`;
+      after = page.next;
+    }
+    return "";
+  }
+
+  /** Asks first if files become public. */
+  async #restore(name: string): Promise<string> {
+    const what = `restore ${name || "/"} --deleted`;
+    this.#state.textContent = "Checking who could read the files…";
+    const plan = await changeBack("undelete", { name, "dry-run": "" }, what);
+    if ("error" in plan) return `Not restored: ${plan.error}`;
+    const [count, { opened }] = [formatCount(plan.done.restored, "file"), plan.done];
+    const text = `Everybody can then read ${formatCount(opened ?? 0, "file")}.`;
+    if (opened && await ask({ title: `Restore ${count}?`, text, confirm: "Restore" }) === undefined) return "";
+    this.#state.textContent = `Restoring ${count}…`;
+    const result = await changeBack("undelete", { name }, what);
+    if ("error" in result) return `Not restored: ${result.error}`;
+    const { restored, kept } = result.done;
+    const done = `${formatCount(restored, "file")} restored${kept ? `, ${kept} could not come back` : ""}`;
+    if (restored > 0) this.#page.onDone({ text: done, command: result.id });
+    // A database brings its logs along.
+    const error = await this.#load(restored > 1 ? this.#folder : name);
+    if (this.#files.length === 0 && error === "") this.#dialog.close();
+    return error || done;
+  }
+
+  /** Purges the files that the dialog has listed. */
+  async #purge(): Promise<string> {
+    const [name, { length }] = [this.#folder, this.#files];
+    const title = `Delete ${formatCount(length, "file")} for good?`;
+    const text = "Their older versions go, too. This cannot be undone. Files that are not deleted stay.";
+    if (await ask({ title, text, confirm: "Delete for good" }) === undefined) return "";
+    const { headers } = beginCommand(`purge ${name || "/"} --deleted`);
+    const upTo = this.#files.map(({ deletion }) => deletion).sort().at(-1) ?? "";
+    let [count, error] = [0, ""];
+    for (let after: string | undefined = ""; after !== undefined;) {
+      this.#state.textContent = `${formatCount(count, "file")} deleted for good…`;
+      this.#progress.value = count / length;
+      const query = new URLSearchParams({ name, after, "up-to": upTo });
+      const answer = await send(ringUrl(home, `empty?${query}`), { method: "POST", headers });
+      if ("error" in answer) error = `Not emptied: ${answer.error}`;
+      const page: { purged: number; next?: string } = "error" in answer ? { purged: 0 } : await answer.reply.json();
+      [count, after] = [count + page.purged, page.next];
+    }
+    const rest = count < length ? ". The others stay, as their names have the past of another file" : "";
+    return await this.#load(name) || error || `${formatCount(count, "file")} deleted for good${rest}`;
+  }
+}
