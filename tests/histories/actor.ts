@@ -32,6 +32,8 @@ export interface Result {
   /** The findings about versions that went for room, and about kept backups, in a new ring. */
   readonly wrongDrops?: readonly string[];
   readonly wrongRotation?: readonly string[];
+  /** The differences between a list of deleted files and the model. */
+  readonly wrongBin?: readonly string[];
   /** How many bytes of a large file have travelled, and how many may. */
   readonly travelled?: { readonly bytes: number; readonly bytesMax: number };
   /** The findings of a key that has named the hash of a file beyond its folder. */

@@ -364,7 +364,7 @@ class History implements AsyncDisposable {
     const keepsBodies = this.#setup.servers > 1 || this.machines !== undefined ||
       model.steps.values().some((past) => past.do === "upload" && past.command === undefined);
     const purged = [...model.ended, ...model.files.values()].filter(({ name, isPurged }) =>
-      plan.purges && isWithin(name, plan.purges) && !isPurged
+      (plan.purges ? isWithin(name, plan.purges) : plan.purgedNames?.includes(name)) && !isPurged
     ).map(({ content }) => content).filter((content) => !keepsBodies || !content.startsWith("large"));
     for (const server of this.#ring.live) {
       // With little room, compaction decides which versions stay.
@@ -418,7 +418,7 @@ class History implements AsyncDisposable {
       isOk: result.isOk,
       command: isOneCommand ? [...commands][0] : undefined,
     });
-    const hasNewRule = (done.privacy ?? done.opens ?? done.closes ?? done.purges) !== undefined ||
+    const hasNewRule = (done.privacy ?? done.opens ?? done.closes ?? done.purges ?? done.purgedNames) !== undefined ||
       rulesBefore.closedByRing.symmetricDifference(model.rules.closedByRing).size > 0;
     if (changed.length > 0 || hasNewRule) model.lastChange = id;
     const names = this.#knownNames.filter((name) =>

@@ -116,7 +116,7 @@ export class KeptPasswords {
   *#findOpened(model: Model, { earlier, view, kind, writes }: Played) {
     const [before, after] = [new PublicFiles(earlier.files, earlier), new PublicFiles(model.files, model)];
     // A `_headers` that is uploaded by itself is accepted if it gives a public file a password.
-    const addsPassword = !["sync", "publish", "undo", "restore"].includes(kind) &&
+    const addsPassword = !["sync", "publish", "undo", "restore", "undelete"].includes(kind) &&
       after.files.keys().some((name) =>
         leafOf(name) !== "_headers" && !before.hasPassword(name) && after.hasPassword(name)
       );

@@ -149,7 +149,9 @@ function dueAt(played: Played, { guest, from, follows }: { guest: Person; from: 
   const { grant, shared: { place = from } = {} } = guest;
   const isBack = ({ name, content }: Write) =>
     after.files.get(name)?.content === content && before.files.get(name)?.content !== content;
-  if (["undo", "restore"].includes(step.do) && missedAt(played, { guest, place }).some(isBack)) return false;
+  if (["undo", "restore", "undelete"].includes(step.do) && missedAt(played, { guest, place }).some(isBack)) {
+    return false;
+  }
   if (grant === undefined) return dueAfterEnd(played, { guest, isSamePlace: place === from });
   if (follows) return true;
   const hasReturned = place !== from && intent.writes?.some(({ isRestored }) => isRestored);

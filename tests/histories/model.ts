@@ -112,6 +112,8 @@ export interface Intent {
   readonly endsSite?: true;
   /** The file that is deleted with all its versions. */
   readonly purges?: string;
+  /** The names without files that lose their versions. */
+  readonly purgedNames?: readonly string[];
   /** The exception by which files may lose readers although they do not change. */
   readonly mayClose?: ReaderException | undefined;
   /** The state that the ring has afterwards, with all readers, because the step takes back the last change. */
@@ -441,6 +443,7 @@ export class Model {
       for (const { name } of [...files.values(), ...this.ended]) this.guard(name, "endedSite");
     }
     if (intent.purges !== undefined) this.#purge(intent.purges);
+    for (const name of intent.purgedNames ?? []) this.#purge(name);
     // A deploy notes itself in the records of its unchanged files.
     this.#followPasswords(earlier, changed.filter((name) => !intent.deployed?.same.includes(name)));
     for (const file of files.values()) {

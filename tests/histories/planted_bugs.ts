@@ -3,6 +3,7 @@
  * a release had. `deno task planted` shows that each is found.
  */
 import type { Mutant } from "../simulator/mutants/mutant.ts";
+import { binBugs } from "./bin_bugs.ts";
 import { deployBugs } from "./deploy_bugs.ts";
 import { linkBugs } from "./link_bugs.ts";
 import { mirrorBugs } from "./mirrors/planted_bugs.ts";
@@ -390,6 +391,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "const lateMsMin = Infinity;",
   },
   ...linkBugs,
+  ...binBugs,
   ...photoBugs,
   ...storageBugs,
   ...siteBugs,

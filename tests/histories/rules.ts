@@ -72,6 +72,9 @@ export const rules = {
   /** A backup deletes only the backups that the owner has chosen, and not the last one before a cleanup. */
   rotation: ({ result }: Evidence) => result.wrongRotation ?? [],
 
+  /** The bin lists exactly the files that can come back (`bin.ts`). */
+  bin: ({ result }: Evidence) => result.wrongBin ?? [],
+
   /** No read succeeds with wrong bytes, also in ranges of a damaged file. */
   bytes: ({ result }: Evidence) => result.wrongBytes ?? [],
 

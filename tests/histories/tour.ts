@@ -7,6 +7,15 @@ import type { Script } from "./script.ts";
 /** The steps. Only those that others refer to have an ID of their own. */
 const steps: readonly { readonly do: string; readonly [field: string]: unknown }[] = [
   { do: "put", name: "aaa/x.txt", content: "text1", via: "cli" },
+  { do: "put", name: "iii/x.txt", content: "text50", via: "http" },
+  { id: 60, do: "put", name: "iii/x.txt", content: "text51", via: "http" },
+  { do: "move", place: "iii/x.txt", to: "iii/y.txt", via: "dav" },
+  { do: "restoreMoved", name: "iii/y.txt", step: 60 },
+  { do: "delete", place: "iii/", via: "dav" },
+  { do: "listDeleted", place: "", via: "page" },
+  { do: "undelete", place: "iii/", via: "page" },
+  { do: "delete", place: "iii/", via: "dav" },
+  { do: "purgeDeleted", place: "iii/", via: "page" },
   { do: "put", name: "aaa/y.txt", content: "large2", via: "parts" },
   { do: "put", name: "aaa/index.html", content: "text3", via: "form" },
   { do: "put", name: "bbb/x.txt", content: "text4", via: "post" },

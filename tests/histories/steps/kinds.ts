@@ -5,6 +5,7 @@
 import { changeSecret, close, key, link, open, password, revoke } from "./access.ts";
 import { add, resume, upload } from "./additions.ts";
 import { lackingBackup, nights } from "./backups.ts";
+import { listDeleted, purgeDeleted, restoreMoved, undelete } from "./bin.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { fillingDisk } from "./filling_disk.ts";
@@ -70,6 +71,10 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     revert,
     uncover,
     purge,
+    listDeleted,
+    undelete,
+    purgeDeleted,
+    restoreMoved,
     gc,
     backup,
     recover,

@@ -22,7 +22,7 @@ interface Undo {
 }
 
 /** The steps that may run `ring private` or `ring public`. That is the last command, even if it has changed nothing. */
-const markingSteps = ["private", "public", "link", "relink", "privateMirror", "download"];
+const markingSteps = ["private", "public", "link", "relink", "privateMirror", "download", "purgeDeleted"];
 
 /** Takes back the command of an earlier step. */
 export const undo: StepKind<Undo> = {
@@ -128,7 +128,11 @@ export const restore: StepKind<Earlier & { readonly via: "cli" | "page" }> = {
       },
     );
     const time = new Date(past.time).toISOString();
-    const names = writes.map(({ name }) => name);
+    // A file that would be deleted may have been moved from a name that was purged.
+    const purged = writes.some(({ content }) => content === undefined)
+      ? model.ended.filter(({ isPurged, endedAt = 0 }) => isPurged && endedAt >= past.time)
+      : [];
+    const names = [...writes, ...purged].map(({ name }) => name);
     return {
       writes,
       // The command takes a place that did not exist for a typing error.
@@ -346,7 +350,10 @@ function copyOf(source: Version): Pick<Write, "content" | "source"> {
 }
 
 /** Sends an undo or a restore as the page does. The answer counts the files that have changed, and names the others. */
-async function askPage(actor: Actor, { path, writes }: { path: string; writes: readonly Write[] }): Promise<Result> {
+export async function askPage(
+  actor: Actor,
+  { path, writes }: { path: string; writes: readonly Write[] },
+): Promise<Result> {
   const answer = await actor.http({ method: "POST", path });
   if (!answer.isOk || /"kept": ?0/.test(answer.text)) return answer;
   const { names }: { names: string[] } = JSON.parse(answer.text);

@@ -24,14 +24,14 @@ export const versionMutants: readonly Mutant[] = [
   {
     name: "a purge does not remove existing versions",
     file: "lib/storage/memory_records.ts",
-    find: "this.#versions?.purge(purged, record.stamp);",
+    find: "this.#versions?.purge(purged, purgedBefore(record));",
     replace: "",
   },
   {
     name: "a purge does not apply to versions that are added later",
     file: "lib/storage/memory_records.ts",
-    find: "!mark.deleted && mark.stamp > record.stamp",
-    replace: "mark.deleted && mark.stamp > record.stamp",
+    find: "!mark.deleted && purgedBefore(mark) > record.stamp",
+    replace: "mark.deleted && purgedBefore(mark) > record.stamp",
   },
   {
     name: "a dropped tombstone is not kept as a version",
