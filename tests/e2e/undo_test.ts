@@ -172,7 +172,10 @@ testOnMachine(
     await send("PUT", "site", signed);
     await send("PUT", "site/a.css", signed, "a {}");
     await send("MOVE", "site/", { "Destination": "/moved/" });
-    assertMatch(await run(server, "--log"), /^\w{10} .* move site\/ to moved\/ \(Deno\): 1 put, 1 deleted\n/);
+    assertMatch(
+      await run(server, "--log"),
+      /^\w{10} .* move site\/ to moved\/ \(Deno\): moved site\/\S+ to moved\/\S+\n/,
+    );
     await run(server, "--undo");
     assertEquals(await listNames(server), ["site/a.css"]);
     await run(server, "--delete", "site/");

@@ -275,6 +275,13 @@ export function testVersions(testWithStore: StoreTest): void {
     assertEquals(store.removals.deletedFiles?.names, ["photo 2", "photo 1"]);
   });
 
+  testWithQuota("does not report the dropped version of a moved file as a deleted file", (store, files) => {
+    files.put("a", 60_000);
+    files.restore({ ...tombstone("a", 0).record, more: '{"moved":{"from":"a","to":"b"}}' });
+    files.put("b", 60_000);
+    assertEquals([files.keptNames, store.removals.deletedFiles], [[], undefined]);
+  });
+
   testWithQuota("keeps the last other content of a file that was saved again unchanged", (_, files) => {
     files.put("letter", 15_000);
     files.restore(files.put("letter", 100));

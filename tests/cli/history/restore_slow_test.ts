@@ -58,8 +58,11 @@ testAsOwner("a large deletion asks nothing, and says how much stays and what fre
   using terminal = useTerminal(false);
   owner.save({ "films/a": "a".repeat(6e6), "films/b": "b".repeat(6e6), "c": "c".repeat(11e6), "d": "d" });
   await owner.run("put ~/films ~/c ~/d");
-  assertMatch((await owner.run("delete films/")).output, /The deleted 12 MB stay .* `ring purge films\/` frees it now/);
-  assertMatch((await owner.run("delete c")).output, /The deleted 11 MB stay .* `ring purge c` frees it now/);
+  assertMatch(
+    (await owner.run("delete films/")).output,
+    /The deleted 12 MB stay .* `ring purge films\/ --deleted` frees it now/,
+  );
+  assertMatch((await owner.run("delete c")).output, /The deleted 11 MB stay .* `ring purge c --deleted` frees it now/);
   assert(!(await owner.run("delete d")).output.includes("purge"));
   for (let n = 0; n < 3; n++) assertEquals((await owner.run("undo")).exitCode, 0);
   assertEquals([await owner.names(), terminal.questions], [["c", "d", "films/a", "films/b"], []]);
