@@ -110,6 +110,7 @@ export const quickFiles = {
   "protocol/wire/connection_send_test.ts": () => import("./protocol/wire/connection_send_test.ts"),
   "protocol/wire/connection_test.ts": () => import("./protocol/wire/connection_test.ts"),
   "protocol/wire/encode_test.ts": () => import("./protocol/wire/encode_test.ts"),
+  "protocol/wire/fingerprint_test.ts": () => import("./protocol/wire/fingerprint_test.ts"),
   "protocol/wire/frame_test.ts": () => import("./protocol/wire/frame_test.ts"),
   "protocol/wire/handshake_test.ts": () => import("./protocol/wire/handshake_test.ts"),
   "protocol/wire/invitation_test.ts": () => import("./protocol/wire/invitation_test.ts"),

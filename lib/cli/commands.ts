@@ -163,8 +163,8 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
     load: async () => (await import("./members/leave.ts")).leaveCommand,
   }, {
     name: "forget",
-    help: "remove a server that is gone for good, by its name, address or ID",
-    load: async () => (await import("./members/leave.ts")).forgetCommand,
+    help: "end a lost computer, or remove a server that is gone for good",
+    load: async () => (await import("./members/forget.ts")).forgetCommand,
   }, {
     name: "gc",
     help: "remove the records of deleted files; all servers must be running",

@@ -2,9 +2,12 @@
 import type { ConnectOptions, RingClient } from "../client/client.ts";
 import { RateLimit } from "../client/rate_limit.ts";
 import { Remote, type RemoteOptions } from "../client/remote.ts";
+import { RingError } from "../client/ring_error.ts";
 import { type JoinedRing, JoinedRings } from "../library/joined_rings.ts";
 import { optional } from "../protocol/field.ts";
 import { printable } from "../protocol/records/name.ts";
+import { fingerprintsOf } from "../protocol/wire/fingerprint.ts";
+import { HandshakeError } from "../protocol/wire/protocol_error.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import { portDefault } from "../ring/address.ts";
 import type { Progress, ProgressTotals, Report } from "../sync/report.ts";
@@ -104,14 +107,16 @@ export class CommandContext extends Remote implements Report {
     const known = [...addresses, ...this.addresses];
     const later = rings.find((ring) =>
       ring.joinedAt > joined.joinedAt &&
-      (ring.secret.is(joined.secret.reveal()) || ring.addresses.some((address) => known.includes(address)))
+      (haveSameSecret(ring, joined) || ring.addresses.some((address) => known.includes(address)))
     );
     if (later === undefined) return false;
     this.useJoined(later);
     if (later.secret.is(joined.secret.reveal())) return true;
     // A server with the former secret may be a stolen one.
     for (const client of this.#clients) client.close();
-    this.remark("Using the new secret of the ring");
+    this.remark(
+      haveSameSecret(later, joined) ? "Using the new key of this computer" : "Using the new secret of the ring",
+    );
     return true;
   }
 
@@ -120,6 +125,14 @@ export class CommandContext extends Remote implements Report {
       return await super.connect();
     } catch (error) {
       this.onNoConnection?.(error);
+      const { secret } = this.#options.joined ?? {};
+      const hasSecret = secret !== undefined && (secret.user ?? secret.computer) === undefined;
+      if (hasSecret && error instanceof RingError && error.cause instanceof HandshakeError) {
+        const { kind, message, cause } = error;
+        throw new RingError(kind, `${message}. If the secret was changed, type \`ring join\` with a new invitation`, {
+          cause,
+        });
+      }
       throw error;
     }
   }
@@ -222,6 +235,13 @@ export class CommandContext extends Remote implements Report {
     this.#progress = new ProgressBar({ label, ...totals }, { enabled: this.showsProgress && !isOff });
     return this.#progress;
   }
+}
+
+/** Whether two joins were made with one secret of a ring. */
+function haveSameSecret(a: JoinedRing, b: JoinedRing): boolean {
+  const proofsOf = ({ secret, fingerprints = fingerprintsOf(secret) }: JoinedRing) =>
+    fingerprints.map(({ proof }) => proof);
+  return proofsOf(a).some((proof) => proofsOf(b).includes(proof));
 }
 
 function remoteOptionsOf(options: CommonSettings & FoundRing): RemoteOptions {

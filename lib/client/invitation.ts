@@ -2,33 +2,33 @@
 import { RingError } from "./ring_error.ts";
 import { ConnectionError } from "../protocol/wire/byte_stream.ts";
 import { HandshakeError } from "../protocol/wire/handshake.ts";
-import { formatInvitation, type Invitation } from "../protocol/wire/invitation.ts";
-import { redeem, type Redeemed } from "../protocol/wire/redeem.ts";
+import { formatInvitation, type Invitation, invitationEnd } from "../protocol/wire/invitation.ts";
+import { type Apply, redeem, type Redeemed } from "../protocol/wire/redeem.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import type { Address } from "../ring/address.ts";
 
 /** How long an invitation is valid unless the user says otherwise, in milliseconds. */
-const validMsDefault = 3_600_000;
+export const validMsDefault = 3_600_000;
 
 /** Makes an invitation to the ring of the server at `address`, valid for `validMs`. */
 export function makeInvitation(
   secret: Secret,
   { address, validMs = validMsDefault }: { address: Address; validMs?: number | undefined },
 ): string {
-  return formatInvitation(secret, { address, end: Math.ceil((Date.now() + validMs) / 1000) });
+  return formatInvitation(secret, { address, end: invitationEnd(Date.now() + validMs) });
 }
 
 /**
- * Asks the server that the invitation names for the ring's secret.
+ * Asks the server that the invitation names for the ring's secret; with `apply`, for the key of a computer.
  *
  * @throws {RingError} `unavailable` if the server does not answer in time, or rejects the invitation.
  */
 export async function acceptInvitation(
   invitation: Invitation,
-  { timeoutMs }: { timeoutMs: number },
+  { timeoutMs, apply }: { timeoutMs: number; apply?: Apply },
 ): Promise<Redeemed> {
   try {
-    return await redeem(invitation, { signal: AbortSignal.timeout(timeoutMs) });
+    return await redeem(invitation, { signal: AbortSignal.timeout(timeoutMs), apply });
   } catch (cause) {
     if (cause instanceof Deno.errors.NotCapable) throw cause;
     const text = `Cannot join at ${invitation.address}: ${reasonOf(cause)}`;

@@ -27,6 +27,8 @@ export interface Plan {
   readonly command?: string;
   /** The writes of that command. Servers of older releases leave them out. */
   readonly undone?: LoggedCommand;
+  /** The ID of another command that the user may mean. */
+  readonly rival?: string;
 }
 
 /** The options of {@linkcode readPlan}. */
@@ -102,6 +104,7 @@ export async function readPlan(
   return {
     steps: pages.flatMap(({ steps }) => steps),
     ...(command === undefined ? {} : { command }),
+    ...(pages[0]?.rival && { rival: pages[0].rival }),
     ...(undone.length === 0 ? {} : { undone: undone.reduce(joinWrites) }),
   };
 }

@@ -24,6 +24,8 @@ const clientsMax = 1000;
 export interface Requester extends Origin {
   /** Its IP address, or the name of its key. */
   readonly by: string;
+  /** The computer that has asked for the login of this browser. */
+  readonly loginOf?: { readonly id: string; readonly name: string } | undefined;
   /** Whether it has a link: its files are only data (`lib/protocol/records/guest_files.ts`). */
   readonly isGuest?: boolean;
   /** Gets the sentences about the links that its writes have moved or ended. */
@@ -51,8 +53,8 @@ export class ImpliedCommands {
   readonly #latest = new BoundedMap<string, { readonly id: string; readonly writtenAt: number }>(clientsMax);
 
   /** The command ID for a write at the time `now`, in milliseconds since 1970. */
-  idFor({ by, what = "" }: Requester, now: number): string {
-    const key = `${by} ${what}`;
+  idFor({ by, computer = "", what = "" }: Requester, now: number): string {
+    const key = `${by}/${computer}/${what}`;
     const latest = this.#latest.get(key);
     const isSame = latest !== undefined && Math.abs(now - latest.writtenAt) < commandPauseMs;
     const id = isSame ? latest.id : commandId(now);
@@ -65,6 +67,7 @@ export class ImpliedCommands {
 export interface ClientChanges {
   /** Its IP address. */
   readonly client: string;
+  readonly computer?: string;
   readonly replaced: number;
   readonly deleted: number;
   /** The name of the first file. */
@@ -72,7 +75,7 @@ export interface ClientChanges {
 }
 
 /** One sentence for the log: `10.0.0.7 has replaced 3 files and deleted 12 files`. */
-export function describeChanges({ client, replaced, deleted, name }: ClientChanges): string {
+export function describeChanges({ client, computer = client, replaced, deleted, name }: ClientChanges): string {
   const files = (count: number) => {
     if (replaced + deleted === 1) return JSON.stringify(name);
     return count === 1 ? "1 file" : `${count} files`;
@@ -81,7 +84,7 @@ export function describeChanges({ client, replaced, deleted, name }: ClientChang
     ...(replaced === 0 ? [] : [`replaced ${files(replaced)}`]),
     ...(deleted === 0 ? [] : [`deleted ${files(deleted)}`]),
   ];
-  return `${client} has ${actions.join(" and ")}`;
+  return `${computer} has ${actions.join(" and ")}`;
 }
 
 /** Collects the changes of all clients of one server, and reports them together. */
@@ -107,11 +110,17 @@ export class ChangeCounter {
   add(files: readonly Pick<ListedFile, "name" | "sha256">[]): number {
     const changed = files.filter(({ name }) => !isOwnFile(name));
     const [first] = changed;
-    const client = currentRequester()?.by;
+    const { by: client, computer } = currentRequester() ?? {};
     if (client === undefined || first === undefined) return changed.length;
-    const { replaced = 0, deleted = 0, name = first.name } = this.#clients.get(client) ?? {};
+    const { replaced = 0, deleted = 0, name = first.name } = this.#clients.get(computer ?? client) ?? {};
     const { length: gone } = changed.filter(({ sha256 }) => sha256 === undefined);
-    this.#clients.set(client, { client, name, replaced: replaced + changed.length - gone, deleted: deleted + gone });
+    this.#clients.set(computer ?? client, {
+      client,
+      ...(computer && { computer }),
+      name,
+      replaced: replaced + changed.length - gone,
+      deleted: deleted + gone,
+    });
     if (this.#clients.size >= clientsMax) this.flush();
     else this.#timer ??= setTimeout(() => this.flush(), gatherMs);
     return changed.length;

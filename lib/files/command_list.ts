@@ -41,7 +41,7 @@ export class CommandList {
    * full.
    */
   add(record: FileRecord): boolean {
-    const { command: id = "", by, what } = originOf(record);
+    const { command: id = "", by, computer, what } = originOf(record);
     const time = stampMillis(record.stamp);
     const index = this.list.findIndex((command) => command.id === id && (id !== "" || mayHaveWritten(command, time)));
     const known = this.list[index];
@@ -56,6 +56,7 @@ export class CommandList {
       from: time,
       until: known?.until ?? time,
       ...(by === undefined ? {} : { by }),
+      ...(computer === undefined ? {} : { computer }),
       ...(what === undefined ? {} : { what }),
       put: (known?.put ?? 0) + (record.deleted ? 0 : 1),
       deleted: (known?.deleted ?? 0) + (record.deleted ? 1 : 0),

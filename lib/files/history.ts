@@ -17,7 +17,6 @@ import { quoteText } from "../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText, type Origin, originOf } from "../protocol/records/origin.ts";
 import { databaseOf, isLog, logsOf } from "../protocol/records/sqlite_files.ts";
 import { logCommandsMax, logRecordsMax } from "../protocol/wire/history_messages.ts";
-import { isLoopback } from "../ring/address.ts";
 import { type FileRecord, newerOf, pageOf, pageRecordsMax } from "../ring/file_record.ts";
 import type {
   HistoryRequest,
@@ -38,6 +37,7 @@ import { Bin } from "./bin/bin.ts";
 import { clockSkewMs, CommandList, mayHaveWritten } from "./command_list.ts";
 import { nameForms } from "./file_request.ts";
 import { folderOf } from "./folder.ts";
+import { type Client, isSameClient, lastCommandFileOf, lastCommandText } from "./last_commands.ts";
 import { earlierVersions, followedFileAt } from "./moves/earlier_names.ts";
 import { forgottenNameText, keepIfOnlyCopy, stepUnder } from "./moves/moved_steps.ts";
 import { findLogSteps, forgottenLogText } from "./past_databases.ts";
@@ -116,8 +116,8 @@ interface FoundCommand {
   readonly before: string | undefined;
 }
 
-/** A command with its origin. `time` is that of its last write, in milliseconds since 1970. */
-type DatedCommand = FoundCommand & Origin & { readonly time: number };
+/** A command with its origin. `stamp` and `time` are those of its last write, in milliseconds since 1970. */
+type DatedCommand = FoundCommand & Origin & { readonly stamp: Stamp; readonly time: number };
 
 /** Reads the history of one store. */
 export class History {
@@ -255,16 +255,16 @@ export class History {
   }
 
   /**
-   * The steps that undo a command. Without an ID, it is the last command from this IP address that has changed
-   * something and is not undone yet. So repeated undos go further back.
+   * The steps that undo a command. Without an ID, it is the last command of the `computer`, or else from this IP address,
+   * that has changed something and is not undone yet. So repeated undos go further back.
    */
-  async planUndo(request: UndoRequest, client: string): Promise<PlanAnswer> {
+  async planUndo(request: UndoRequest & Pick<Client, "computer">, client: string): Promise<PlanAnswer> {
     const { undo, after, lost } = request;
     if (after !== "") return await this.#planUndoOf({ id: undo, before: after }, { lost });
     if (this.isNoneLost(request)) return new PlanPage().answer({ command: undo });
     const lack = await this.findLack();
     if (lack !== undefined) return refused(409, lack);
-    if (undo === "") return await this.#planUndoOfLast(client);
+    if (undo === "") return await this.#planUndoOfLast({ by: client, computer: request.computer });
     const found = await this.#findByStart(undo);
     const [only, second] = found;
     if (only === undefined) return refused(404, `There is no command ${undo}`);
@@ -274,10 +274,13 @@ export class History {
   }
 
   /** Plans an undo without an ID. It never takes back what a mirror has saved: that would change every mirrored folder. */
-  async #planUndoOfLast(client: string): Promise<PlanAnswer> {
+  async #planUndoOfLast(client: Client): Promise<PlanAnswer> {
+    const fixed = this.#read((store) => store.look(lastCommandFileOf(client)));
+    const stop = fixed && refused(409, lastCommandText(originOf(fixed).what ?? ""));
     let lastSave: DatedCommand | undefined;
     const marked = await this.#findLastMarking(client);
     for await (const command of this.#lastOf(client)) {
+      if (stop !== undefined && command.stamp < (fixed?.stamp ?? "")) return stop;
       if (isMirrorCommand(command)) {
         lastSave ??= command;
         continue;
@@ -297,33 +300,52 @@ export class History {
         return refused(409, `The last command that is not undone yet is "${what}", ${how}`);
       }
       if (plan.steps.length === 0 && plan.status === 200) continue;
-      if (lastSave === undefined || lastSave.time - command.time <= skippedSavesMs) return plan;
+      if (lastSave === undefined || lastSave.time - command.time <= skippedSavesMs) {
+        return { ...plan, ...await this.#findRival(command, client) };
+      }
       return refused(409, `${mirrorSaveText(lastSave.id)}; for "${what}", \`ring undo ${command.id}\``);
     }
     if (lastSave !== undefined) {
       return refused(409, `${mirrorSaveText(lastSave.id)}; \`ring log\` shows the others`);
     }
+    if (stop !== undefined) return stop;
     const keepsNone = !this.#read((store) => store.keepsVersions);
     return refused(
       404,
       keepsNone
         ? "This server keeps no older versions (--keep-versions 0)"
-        : `There is no command from this machine (${client}) that could be undone; \`ring log\` shows all`,
+        : `There is no command from this machine (${
+          client.computer ?? client.by
+        }) that could be undone; \`ring log\` shows all`,
     );
   }
 
+  /**
+   * Finds another command that an undo without an ID may mean. For a computer, that is a later write of a program at its
+   * address. If the `chosen` command is a program's itself, it is the last one that was typed there.
+   */
+  async #findRival(chosen: DatedCommand, client: Client): Promise<Pick<PlanAnswer, "rival">> {
+    const isOfComputer = client.computer !== undefined;
+    if (!isOfComputer && isTyped(chosen)) return {};
+    const since = isOfComputer ? chosen.time : chosen.time - searchMs;
+    for await (const command of this.#lastOf({ by: client.by }, since)) {
+      if (!isMirrorCommand(command) && (isOfComputer || isTyped(command))) return { rival: command.id };
+    }
+    return {};
+  }
+
   /** A client's last `ring private` or `ring public` of a folder. The log lacks it, as markers have no versions. */
-  async #findLastMarking(client: string): Promise<Pick<DatedCommand, "what" | "time"> | undefined> {
+  async #findLastMarking(client: Client): Promise<Pick<DatedCommand, "what" | "time"> | undefined> {
     let last: FileRecord | undefined;
     const turns = new Turns();
     for (let after: string | undefined = ""; after !== undefined; await turns.share()) {
       const query: ScanOptions = { prefix: ownNames.markers, after, limit: pageRecordsMax, tombstones: false };
       const markers = this.#read((store) => store.scan(query));
       for (const marker of markers) {
-        const { by = "", ...origin } = originOf(marker);
+        const origin = originOf(marker);
         const { type } = commandKindOf(origin);
         const isMarking = type === "public" || (type === "private" && !isMade(marker));
-        if (isMarking && isSameMachine(by, client)) last = newerOf(last, marker);
+        if (isMarking && isSameClient(origin, client)) last = newerOf(last, marker);
       }
       after = markers.at(-1)?.name;
     }
@@ -555,15 +577,17 @@ export class History {
   /**
    * The commands of a client that are not undone, or only partly, the newest first. The undos themselves are left out.
    */
-  async *#lastOf(client: string): AsyncGenerator<DatedCommand> {
+  async *#lastOf(client: Client, since = 0): AsyncGenerator<DatedCommand> {
     const undoneIds = new Set<string>();
-    for await (const { id, before, time, by, what = "" } of this.#commands()) {
+    for await (const command of this.#commands()) {
+      const { id, before, time, what } = command;
+      if (time < since) return;
       const undone = undoneBy({ what });
       if (undone !== undefined) {
         if (!undoneIds.has(id)) undoneIds.add(undone);
-      } else if (by !== undefined && isSameMachine(by, client)) {
+      } else if (isSameClient(command, client)) {
         const counts = !undoneIds.has(id) || await this.#isPartlyUndone({ id, before });
-        if (counts) yield { id, before, time, what };
+        if (counts) yield command;
       }
     }
   }
@@ -577,7 +601,7 @@ export class History {
         const { command: id, ...origin } = originOf(record);
         if (id !== undefined && !seen.has(id)) {
           seen.add(id);
-          yield { id, before, time: stampMillis(record.stamp), ...origin };
+          yield { id, before, stamp: record.stamp, time: stampMillis(record.stamp), ...origin };
         }
         before = record.stamp;
       }
@@ -585,9 +609,9 @@ export class History {
   }
 }
 
-/** Whether two clients are on one machine. A local client can appear with any loopback address. */
-function isSameMachine(a: string, b: string): boolean {
-  return a === b || (isLoopback(a) && isLoopback(b));
+/** Whether a person has given a command. A text of one word names a program. */
+function isTyped({ what = "" }: Origin): boolean {
+  return what.includes(" ");
 }
 
 /** Explains how to take back a command that has no steps for an undo; `undefined` for all others. */

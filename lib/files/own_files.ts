@@ -2,6 +2,7 @@
 import { ownNames } from "../protocol/own_files/own_files.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { BodyReader } from "../storage/store.ts";
+import { listAll, unlisted } from "./access/newest_records.ts";
 import { type ClientFile, findFile, ResourceError } from "./backend.ts";
 import { notWritten, writeIfUnchanged } from "./conditional_write.ts";
 import { receiveFile, sourceOf } from "./file_request.ts";
@@ -26,6 +27,26 @@ export class OwnFiles {
   /** The text of a file, if there is one. */
   async text(name: string): Promise<string | undefined> {
     return (await this.#read(name))?.text;
+  }
+
+  /** The files in a folder, by the rest of their names. */
+  async list(prefix: string): Promise<ReadonlyMap<string, ClientFile>> {
+    const files = await listAll(this.#backend, { prefix }, () => true);
+    if (files === undefined) throw new ResourceError(unlisted.status, unlisted.error ?? notWritten);
+    return new Map(files.map((file) => [file.name.slice(prefix.length), file]));
+  }
+
+  /** The text of a file that this server lacks, from any other one. */
+  async fetch(name: string): Promise<string | undefined> {
+    return (await this.#fetch(name))?.text;
+  }
+
+  /** Stores a file. With `replaces`, only in place of the file with that stamp, or of none if that is empty. */
+  async put(name: string, { text = "", ...condition }: { text?: string; replaces?: Stamp } = {}): Promise<void> {
+    const body = new TextEncoder().encode(text);
+    const ask = await receiveFile(this.#backend, { name, size: body.length }, sourceOf(body));
+    const { answer } = await this.#backend.request({ ...ask, ...condition });
+    if (answer.status >= 300) throw new ResourceError(answer.status, answer.error ?? notWritten);
   }
 
   /**
@@ -54,6 +75,10 @@ export class OwnFiles {
     const reader = this.#backend.openBody(record.sha256);
     if (reader !== undefined) return { text: await textOf(reader), stamp: record.stamp };
     // The file was replaced a moment ago, or this server lacks it.
+    return await this.#fetch(name);
+  }
+
+  async #fetch(name: string): Promise<{ text: string; stamp: Stamp } | undefined> {
     const { answer, body } = await this.#backend.request({ type: "GET", item: name });
     if (answer.status === 404) return undefined;
     if (body !== undefined && answer.stamp !== undefined) return { text: await textOf(body), stamp: answer.stamp };

@@ -7,6 +7,7 @@ import type { Health } from "../ring/health_answer.ts";
 import type {
   ErrorAnswer,
   FileAnswer,
+  Forgotten,
   HistoryRequest,
   ListedFile,
   LogAnswer,
@@ -18,6 +19,7 @@ import type {
 } from "../ring/request.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { BodyReader, ScanOptions, SearchOptions, SearchPage } from "../storage/store.ts";
+import type { Computers } from "./access/computers.ts";
 import type { Key } from "./access/key.ts";
 import type { RingPrivacy } from "./access/ring_privacy.ts";
 import type { ClientFile, FileBackend } from "./backend.ts";
@@ -200,6 +202,10 @@ export interface Backend extends FileBackend {
   status(): StatusAnswer;
   /** Asks all live members, unless that was done at most `ageMsMax` ago. Only for clients that may write all files. */
   health?(options?: { readonly ageMsMax?: number }): Promise<Health>;
+  /** Absent if the ring has no secret. Only for the owner. `forget` returns `undefined` if no computer has the name. */
+  readonly computerKeeper?:
+    | { readonly computers: Computers; forget(name: string): Promise<Forgotten | undefined> }
+    | undefined;
   /** Forgets a member that is gone for good; `text` is its address, or the first digits of its id. */
   forget(text: string): MemberAnswer;
   /** Asks the live member at this address to leave the ring, and to stop. */

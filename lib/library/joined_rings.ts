@@ -1,6 +1,8 @@
 /** The rings that the user has joined, with `ring join`. */
 import { optional } from "../protocol/field.ts";
 import { clientSecretIn } from "../protocol/own_files/access_key.ts";
+import { computerPassword } from "../protocol/own_files/computer.ts";
+import { type Fingerprint, fingerprintsOf, readFingerprints } from "../protocol/wire/fingerprint.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import { type Address, parseAddress } from "../ring/address.ts";
 import { readPrivateFile, writePrivateFile } from "../sync/folder/write_file.ts";
@@ -14,7 +16,11 @@ const answeringMs = 5 * 60_000;
 export interface JoinedRing {
   /** The addresses of its servers, beginning with the one in the invitation. */
   readonly addresses: readonly Address[];
+  /** The password of this computer or of a key; or the ring's secret, if an older release was part of the join. */
   readonly secret: Secret;
+  /** The name of this computer, and the fingerprints of the ring's secret. An older release may have removed both. */
+  readonly name?: string | undefined;
+  readonly fingerprints?: readonly Fingerprint[] | undefined;
   /** In milliseconds since 1970. */
   readonly joinedAt: number;
   /** The server that has answered an earlier command in the last minutes, when another one did not. */
@@ -61,10 +67,10 @@ export class JoinedRings {
    *
    * @throws {LocalError} if the file cannot be written.
    */
-  write({ addresses, secret, joinedAt }: JoinedRing): string | undefined {
+  write({ addresses, secret, joinedAt, name, fingerprints }: JoinedRing): string | undefined {
     if (this.#folder === undefined) return undefined;
     const path = `${this.#folder}/${fileOf({ secret })}.json`;
-    const content = { addresses, secret: secret.reveal(), joinedAt };
+    const content = { addresses, secret: secret.reveal(), joinedAt, name, fingerprints };
     writePrivateFile(path, `${JSON.stringify(content, undefined, 2)}\n`);
     return path;
   }
@@ -85,16 +91,23 @@ export class JoinedRings {
   }
 
   /**
-   * Gives a joined ring its new secret. Does nothing if the user has not joined that ring.
+   * Gives a joined ring its new secret, or the password that this computer has with it. Returns the ID of that computer.
+   * Does nothing if the user has not joined the ring.
    *
    * @throws {LocalError} if the file cannot be written.
    */
-  replaceSecret(former: Secret, secret: Secret): void {
-    const ring = this.read().find((ring) => ring.secret.is(former.reveal()));
-    if (ring === undefined) return;
-    // Commands go on using the ring that was joined last.
-    this.write({ ...ring, secret, joinedAt: ring.joinedAt + 1 });
-    this.remove(ring);
+  replaceSecret(former: Secret, next: Secret): string | undefined {
+    const held = ({ secret: { computer } }: JoinedRing, secret: Secret) =>
+      computer === undefined || secret.computer !== undefined ? secret : computerPassword(secret, computer);
+    const find = (secret: Secret) => this.read().find((ring) => ring.secret.is(held(ring, secret).reveal()));
+    const ring = find(former);
+    if (ring !== undefined) {
+      const fingerprints = ring.secret.computer === undefined ? undefined : fingerprintsOf(next);
+      // Commands go on using the ring that was joined last.
+      this.write({ ...ring, secret: held(ring, next), fingerprints, joinedAt: ring.joinedAt + 1 });
+      this.remove(ring);
+    }
+    return find(next)?.secret.computer;
   }
 
   /** Removes the files of a ring. */
@@ -150,11 +163,17 @@ function namesIn(folder: string): readonly string[] {
 /** Reads the content of a file; `undefined` if it is not valid. */
 function parseRing(text: string): JoinedRing | undefined {
   try {
-    const { addresses, secret, joinedAt }: Record<string, unknown> = JSON.parse(text);
+    const { addresses, secret, joinedAt, name, fingerprints }: Record<string, unknown> = JSON.parse(text);
     const areAddresses = Array.isArray(addresses) && addresses.length > 0 &&
       addresses.every((address) => typeof address === "string" && parseAddress(address));
     if (!areAddresses || typeof secret !== "string") return undefined;
-    return { addresses, secret: clientSecretIn(secret), joinedAt: Number(joinedAt) || 0 };
+    return {
+      addresses,
+      secret: clientSecretIn(secret),
+      joinedAt: Number(joinedAt) || 0,
+      ...(typeof name === "string" && { name }),
+      ...(fingerprints !== undefined && { fingerprints: readFingerprints(fingerprints, "fingerprints") }),
+    };
   } catch {
     return undefined;
   }

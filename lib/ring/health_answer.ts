@@ -141,6 +141,8 @@ export interface Holding {
   readonly has: "everything" | "part" | "unknown";
   /** The same for people: `catching up, 393 of 600, about 2 min left`. */
   readonly text: string;
+  /** Present, and true, if it has a secret, but is too old for the keys of computers. */
+  readonly refusesComputers?: true;
   /** Its room for more files, if it has reported that. */
   readonly freeBytes?: number;
   /** The names of its lasting flags, if it has reported them. */

@@ -84,6 +84,8 @@ export interface LoggedCommand {
   readonly id: string;
   /** The IP address of the client. */
   readonly by?: string;
+  /** The name of the computer, if the client has its key. */
+  readonly computer?: string;
   readonly what?: string;
   /** When its first and its last write were made, in milliseconds since 1970. */
   readonly from: number;
@@ -163,6 +165,8 @@ export interface PlanAnswer {
   readonly command?: string;
   /** The writes of that command for which this page has the steps. Servers of older releases leave it out. */
   readonly undone?: LoggedCommand;
+  /** In an undo without an ID: another command that the user may mean. One of the two is a program's on that machine. */
+  readonly rival?: string;
   readonly error?: string;
 }
 

@@ -118,6 +118,8 @@ export interface StatusAnswer extends Privacy {
   readonly outerSites?: readonly SiteAddress[];
   /** Present, and true, if this server has a secret, and knows a ROTATE. */
   readonly rotates?: true;
+  /** Present, and true, if this server admits the keys of computers, and knows the request COMPUTER. */
+  readonly knowsComputers?: true;
   /**
    * Present, and true, if `ring mirror` can use the server: it knows WATCH, a LIST with `tombstones`, and a PUT with
    * `before`.

@@ -16,6 +16,7 @@
  *
  *     secret            the secret that the server admits
  *     secret-others     the secrets that it only connects with
+ *     secret-former     the secret before a change by a computer, which cannot encrypt the mounts again itself
  *     secret-replaced   hashes of former secrets, as the server cannot write the file of `--secret-file`
  */
 import { logger } from "../runtime/log.ts";
@@ -31,6 +32,7 @@ export class RingSecrets {
   readonly #folder: string | undefined;
   #admitted: Secret;
   #others: readonly Secret[];
+  #former: readonly Secret[];
   /** The connections that this server has opened, with the secrets that the other sides have proven. */
   readonly #connections = new Map<FrameConnection, Secret>();
 
@@ -44,6 +46,7 @@ export class RingSecrets {
     const [saved] = folder !== undefined && isReplaced(folder, given) ? this.#read("secret") : [];
     this.#admitted = saved === undefined || given.is(saved) ? given : new Secret(saved);
     this.#others = this.#read("secret-others").map((text) => new Secret(text));
+    this.#former = this.#read("secret-former").map((text) => new Secret(text));
     if (this.#admitted === given) return;
     log.warn(`The ring's secret was changed: this server ignores the former one, and uses that in ${folder}/secret`);
   }
@@ -59,6 +62,11 @@ export class RingSecrets {
     return new Secret(this.#admitted.reveal(), [...all.slice(1), ...this.#others]);
   }
 
+  /** The secrets with which a mount may still be encrypted after a change. */
+  get withFormer(): Secret {
+    return new Secret(this.#admitted.reveal(), [...this.known.all, ...this.#former]);
+  }
+
   /** Notes a connection of this server, to close it when its secret ends: the other side may be a stolen server. */
   noteConnection(connection: FrameConnection, secret: Secret): void {
     this.#connections.set(connection, secret);
@@ -71,7 +79,7 @@ export class RingSecrets {
   }
 
   /** Takes a step. */
-  handle({ step, secret: text }: RotateRequest): RotateAnswer {
+  handle({ step, secret: text }: RotateRequest, { isByComputer = false } = {}): RotateAnswer {
     const type = "ROTATE";
     const next = new Secret(text);
     const isUsed = this.#admitted.reveal() === text;
@@ -81,7 +89,7 @@ export class RingSecrets {
     try {
       if (step === "finish") this.#keepOthers([]);
       else if (step === "learn" && !isUsed) this.#keepOthers([...this.#admitted.all, next]);
-      else if (!isUsed) this.#use(next);
+      else if (!isUsed) this.#use(next, { isByComputer });
       return { type, status: 200 };
     } catch (error) {
       if (!(error instanceof Error)) throw error;
@@ -96,7 +104,11 @@ export class RingSecrets {
     for (const [connection, secret] of this.#connections) if (!known.is(secret.reveal())) connection.close();
   }
 
-  #use(next: Secret): void {
+  #use(next: Secret, { isByComputer }: { readonly isByComputer: boolean }): void {
+    if (isByComputer) {
+      this.#write("secret-former", this.#admitted.all.map((one) => one.reveal()));
+      this.#former = this.#admitted.all;
+    }
     this.#write("secret", [next.reveal()]);
     this.#write("secret-replaced", [...this.#read("secret-replaced"), ...this.#admitted.all.map(hashOf)]);
     this.#admitted = next;

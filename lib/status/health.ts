@@ -157,11 +157,14 @@ function stateOf({ status }: SeenServer, servers: readonly SeenServer[]) {
 }
 
 function holdingOf(server: SeenServer, servers: readonly SeenServer[]): Holding {
-  const { condition, keepsSite, sites = [] } = server.status?.id === server.member.id ? server.status : {};
+  const { condition, keepsSite, rotates, knowsComputers, sites = [] } = server.status?.id === server.member.id
+    ? server.status
+    : {};
   return {
     id: server.member.id,
     name: nameOf(server.member),
     ...describeFiles(server, servers),
+    ...(rotates && !knowsComputers && { refusesComputers: true }),
     ...(condition?.room && { freeBytes: condition.room.freeBytes }),
     ...(condition?.flags && { flags: condition.flags }),
     ...(keepsSite && { domains: sites.filter(({ folder }) => folder !== "") }),

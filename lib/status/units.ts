@@ -125,3 +125,8 @@ export function stampMillis(stamp: string): number {
 
 /** From so many bytes on, a command and the page say that deleted files still take room. */
 export const largeDeletionBytes = 10_000_000;
+
+/** The local day of a time in milliseconds since 1970: `2027-11-30`. */
+export function formatDay(time: number): string {
+  return new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
+}

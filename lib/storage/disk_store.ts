@@ -11,6 +11,7 @@
  * reserve[.spare]       space for writes that must not fail on a full disk (`disk_space.ts`)
  * clock                 when the clock has jumped ahead, if it has (`expiry_clock.ts`)
  * health.json           problems that outlast a restart (`lib/server/health/health_notes.ts`)
+ * disclosures.json      who has got the secret through a computer (`lib/server/computers/disclosures.ts`)
  * ring.db.damaged-…     damaged databases (`salvage.ts`)
  * ```
  */

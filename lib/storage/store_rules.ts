@@ -112,9 +112,18 @@ export function isPart({ name }: Pick<FileRecord, "name">): boolean {
   return name.startsWith(parts) && !name.startsWith(claims) && !name.startsWith(finishedUploads);
 }
 
-/** Whether a store accepts a record although its quota is reached: a staged file, or the mark of a purge. */
+/** The small files without which the owner of a full ring could not join it, add a server, or undo safely. */
+const foldersOutsideQuota = [
+  purgedFolder,
+  ownNames.computers,
+  ownNames.computerUses,
+  ownNames.invitations,
+  ownNames.lastCommands,
+];
+
+/** Whether a store accepts a record although its quota is reached: a staged file, the mark of a purge, or one of those. */
 export function isOutsideQuota({ name }: Pick<FileRecord, "name">): boolean {
-  return isStaged(name) || name.startsWith(purgedFolder);
+  return !hasVersions(name) && (isStaged(name) || foldersOutsideQuota.some((folder) => name.startsWith(folder)));
 }
 
 /** Checks the size of a body that comes with its record. Its hash was checked when it was received. */

@@ -181,6 +181,8 @@ export const routes: readonly Route[] = [
   { path: "_ring/judge", ...action(judgeTransfer), needsSecret: true, forKeys: (key) => !key.isLink },
   { path: "_ring/publish", ...action(actions.publish) },
   { path: "_ring/forget", ...action(actions.forget) },
+  { path: "_ring/computers.json", ...action(actions.listComputers), methods: get },
+  { path: "_ring/forget-computer", ...action(actions.forgetComputer) },
   { path: "_ring/leave", ...action(actions.leave) },
   { path: "_ring/invite", ...action(actions.invite) },
   { path: "_ring/pass", ...action(actions.pass) },

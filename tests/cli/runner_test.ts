@@ -81,7 +81,7 @@ const wrongUses: readonly (readonly [string, string, string])[] = [
   ["upgrade --check --expand", "--expand and --check cannot be given together", "upgrade"],
   ["verify --yes", "There is no flag --yes", "verify"],
   ["leave --force", "There is no flag --force; did you mean --yes?", "leave"],
-  ["forget", "An argument is missing: ring forget SERVER", "forget"],
+  ["forget", "An argument is missing: ring forget NAME", "forget"],
   ["gc --dry-run", "There is no flag --dry-run", "gc"],
   ["lab --out a --port 1", "--out and --port cannot be given together", "lab"],
   ["grade", "Name a program, or begin one", "grade"],

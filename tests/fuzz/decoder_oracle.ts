@@ -178,6 +178,7 @@ function encode(message: Message): Uint8Array {
     case "DELETED":
     case "EMPTY":
     case "ROTATE":
+    case "COMPUTER":
     case "ENDED":
     case "BODY":
     case "FETCH":

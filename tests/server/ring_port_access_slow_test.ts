@@ -177,6 +177,7 @@ function rowsFor(
     EMPTY: [["- ---- r", { type: "EMPTY", prefix: "team/", after: "" }]],
     FORGET: [["- ---- r", { type: "FORGET", member: "10.0.0.9:4043" }]],
     BODIES: [["- ---- r", { type: "BODIES", hashes: [contentOf("team/budget").sha256] }]],
+    COMPUTER: [["- ---- r", { type: "COMPUTER", act: "list" }]],
     GC: [["- ---- r", { type: "GC" }]],
     VERIFY: [["- ---- r", { type: "VERIFY" }]],
     // Messages of other servers.

@@ -9,6 +9,7 @@ import { RingClient } from "../../client/client.ts";
 import { makeInvitation } from "../../client/invitation.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { JoinedRings } from "../../library/joined_rings.ts";
+import { computerPassword } from "../../protocol/own_files/computer.ts";
 import { decodeMount, encodeMount, mountedFolderOf } from "../../protocol/own_files/mount.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { printable, quoteText } from "../../protocol/records/name.ts";
@@ -22,13 +23,15 @@ import { isMeant } from "../../server/peers/gone_member.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { readText, unlessMissing } from "../../sync/ring_files.ts";
+import { readText } from "../../sync/ring_files.ts";
 import type { Command } from "../command.ts";
 import { assertNoKey, clientSecret, readEnvironment } from "../connection/credential_files.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { UsageError } from "../errors.ts";
 import { flagsWithDefaults } from "../flags/common_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
+import { noteLastCommand } from "../history/last_command.ts";
+import { removeEndedAccess } from "./ended_access.ts";
 
 /** `ring secret change`. */
 export const changeSecretCommand: Command = {
@@ -58,6 +61,7 @@ const retryMs = 250;
 interface Change {
   /** The file in which it is saved. */
   readonly path: string;
+  /** The former secret, or the password that this computer had with it. */
   readonly former: Secret;
   readonly next: Secret;
   /** The IDs of the servers that the user has agreed to. */
@@ -93,12 +97,16 @@ async function changeSecret(context: CommandContext, given: GivenFlags): Promise
   };
   await take("learn");
   // From now on a mirror of this user sends nothing to a server that keeps the former secret.
-  JoinedRings.ofUser().replaceSecret(change.former, change.next);
+  const kept = JoinedRings.ofUser().replaceSecret(change.former, change.next) ?? change.former.computer;
   await take("use");
   // A running server that is left out would get the next writes, and could not report them.
   if (left.some(isLive)) await take("finish");
   const mounts = await context.ask((client) => encryptMounts(client, change));
-  await context.ask(removeKeysAndLogins);
+  await noteLastCommand(context, "secret change");
+  // A computer may not remove the files of the others, but it knows the new secret until this command ends.
+  await context.useSecret(change.next);
+  context.useServers(servers.map(({ address }) => address));
+  const ended = await context.ask((client) => removeEndedAccess(client, { context, kept }));
   await take("finish");
   const secretPath = keepSecret(context, { change, given });
   Deno.removeSync(change.path);
@@ -106,7 +114,7 @@ async function changeSecret(context: CommandContext, given: GivenFlags): Promise
   const invitation = makeInvitation(change.next, { address });
   report(context, { servers, left, mounts, secretPath, invitation });
   const [changed, leftOut] = [servers, left].map((members) => members.map(({ address }) => address));
-  return { json: { servers: changed, leftOut, invitation, secretPath } };
+  return { json: { servers: changed, leftOut, invitation, secretPath, ...ended } };
 }
 
 /** The members that none of these texts names. */
@@ -169,23 +177,15 @@ async function askOnce(context: CommandContext, { server, relays, act }: ServerR
 /** Encrypts the keys of all buckets with the new secret. Returns their folders. */
 async function encryptMounts(client: RingClient, change: Change): Promise<readonly string[]> {
   const records = await Array.fromAsync(client.list(ownNames.mounts));
-  for (const { name, stamp } of records) {
+  const isComputer = change.former.computer !== undefined;
+  if (isComputer) await client.askComputers({ act: "reseal" });
+  for (const { name, stamp } of isComputer ? [] : records) {
     const mount = decodeMount(mountedFolderOf(name), await readText(client, name), bothOf(change));
     if (mount?.credentials === undefined) continue;
     const body = new TextEncoder().encode(encodeMount({ ...mount, credentials: mount.credentials }, change.next));
     await client.put(name, { size: body.length, body, replaces: stamp });
   }
   return records.map(({ name }) => mountedFolderOf(name));
-}
-
-/** Removes the keys, links and logins from their lists. They have stopped working with the former secret. */
-async function removeKeysAndLogins(client: RingClient): Promise<void> {
-  for (const prefix of [ownNames.keys, ownNames.logins]) {
-    for (const { name } of await Array.fromAsync(client.list(prefix))) {
-      // Skips the subfolders, which have other own files of the ring.
-      if (!name.includes("/", prefix.length)) await unlessMissing(client.delete(name));
-    }
-  }
 }
 
 /**
@@ -253,8 +253,10 @@ function namesOf(members: readonly ListedMember[]): string {
   );
 }
 
+/** The secrets, or the passwords of this computer, after and before a change. */
 function bothOf({ former, next }: Change): Secret {
-  return new Secret(next.reveal(), [former]);
+  const after = former.computer === undefined ? next : computerPassword(next, former.computer);
+  return new Secret(after.reveal(), [former]);
 }
 
 function changesFolder(): string {
@@ -281,7 +283,9 @@ function findChange(secret: Secret): Change | undefined {
   for (const { name } of names.filter(({ name }) => name.endsWith(".change"))) {
     const path = `${folder}/${name}`;
     const [former = "", next = "", ...ids] = readPrivateFile(path)?.trim().split("\n") ?? [];
-    if (secret.is(former) || secret.is(next)) return { path, former: new Secret(former), next: new Secret(next), ids };
+    if (next === "") continue;
+    const change = { path, former: new Secret(former), next: new Secret(next), ids };
+    if ([change.next, ...bothOf(change).all].some((one) => secret.is(one.reveal()))) return change;
   }
   return undefined;
 }

@@ -1,7 +1,8 @@
 /** `ring invite`: prints an invitation, with which a server or a client joins the ring. */
-import { makeInvitation } from "../../client/invitation.ts";
+import { makeInvitation, validMsDefault } from "../../client/invitation.ts";
 import { entranceOf } from "../../protocol/wire/entrances.ts";
 import { isLoopback } from "../../ring/address.ts";
+import { invitedMsMax } from "../../ring/computer_request.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
 import { assertNoKey } from "../connection/credential_files.ts";
@@ -10,7 +11,7 @@ import { flagsWithDefaults } from "../flags/common_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 
 /** How long an invitation can be valid, in milliseconds. */
-const validMs = { min: 60_000, max: 30 * 86_400_000 };
+const validRange = { min: 60_000, max: invitedMsMax };
 
 /** `ring invite`. */
 export const inviteCommand: Command = {
@@ -23,7 +24,8 @@ export const inviteCommand: Command = {
   flagsTitle: flagsWithDefaults,
   notes: `\
 Send an invitation only to people you trust: it gives access to all files of the ring. It
-can be used several times until it expires. To end it earlier: ring secret change
+can be used several times until it expires. It ends earlier if you forget the computer
+that has made it, or with: ring secret change
 `,
   ring: "prefersFolder",
   run: invite,
@@ -40,8 +42,13 @@ async function invite(context: CommandContext, given: GivenFlags): Promise<Outco
   }
   assertNoKey(secret, "invite");
   // The server knows the address at which others reach it, and checks the secret.
-  const address = entranceOf(await context.ask((client) => client.status()));
-  const invitation = makeInvitation(secret, { address, validMs: given.value("for")?.milliseconds(validMs) });
+  const address = entranceOf(await context.status());
+  const validMs = given.value("for")?.milliseconds(validRange) ?? validMsDefault;
+  const invitation = await context.ask(async (client) =>
+    client.secret?.computer === undefined
+      ? makeInvitation(client.secret ?? secret, { address, validMs })
+      : await client.askToMake({ act: "invite", validMs: Math.round(validMs) })
+  );
   context.printAnswer(invitation);
   if (!context.json && Deno.stdout.isTerminal()) {
     context.remark("Use it on another machine: ring server --join INVITATION, or ring join");

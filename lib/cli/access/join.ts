@@ -1,14 +1,23 @@
-/** `ring join`: keeps the servers and the secret of a ring for later commands, lists such rings, or forgets one. */
+/** `ring join`: keeps the servers of a ring and a key of this computer for later commands, lists such rings, or forgets one. */
+import { hash } from "node:crypto";
 import { RingClient } from "../../client/client.ts";
 import { acceptInvitation } from "../../client/invitation.ts";
 import { type JoinedRing, JoinedRings, withFirst } from "../../library/joined_rings.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { printable, quoteText } from "../../protocol/records/name.ts";
+import { containsSecret } from "../../protocol/wire/fingerprint.ts";
 import { type Invitation, type KeyInvitation, parseKeyInvitation } from "../../protocol/wire/invitation.ts";
+import type { Apply, Redeemed } from "../../protocol/wire/redeem.ts";
+import { isServerName, serverNameRule } from "../../protocol/wire/server_name.ts";
 import { localAddressOf, parseAddress } from "../../ring/address.ts";
+import { userFolder } from "../../runtime/system/files.ts";
+import { hostName } from "../../sync/host_name.ts";
 import { LocalError } from "../../sync/local_error.ts";
+import { shellWord } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { UsageError } from "../errors.ts";
+import { readServiceSettings } from "../server/server_folder.ts";
+import { noteSecret } from "./ended_access.ts";
 
 /** `ring join`. */
 export const joinCommand: Command<JoinOptions> = {
@@ -19,21 +28,37 @@ export const joinCommand: Command<JoinOptions> = {
   ring join --list                    show the rings that you have joined
   ring join --forget 10.0.0.1         stop using one of them on this machine
 
-This saves the address and the secret of the ring for all later commands. To add a server
-to the ring, use \`ring server --join INVITATION\`.
+This gives the computer a key of its own, and saves it for all later commands. If the
+computer is lost, \`ring forget NAME\` ends that key. To add a server to the ring, use
+\`ring server --join INVITATION\`.
 `,
-  flags: [{ name: "list", help: "show the rings that you have joined" }, {
-    name: "forget",
-    help: "remove the addresses and the secret of a ring from this machine",
-    excludes: ["list"],
-  }],
+  flags: [
+    {
+      name: "name",
+      value: "NAME",
+      help: "the name of this computer in the ring (that of the machine)",
+      excludes: ["list", "forget"],
+    },
+    { name: "list", help: "show the rings that you have joined" },
+    {
+      name: "forget",
+      help: "remove the addresses and the key of a ring from this machine",
+      excludes: ["list"],
+    },
+  ],
   ring: "reads",
   read(given) {
     const { argument } = given;
     if (given.has("list")) return "list";
     if (given.has("forget")) return { forgotten: argument.text || undefined };
     if (argument.text === "") throw given.error("An argument is missing: ring join INVITATION");
-    return parseKeyInvitation(argument.text) ?? argument.invitation();
+    const invitation = parseKeyInvitation(argument.text) ?? argument.invitation();
+    const name = given.value("name")?.text.normalize();
+    if (name !== undefined && "secret" in invitation) {
+      throw given.error("--name is for an invitation: a key has its name");
+    }
+    if (name !== undefined && !isServerName(name)) throw given.error(`--name must have ${serverNameRule}`);
+    return { ...invitation, ...(name !== undefined && { name }) };
   },
   run(context, options) {
     if (options === "list") return listJoined(context);
@@ -42,31 +67,98 @@ to the ring, use \`ring server --join INVITATION\`.
 };
 
 /** `forgotten` is an address in the ring. It may be left out if the user has joined only one. */
-type JoinOptions = Invitation | KeyInvitation | "list" | { readonly forgotten: string | undefined };
+type JoinOptions = NamedInvitation | "list" | { readonly forgotten: string | undefined };
 
-/** `ring join`: exchanges an invitation for the ring's secret, and keeps it for later commands; or keeps a key. */
-async function joinRing(
-  context: CommandContext,
-  invitation: Invitation | KeyInvitation,
-): Promise<Outcome> {
+type NamedInvitation = (Invitation | KeyInvitation) & { readonly name?: string };
+
+/** `ring join`: exchanges an invitation for a key of this computer, and keeps it for later commands; or keeps a key. */
+async function joinRing(context: CommandContext, invitation: NamedInvitation): Promise<Outcome> {
   const { timeoutMs } = context;
   const { address } = invitation;
-  const { secret } = "secret" in invitation ? invitation : await acceptInvitation(invitation, { timeoutMs });
-  const client = await RingClient.connect(address, { timeoutMs, secret });
-  try {
-    const { members } = await client.status();
-    const addresses = withFirst(address, members.map(({ address }) => address));
-    const path = JoinedRings.ofUser().write({ addresses, secret, joinedAt: Date.now() });
-    if (path === undefined) {
-      throw new LocalError("Cannot save the ring's secret: set the environment variable HOME or XDG_CONFIG_HOME");
-    }
-    context.print(`joined the ring of ${address}: all commands use it from now on`);
-    const { user } = secret;
-    context.print(`${user === undefined ? "the ring's secret" : `the key ${user}`} is saved in ${path}`);
-    return { json: { address, path } };
-  } finally {
-    client.close();
+  if (userFolder("config") === undefined) {
+    throw new LocalError("Cannot save the key for the ring: set the environment variable HOME or XDG_CONFIG_HOME");
   }
+  const rings = JoinedRings.ofUser();
+  const earlier = rings.read();
+  const { secret, computer, obstacle = "the server runs an older release" }: Omit<Redeemed, "localHost"> =
+    "secret" in invitation ? invitation : await acceptInvitation(invitation, {
+      timeoutMs,
+      apply: await applicationOf(context, { ...invitation, earlier }),
+    });
+  const ring = { addresses: [address], secret, joinedAt: Date.now(), ...computer };
+  // The earlier key has ended, so the new one must not get lost if the next request fails.
+  if (computer !== undefined) rings.write(ring);
+  const client = await RingClient.connect(address, { timeoutMs, secret });
+  using _ = { [Symbol.dispose]: () => client.close() };
+  const { members } = await client.status();
+  // The secret replaces an earlier key, and `ring forget` has to know that.
+  for (const { secret: { computer: id } } of computer === undefined && !("secret" in invitation) ? earlier : []) {
+    if (id !== undefined) await noteSecret(client, { id, endedAt: Date.now(), isReplaced: true });
+  }
+  const addresses = withFirst(address, members.map(({ address }) => address));
+  const path = rings.write({ ...ring, addresses });
+  const older = "secret" in invitation
+    ? []
+    : earlier.filter((one) => isSuperseded(one, { secret, addresses, computer }));
+  for (const one of older) rings.remove(one);
+  context.print(`joined the ring of ${address}: all commands use it from now on`);
+  if (computer !== undefined) {
+    context.print(`this computer is called ${computer.name}, and its key is saved in ${path}`);
+  } else if ("secret" in invitation) context.print(`the key ${secret.user ?? "of the computer"} is saved in ${path}`);
+  else {
+    context.print(`the ring's secret is saved in ${path}`);
+    context.note(`This computer has no key of its own, as ${printable(obstacle)}. So \`ring forget\` cannot end it`);
+  }
+  return { json: { address, path, ...(computer && { computer: computer.name }) } };
+}
+
+/** Describes this computer for a ring that it joins. */
+async function applicationOf(
+  context: CommandContext,
+  { name, address, earlier }: NamedInvitation & { readonly earlier: readonly JoinedRing[] },
+): Promise<Apply> {
+  const service = readServiceSettings();
+  // A file that a variable names may be missing: a join needs none.
+  const given = await context.connectOptions().catch((error) => {
+    if (!(error instanceof LocalError)) throw error;
+    return undefined;
+  });
+  const secrets = [...earlier, given, service === "closed" ? undefined : service].flatMap((one) =>
+    one?.secret?.all ?? []
+  );
+  return (fingerprints) => ({
+    // After a change of the secret, only this machine still knows its earlier name.
+    name: name ?? earlier.find(({ addresses }) => addresses.includes(address))?.name ?? hostName() ?? "computer",
+    isNamed: name !== undefined,
+    machine: hash("sha256", `ring machine ${machineId() || hostName() || crypto.randomUUID()}`, "hex").slice(0, 16),
+    hadSecret: secrets.some((secret) => fingerprints.some((one) => containsSecret(secret.reveal(), one))),
+    replaces: earlier.flatMap(({ secret }) => secret.computer ?? []),
+  });
+}
+
+/** The ID that Linux has given to this machine; empty on other systems, and if it cannot be read. */
+function machineId(): string {
+  try {
+    return Deno.readTextFileSync("/etc/machine-id").trim();
+  } catch (error) {
+    if (error instanceof Error) return "";
+    throw error;
+  }
+}
+
+/** Whether a file is an older one of the ring that was just joined: by its key, its secret, or its servers. */
+function isSuperseded(
+  older: JoinedRing,
+  { secret, addresses, computer }: Pick<JoinedRing, "secret" | "addresses"> & {
+    readonly computer: Redeemed["computer"];
+  },
+): boolean {
+  // That file was replaced.
+  if (older.secret.is(secret.reveal())) return false;
+  const { fingerprints = [], replaces = [] } = computer ?? {};
+  return replaces.includes(older.secret.computer ?? "") ||
+    fingerprints.some((one) => containsSecret(older.secret.reveal(), one)) ||
+    older.addresses.some((address) => addresses.includes(address));
 }
 
 /** `ring join --list`: prints the joined rings, never their secrets. */
@@ -94,6 +186,9 @@ function forgetJoined(context: CommandContext, server: string | undefined): Outc
   for (const ring of meant) {
     rings.remove(ring);
     context.print(`forgot the ring of ${describe(ring)}`);
+    if (ring.name !== undefined) {
+      context.remark(`To end its key, type on another machine: ring forget ${shellWord(ring.name)}`);
+    }
   }
   const next = joined.find((ring) => !meant.includes(ring));
   const used = next === undefined ? "a server on this machine" : `the ring of ${describe(next)}`;
@@ -111,6 +206,6 @@ function describe({ addresses, secret: { user } }: JoinedRing): string {
   return `${addresses.map(localAddressOf).join(", ")}${user === undefined ? "" : ` with the key ${user}`}`;
 }
 
-function jsonOf({ addresses, secret, joinedAt }: JoinedRing) {
-  return { addresses, key: secret.user, joinedAt };
+function jsonOf({ addresses, secret, name, joinedAt }: JoinedRing) {
+  return { addresses, key: secret.user, computer: name, joinedAt };
 }

@@ -1,19 +1,11 @@
 /** `ring key`: makes, lists and removes keys, which give access to some folders (`lib/protocol/own_files/access_key.ts`). */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import {
-  type AccessKey,
-  atPlace,
-  createKey,
-  decodeKey,
-  keyFileOf,
-  keyNameError,
-  passwordOf,
-} from "../../protocol/own_files/access_key.ts";
-import { decodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
+import { type AccessKey, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { foldersAbove, quoteText } from "../../protocol/records/name.ts";
 import { entranceOf } from "../../protocol/wire/entrances.ts";
+import { computerIn } from "../../protocol/wire/secret.ts";
 import { isHidden } from "../../ring/address.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { findMeantAmong, sampleNames } from "../../sync/access/meant_place.ts";
@@ -28,7 +20,8 @@ import { UsageError } from "../errors.ts";
 import { flagsWithDefaults } from "../flags/common_flags.ts";
 import { type Flag, type GivenFlags, nearest, nearestFlag } from "../flags/parse_flags.ts";
 import { readRingFolders } from "../flags/ring_names.ts";
-import { addLink, describePublic, linkIn, readLastNote } from "./links.ts";
+import { noteLastCommand } from "../history/last_command.ts";
+import { addLink, describePublic, linkIn, readKeyNow, storeKey } from "./links.ts";
 import { warnIfPlain } from "./plain_http.ts";
 
 const folderFlags: readonly Flag[] = [
@@ -123,7 +116,9 @@ To share an album: ring key add Oma --link --read Holiday/ --days 30
 `,
     async run(context, given) {
       assertNoKey((await context.connectOptions()).secret, `${name} keys`);
-      return { json: await context.ask((client) => act(client, context, given)) };
+      const json = await context.ask((client) => act(client, context, given));
+      if (name !== "list") await noteLastCommand(context, `key ${name} ${given.argument.text}`);
+      return { json };
     },
   };
 }
@@ -133,6 +128,7 @@ function keyIn(given: GivenFlags): Omit<AccessKey, "nonce"> {
   const name = given.argument.text;
   const error = keyNameError(name);
   if (error !== undefined) throw new UsageError(error, "ring key");
+  if (computerIn(name) !== undefined) throw new UsageError("Only the keys of computers have such names", "ring key");
   const write = readRingFolders(given.value("write"));
   const read = readRingFolders(given.value("read"));
   if (given.has("link")) return linkIn(given, { name, write, read });
@@ -156,7 +152,7 @@ async function addKey(client: RingClient, context: CommandContext, given: GivenF
     );
   }
   if (given.has("link")) return await addLink(client, context, { link: keyIn(given), secret });
-  const { key, body } = createKey(keyIn(given));
+  const key = keyIn(given);
   const item = keyFileOf(key.name);
   const former = await findRecord(client, item);
   if (former !== undefined && decodeKey(key.name, await readText(client, item))?.isLink) {
@@ -165,10 +161,8 @@ async function addKey(client: RingClient, context: CommandContext, given: GivenF
         `or first type \`ring key remove ${key.name}\``,
     );
   }
-  const replaces = former?.stamp ?? "";
-  await client.put(item, { size: body.length, body, modified: Date.now(), replaces });
+  const password = await storeKey(client, { rights: key, secret, replaces: former?.stamp ?? "" });
   if (former !== undefined) context.note(`The former password of ${key.name} works no longer`);
-  const password = passwordOf(secret, key);
   context.printAnswer(`name ${key.name}\npassword ${password}`);
   const status = await client.status();
   for (const folder of await findPublic(client, key.read)) {
@@ -222,14 +216,7 @@ async function listKeys(client: RingClient, context: CommandContext): Promise<Js
 }
 
 async function describeRights(client: RingClient, record: FileRecord): Promise<readonly string[]> {
-  const name = record.name.slice(ownNames.keys.length);
-  const stored = decodeKey(name, await readText(client, record.name));
-  const note = stored?.isLink ? await readLastNote(client, { name, stamp: record.stamp }) : undefined;
-  const key = stored && atPlace(stored, note?.place);
-  const { until: first = Infinity } = key ?? {};
-  const until = first < Infinity && await findRecord(client, linkTimeOf(name)) !== undefined
-    ? decodeLinkTime(await readText(client, linkTimeOf(name)), record.stamp) ?? first
-    : first;
+  const { key, until, hasLostPlace } = await readKeyNow(client, record);
   const rights = key === undefined ? ["unknown to this version"] : [
     ...key.write.map((folder) => `write /${folder}`),
     ...key.read.map((folder) => `read /${folder}`),
@@ -239,7 +226,7 @@ async function describeRights(client: RingClient, record: FileRecord): Promise<r
     ...(until === Infinity ? [] : [`until ${dateText(new Date(until))}`]),
     ...(key.label === undefined ? [] : [`for ${quoteText(key.label)}`]),
   ];
-  if (note?.ended !== undefined) rights.push(lostPlace);
+  if (hasLostPlace) rights.push(lostPlace);
   return rights;
 }
 

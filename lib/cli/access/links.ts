@@ -3,7 +3,10 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import {
   type AccessKey,
+  atPlace,
   createKey,
+  decodeKey,
+  encodeKey,
   keyFileOf,
   linkDaysMax,
   passwordOf,
@@ -17,7 +20,9 @@ import {
   linkNoteOf,
   moveNotesOf,
 } from "../../protocol/own_files/link_note.ts";
+import { decodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
 import { markerNameOf } from "../../protocol/own_files/marker.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { isTopFolder } from "../../protocol/own_files/privacy.ts";
 import { isOwnFile } from "../../protocol/records/name.ts";
 import { pageAddress } from "../../protocol/wire/entrances.ts";
@@ -65,6 +70,35 @@ export function linkIn(given: GivenFlags, key: NewKey): NewKey {
   };
 }
 
+/** Stores a key or a link, and returns its password. For a computer, the server does that. */
+export async function storeKey(
+  client: RingClient,
+  { rights, secret, replaces }: { readonly rights: NewKey; readonly secret: Secret; readonly replaces: string },
+): Promise<string> {
+  const { key, key: { name }, body } = createKey(rights);
+  if (secret.computer !== undefined) {
+    return await client.askToMake({ act: "key", name, file: encodeKey(key), replaces });
+  }
+  await client.put(keyFileOf(name), { size: body.length, body, modified: Date.now(), replaces });
+  return passwordOf(secret, key);
+}
+
+/** Reads a key with the place and the end that it has now. There is no `key` if a later release has made it. */
+export async function readKeyNow(
+  client: RingClient,
+  record: FileRecord,
+): Promise<{ key: AccessKey | undefined; until: number; hasLostPlace: boolean }> {
+  const name = record.name.slice(ownNames.keys.length);
+  const stored = decodeKey(name, await readText(client, record.name), record);
+  const note = stored?.isLink ? await readLastNote(client, { name, stamp: record.stamp }) : undefined;
+  const key = stored && atPlace(stored, note?.place);
+  const { until: first = Infinity } = key ?? {};
+  const until = first < Infinity && await findRecord(client, linkTimeOf(name)) !== undefined
+    ? decodeLinkTime(await readText(client, linkTimeOf(name)), record.stamp) ?? first
+    : first;
+  return { key, until, hasLostPlace: note?.ended !== undefined };
+}
+
 /** Stores a link, and prints its address. */
 export async function addLink(
   client: RingClient,
@@ -88,9 +122,8 @@ export async function addLink(
   }
   if (folder !== "") await claimFolder(client, folder);
   const met = file === undefined || areInBucket([file], status.mounts) ? stampLast : file.stamp;
-  const { key, body } = createKey({ ...link, met });
-  await client.put(keyFileOf(name), { size: body.length, body, modified: Date.now(), replaces: "" });
-  const url = `${new URL(linkReferenceOf({ name, secret: new Secret(passwordOf(secret, key)) }), web)}`;
+  const password = await storeKey(client, { rights: { ...link, met }, secret, replaces: "" });
+  const url = `${new URL(linkReferenceOf({ name, secret: new Secret(password) }), web)}`;
   // Only the address, for scripts.
   context.printAnswer(url);
   if ((await findPublic(client, [folder])).length > 0) {
@@ -109,7 +142,7 @@ export function describePublic(folder: string, { site, kind }: Privacy & { reado
 }
 
 /** The note for the place that a link has reached last. It names that `place` if the link has moved. */
-export async function readLastNote(
+async function readLastNote(
   client: RingClient,
   { name, stamp }: Pick<FileRecord, "name" | "stamp">,
 ): Promise<LinkNote & { readonly place?: string } | undefined> {

@@ -72,13 +72,18 @@ async function printLink(context: CommandContext): Promise<JsonFields> {
   }
   if (secret === undefined) context.remark("This ring has no secret: its page needs no login");
   else warnIfPlain(context, { what: "This login", urls: [web] });
-  const makeUrl = () => secret === undefined ? `${new URL("_ring/", web)}` : makeLoginUrl(secret, web);
-  if (context.json) return { url: makeUrl() };
-  printLine(makeUrl());
+  const makeUrl = () =>
+    context.ask(async (client) => {
+      if (client.secret === undefined) return `${new URL("_ring/", web)}`;
+      if (client.secret.computer === undefined) return makeLoginUrl(client.secret, web);
+      return `${new URL(await client.askToMake({ act: "login" }), web)}`;
+    });
+  if (context.json) return { url: await makeUrl() };
+  printLine(await makeUrl());
   if (Deno.stdout.isTerminal()) {
     const { renderUnicodeCompact } = await import("uqr");
     // Another link, as each works once.
-    printLine(`\n${renderUnicodeCompact(makeUrl(), { border: 2 })}`);
+    printLine(`\n${renderUnicodeCompact(await makeUrl(), { border: 2 })}`);
     context.remark("Scan the code to open the page on your phone");
   }
   return {};

@@ -23,6 +23,7 @@ import type { CommandContext, JsonFields } from "../context.ts";
 import { dryRunFlag, flagsWithDefaults, yesFlag } from "../flags/common_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readNames } from "../flags/ring_names.ts";
+import { noteLastCommand } from "../history/last_command.ts";
 
 /** `ring private`. */
 export const privateCommand: Command = {
@@ -148,6 +149,8 @@ export async function setAcl(context: CommandContext, names: readonly string[], 
     return plan;
   });
   const { places } = change;
+  // An undo finds the other places by their markers and files.
+  if (places.includes("")) await noteLastCommand(context, `${verb} /`);
   for (const place of places) context.print(`${verb} ${place || "/"}`);
   // With a site folder, a similar name is in another folder, whose readers this command cannot change.
   const meant = change.status.site === undefined ? await reportEmpty(context, { places, verb }) : [];

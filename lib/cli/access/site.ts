@@ -32,6 +32,7 @@ import type { CommandContext, JsonFields } from "../context.ts";
 import { dryRunFlag, flagsWithDefaults } from "../flags/common_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readRingFolder } from "../flags/ring_names.ts";
+import { noteLastCommand } from "../history/last_command.ts";
 
 /** `ring site`. */
 export const siteCommand: Command = {
@@ -118,6 +119,7 @@ export async function setSite(
   await context.ask((client) => client.put(ownNames.separatePage, { size: 0, body: new Uint8Array() }));
   const files = await context.ask((client) => collectFiles(client.list()));
   await removeEmptied(context, { plan, survey, files });
+  await noteLastCommand(context, `site ${site}`);
   context.print(`${site} is the site: ${countText(plan.moved.length, ["file", "files"])} moved`);
   const status = await context.status();
   if (status.page !== undefined) context.remark(`The ring's page is at ${status.page}`);
@@ -231,6 +233,7 @@ export async function endSite(context: CommandContext, { yes, dryRun }: Consent)
     for (const steps of [closing, ending]) await sendAll(context, steps, { mode: "whole", report: context, status });
     return closed;
   });
+  await noteLastCommand(context, "site --off");
   context.print(`${site} is no longer the site`);
   context.note(`The ring stays private, and visitors read ${published.join(" and ")}`);
   context.note(`Deploy with \`ring sync --to ${shellWord(site)}\`: without --to, it changes the whole ring`);

@@ -19,10 +19,10 @@ export async function listDeleted(context: CommandContext, given: string): Promi
     const deleted = new Date(stampMillis(deletion.stamp));
     return { name, size, sha256, contentType, stamp, deleted, until: new Date(until), id, ...origin };
   });
-  const rows = files.map(({ name, size, deleted, until, by }) => [
+  const rows = files.map(({ name, size, deleted, until, by, computer }) => [
     sizeText(size),
     `deleted ${dateText(deleted)}`,
-    by === undefined ? "" : `by ${by}`,
+    by === undefined ? "" : `by ${computer ?? by}`,
     `until ${dateText(until)}`,
     name,
   ]);

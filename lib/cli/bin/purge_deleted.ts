@@ -5,6 +5,7 @@ import type { PurgedName } from "../../ring/bin_request.ts";
 import { countText, namesText, sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { confirmDeletion } from "../files/delete.ts";
+import { noteLastCommand } from "../history/last_command.ts";
 import type { PurgeOptions } from "../history/purge.ts";
 import { findPlace } from "./list_deleted.ts";
 
@@ -21,6 +22,7 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
       confirmDeletion(`${countDeleted(names.length)}${namesText(names)} with all older versions, for good`, "purged");
     }
     result = await emptyAll(context, { prefix, upTo, totalFiles: result.purged.length });
+    await noteLastCommand(context, `purge ${name} --deleted`);
   }
   const { purged, skipped } = result;
   for (const { name, size, isEarlier } of purged) {

@@ -108,7 +108,7 @@ export function parseSecret(text: string, path: string): Secret {
 }
 
 /**
- * Checks that a secret is that of a ring: a key cannot do `what`.
+ * Checks that a secret is that of a ring, or the password of a computer: another key cannot do `what`.
  *
  * @throws {LocalError} if it is the password of a key.
  */
@@ -117,6 +117,17 @@ export function assertNoKey(secret: Secret | undefined, what: string): void {
   throw new LocalError(
     `Cannot ${what} with the key ${secret.user}, which only gives access to files: this needs the ring's secret`,
   );
+}
+
+/**
+ * Checks that a secret is that of a ring, as a server needs it.
+ *
+ * @throws {LocalError} if it is the password of a key or a computer.
+ */
+export function assertRingSecret(secret: Secret | undefined, what: string): void {
+  assertNoKey(secret, what);
+  if (secret?.computer === undefined) return;
+  throw new LocalError(`Cannot ${what} with the key of a computer: use --join with an invitation`);
 }
 
 const partNames = { certificate: "certificate", key: "key", authority: "CA certificate" } as const;

@@ -12,6 +12,7 @@
  */
 import { type JoinedRing, JoinedRings } from "../../library/joined_rings.ts";
 import { optional } from "../../protocol/field.ts";
+import { computerPassword } from "../../protocol/own_files/computer.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, formatAddress, isLoopback, localAddressOf, portDefault } from "../../ring/address.ts";
 import { isReplaced } from "../../server/ring_secrets.ts";
@@ -101,9 +102,18 @@ export function findRing(
     formatAddress({ host, port: port ?? settings?.port ?? portDefault })
   );
   const ofService = own === settings ? [] : own?.secret?.all ?? [];
-  const others = ip === undefined || isLoopback(ip)
+  const isListed = (ring: JoinedRing) => ring.addresses.some((one) => addresses.includes(localAddressOf(one)));
+  const owned = ip === undefined ? [] : joined().filter(({ secret }) => secret.user === undefined);
+  // The key of a computer needs a handshake of its own, so that of the ring with this server comes first.
+  const likely = owned.filter((ring) => ring.secret.computer !== undefined && isListed(ring));
+  const rest = ip === undefined || isLoopback(ip)
     ? []
-    : [...ofService, ...joined().map(({ secret }) => secret).filter(({ user }) => user === undefined)];
+    : [...ofService, ...owned.filter((ring) => !likely.includes(ring)).map(({ secret }) => secret)];
+  // The server in this folder may have no secret.
+  const others = [
+    ...here !== undefined && isLoopback(ip ?? "") && !here.secret ? [] : likely.map(({ secret }) => secret),
+    ...rest,
+  ];
   // A container keeps its variable, also for its health check, until somebody updates it.
   const successor = given && known.successorIn?.(folderOf(port), given);
   const [secret, ...more] = [...successor ? [successor, given] : [], ...settings?.secret?.all ?? [], ...others];
@@ -124,8 +134,10 @@ export function otherRingWarning({ joined }: FoundRing, root = "."): string | un
     const folder = `${root}/${folderOf(port)}`;
     if (!isInUse(folder)) return false;
     const { secret, ip = ipDefaults[0] } = readWithSecret(folder);
-    // The password of a key cannot be compared with a secret.
-    return !secret?.is(joined.secret.reveal()) && !addresses.includes(formatAddress({ host: ip, port }));
+    const { computer } = joined.secret;
+    const held = secret && computer ? computerPassword(secret, computer) : secret;
+    // The password of another key cannot be compared with a secret.
+    return !held?.is(joined.secret.reveal()) && !addresses.includes(formatAddress({ host: ip, port }));
   };
   const port = ifReadable(() => portsWithData(root).find(isOther));
   if (port === undefined) return undefined;

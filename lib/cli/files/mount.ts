@@ -13,6 +13,7 @@ import {
   parseBucketLocation,
 } from "../../protocol/own_files/mount.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { reachableAddresses } from "../../protocol/wire/entrances.ts";
 import { mountsMax } from "../../protocol/wire/messages.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { isLive } from "../../ring/membership/member.ts";
@@ -25,6 +26,7 @@ import { UsageError } from "../errors.ts";
 import { flagsWithDefaults } from "../flags/common_flags.ts";
 import { FlagValue } from "../flags/flag_value.ts";
 import { readRingFolder } from "../flags/ring_names.ts";
+import { noteLastCommand } from "../history/last_command.ts";
 import {
   accessKeyVariable,
   authorityVariable,
@@ -56,6 +58,7 @@ certificate in $${authorityVariable}.
   async run(context, wanted) {
     if (wanted === undefined) return { json: await listMounts(context) };
     await mount(context, wanted);
+    await noteLastCommand(context, `mount ${wanted.folder}`);
     return { json: { folder: wanted.folder, bucket: formatBucketLocation(wanted.location) } };
   },
 };
@@ -71,6 +74,7 @@ export const unmountCommand: Command<string> = {
   read: (given) => readRingFolder(given.argument),
   async run(context, folder) {
     await context.ask((client) => unmount(client, folder));
+    await noteLastCommand(context, `unmount ${folder}`);
     context.print(`unmounted ${folder}: its files stay in the bucket`);
     return { json: { folder } };
   },
@@ -163,7 +167,7 @@ async function assertAllCanMount(context: CommandContext): Promise<void> {
   const options = await context.connectOptions();
   const { members } = await context.ask((client) => client.status());
   for (const { address } of members.filter(isLive)) {
-    const client = await RingClient.connect(address, options);
+    const client = await RingClient.connect(address, { ...options, relays: reachableAddresses(members) });
     try {
       const { mounts } = await client.status();
       if (mounts !== undefined) continue;
@@ -211,8 +215,11 @@ async function tryMount(
     const body = new TextEncoder().encode(text);
     await to.put(name, { size: body.length, body });
   };
-  const mount = { folder, ...location, credentials };
-  await put(client, encodeMount(mount, secret));
+  const encode = async (habits?: StoreHabits) => {
+    const file = encodeMount({ folder, ...location, credentials, habits }, secret);
+    return secret.computer === undefined ? file : await client.askToMake({ act: "seal", folder, file });
+  };
+  await put(client, await encode());
   let habits: StoreHabits | undefined;
   try {
     habits = await client.testStore(folder);
@@ -227,7 +234,7 @@ async function tryMount(
     const reason = error.message.replace(/^Cannot ask for the list: /, "");
     throw new RingError(error.kind, withAdvice(reason), { cause: error });
   }
-  if (habits !== undefined) await put(client, encodeMount({ ...mount, habits }, secret));
+  if (habits !== undefined) await put(client, await encode(habits));
   // Marks the folder, so that the lists of the folder above show it.
   const marker = ownNames.markers + folder.slice(0, -1);
   const empty = { size: 0, body: new Uint8Array(0), replaces: "" };

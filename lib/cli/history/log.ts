@@ -70,7 +70,7 @@ async function showLog(context: CommandContext, limit: number): Promise<Outcome>
     ) => [
       command.id,
       formatAgo(now - command.until),
-      command.by ?? "",
+      command.computer ?? command.by ?? "",
       describeCommand(command) + (folded.get(command) ?? ""),
     ]);
     for (const line of columns(rows)) context.print(line);
@@ -94,8 +94,8 @@ export async function foldRepeats(
   const commands: LoggedCommand[] = [];
   const folded = new Map<LoggedCommand, string>();
   const add = (command: LoggedCommand) => {
-    const { by, what, put, deleted, names: [name] } = command;
-    const key = put === 1 && deleted === 0 ? JSON.stringify([by, what, name]) : undefined;
+    const { by, computer = by, what, put, deleted, names: [name] } = command;
+    const key = put === 1 && deleted === 0 ? JSON.stringify([computer, what, name]) : undefined;
     const same = key === undefined ? [] : repeats.get(key) ?? [];
     const last = same[repeatsMax - 1];
     if (last !== undefined) folded.set(last, `, and earlier: ring versions ${name}`);
@@ -155,7 +155,7 @@ async function showVersions(context: CommandContext, name: string): Promise<Outc
       throw new RingError("notFound", `Cannot find ${quoteText(name)}: the ring has no versions of such a file`);
     }
     const rows = versions.map((record) => {
-      const { command = "", by = "", what = "" } = originOf(record);
+      const { command = "", by = "", computer = by, what = "" } = originOf(record);
       const [from, to] = [movedFrom(record), movedTo(record)];
       const size = to ? "moved" : record.deleted ? "deleted" : sizeText(record.size);
       const names = [
@@ -164,7 +164,7 @@ async function showVersions(context: CommandContext, name: string): Promise<Outc
         to && `moved to ${to}`,
       ].filter(Boolean).join(", ");
       const date = dateText(new Date(stampMillis(record.stamp)), { hasSeconds: true });
-      return [size, date, command, by, names ? `${what} (${names})` : what];
+      return [size, date, command, computer, names ? `${what} (${names})` : what];
     });
     for (const line of columns(rows)) context.print(line.trimEnd());
     const json = versions.map((record) => {

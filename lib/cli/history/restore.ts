@@ -147,7 +147,7 @@ async function undo(
   { id, dryRun, yes }: UndoOptions,
 ): Promise<Outcome> {
   const began = performance.now();
-  const { steps, command = id, undone } = await context.askPast(async (client) => {
+  const { steps, command = id, undone, rival } = await context.askPast(async (client) => {
     using progress = new PlanProgress(context, client);
     const onPage = context.showsProgress ? (page: PlanAnswer) => progress.handlePage(page) : undefined;
     const plan = await readPlan(client, { undo: id, onPage });
@@ -161,6 +161,7 @@ async function undo(
     const when = formatAgo(Date.now() - undone.until);
     context.print(`takes back ${command}, ${when}: ${describeCommand(undone)}`);
   }
+  if (rival !== undefined) await confirmChoice(context, { command, rival, asks: !yes && !dryRun });
   const json = { id: command };
   const planMs = performance.now() - began;
   if (dryRun) return await printSteps(context, { steps, json });
@@ -171,6 +172,22 @@ async function undo(
   // A smaller plan is quick, even if the connection was slow.
   using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs) : undefined;
   return await carryOut(context, { steps, json });
+}
+
+/**
+ * Shows the other command that the user may mean, and asks at a terminal.
+ *
+ * @throws {LocalError} If the user declines.
+ */
+async function confirmChoice(
+  context: CommandContext,
+  { command, rival, asks }: { readonly command: string; readonly rival: string; readonly asks: boolean },
+): Promise<void> {
+  const other = Deno.stdin.isTerminal() ? await context.askPast((client) => findCommand(client, rival)) : undefined;
+  if (other === undefined) return;
+  context.note(`Also from this machine is ${rival}, ${formatAgo(Date.now() - other.until)}: ${describeCommand(other)}`);
+  if (!asks || confirm(`Take back ${command}?`)) return;
+  throw new LocalError(`Nothing was undone. For the other one, type \`ring undo ${rival}\``);
 }
 
 /** The plan of an undo or a restore. It keeps each file that may be the only copy of one that cannot come back. */

@@ -1,4 +1,4 @@
-/** `ring leave` and `ring forget`: remove a server from the ring, while it runs or when it is gone. */
+/** `ring leave`: removes a running server from the ring. */
 import type { Command } from "../command.ts";
 import { yesFlag } from "../flags/common_flags.ts";
 
@@ -20,19 +20,4 @@ It waits until another server has all older versions of files, for \`ring undo\`
       context.remark("It is reported as a problem until it is back. If it is gone for good: ring forget ADDRESS");
       return { json: { address: client.address } };
     }, "Waiting until another server has the older versions of files; with --yes, the command does not wait"),
-};
-
-/** `ring forget`. */
-export const forgetCommand: Command = {
-  argument: { value: "SERVER" },
-  usage: "  ring forget attic     `ring status` shows names, addresses and IDs\n",
-  run: (context, given) =>
-    context.ask(async (client) => {
-      const { id, address } = await client.forget(given.argument.text);
-      context.print(`forgot ${address}, ${id}`);
-      if (client.secret !== undefined) {
-        context.remark("That machine still has the secret, and can return. If it was stolen: ring secret change");
-      }
-      return { json: { id, address } };
-    }),
 };

@@ -7,15 +7,18 @@ import { isFolderName } from "../../protocol/records/name.ts";
 import { repositoryParts } from "../../protocol/records/program_files.ts";
 import { dayOf } from "../../protocol/wire/credentials.ts";
 import { isHidden, localAddressOf } from "../../ring/address.ts";
-import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
+import type { Health } from "../../ring/health_answer.ts";
+import type { ListedComputer, ListedMember, StatusAnswer } from "../../ring/request.ts";
 import type { DroppedEarly } from "../../ring/status_answer.ts";
 import { describeBackup, describeEvent, describeMirror, describeStuck, nameMirror } from "../../status/mirrors.ts";
 import { newestVersion, oldServers } from "../../status/releases.ts";
+import { formatDay } from "../../status/units.ts";
 import { countText, dateText, shellWord, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
 import { failureJson } from "../failure.ts";
+import { noteLastCommand } from "../history/last_command.ts";
 import { widthOf } from "../output.ts";
 import { dismissProblem, healthIn, holdingLines, needsSecretText, readShownList, verdictLines } from "./health.ts";
 
@@ -56,6 +59,7 @@ async function showStatus(
 ): Promise<Outcome> {
   if (dismiss !== undefined) {
     const { title } = await context.ask((client) => dismissProblem(client, dismiss));
+    await noteLastCommand(context, `status --dismiss ${dismiss}`);
     context.print(`Dismissed: ${title}`);
     context.print("");
   }
@@ -64,7 +68,13 @@ async function showStatus(
     const list = await readShownList(client, answer);
     const health = healthIn(answer, { client, list });
     if (check && health === undefined) throw new RingError("forbidden", needsSecretText);
-    const lines = [...statusLines(answer), ...health ? holdingLines(health) : [], ...mirrorLines(list)];
+    const computers = await readComputers(client, answer);
+    const lines = [
+      ...statusLines(answer),
+      ...health ? holdingLines(health) : [],
+      ...computerLines(computers, health),
+      ...mirrorLines(list),
+    ];
     for (const line of lines) context.print(line);
     for (const address of answer.site === undefined ? [] : answer.older ?? []) context.note(withoutSiteText(address));
     const exposed = await findExposed(client, answer);
@@ -72,13 +82,43 @@ async function showStatus(
     for (const line of ["", ...health ? verdictLines(health) : [`${needsSecretText}.`]]) context.print(line);
     const { type: _type, status: _status, mirrorDigest: _digest, condition: _condition, ...fields } = answer;
     const mirrors = { mirroredFolders: list.mirrors, mirrorEvents: list.events, backups: list.backups };
-    const json = { ...fields, health, ...mirrors, ...(exposed.length > 0 && { exposed }) };
+    const json = {
+      ...fields,
+      health,
+      ...mirrors,
+      ...(computers.length > 0 && { computers }),
+      ...(exposed.length > 0 && { exposed }),
+    };
     const titles = check ? health?.problems.map(({ title }) => title) ?? [] : [];
     if (titles.length === 0) return { json };
     if (context.isQuiet) { for (const title of titles) context.note(title); }
     const error = failureJson({ kind: "failed", message: titles.join("; "), exitCode: exitCode.failed });
     return { exitCode: exitCode.failed, json: { ...json, error } };
   });
+}
+
+/** The computers that have joined. The status goes on without them if the servers cannot list files. */
+async function readComputers(
+  client: RingClient,
+  { knowsComputers, rotates }: StatusAnswer,
+): Promise<readonly ListedComputer[]> {
+  try {
+    return knowsComputers && rotates ? (await client.askComputers({ act: "list" })).computers ?? [] : [];
+  } catch (error) {
+    if (error instanceof RingError) return [];
+    throw error;
+  }
+}
+
+/** A line for each computer, and for each server that refuses them. */
+function computerLines(computers: readonly ListedComputer[], health: Health | undefined): string[] {
+  if (computers.length === 0) return [];
+  const older = health?.servers.filter(({ refusesComputers }) => refusesComputers) ?? [];
+  return [
+    "",
+    ...computers.map(({ name, usedAt }) => `computer ${name}, last used on ${formatDay(usedAt)}`),
+    ...older.map(({ name }) => `old      ${name} refuses these computers, as it runs an older release: ring upgrade`),
+  ];
 }
 
 /** The data of programs that an older release has left public. Only a server with all files is asked: others would wait. */

@@ -2,9 +2,12 @@
 import { basename } from "node:path";
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { JoinedRings } from "../../library/joined_rings.ts";
 import { printable, quoteText } from "../../protocol/records/name.ts";
 import { ConnectionError } from "../../protocol/wire/byte_stream.ts";
+import type { Fingerprint } from "../../protocol/wire/fingerprint.ts";
 import { HandshakeError } from "../../protocol/wire/protocol_error.ts";
+import type { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isHidden } from "../../ring/address.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { type Clock, systemClock } from "../../runtime/clock.ts";
@@ -462,6 +465,7 @@ async function openMirror(
     scope: place.isPrivate ? "private" : "site",
     secrets: context.secrets,
     secret,
+    fingerprints: secret && findFingerprints(secret),
   });
   const folder = opened.use(new MirroredFolder({ tree, selection, state, notes, alarm, clock, watchFs }));
   const writer = new FolderWriter(tree, clock);
@@ -490,6 +494,12 @@ async function openMirror(
     watchFs,
     [Symbol.dispose]: () => stack.dispose(),
   };
+}
+
+/** The fingerprints that `ring join` has saved with the password of a computer; `undefined` for other clients. */
+function findFingerprints(secret: Secret): readonly Fingerprint[] | undefined {
+  if (secret.all.every(({ computer }) => computer === undefined)) return undefined;
+  return JoinedRings.ofUser().read().flatMap((ring) => secret.is(ring.secret.reveal()) ? ring.fingerprints ?? [] : []);
 }
 
 function openState(folder: string, { dryRun }: { dryRun: boolean }): MirrorState {

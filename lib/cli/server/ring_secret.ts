@@ -14,7 +14,12 @@ import { acceptInvitation } from "../../client/invitation.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
-import { type Invitation, invitationFault, invitationKey } from "../../protocol/wire/invitation.ts";
+import {
+  type Invitation,
+  invitationFault,
+  invitationKey,
+  invitingForComputers,
+} from "../../protocol/wire/invitation.ts";
 import { type Redeemed } from "../../protocol/wire/redeem.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, isWildcard } from "../../ring/address.ts";
@@ -24,7 +29,7 @@ import { findOwnHost } from "../../server/own_address.ts";
 import { forgetOtherSecrets, isReplaced } from "../../server/ring_secrets.ts";
 import { exists } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { assertNoKey, parseSecret, readSecret, secretVariable } from "../connection/credential_files.ts";
+import { assertRingSecret, parseSecret, readSecret, secretVariable } from "../connection/credential_files.ts";
 import { type Joining, ringAccepts } from "./former_ring.ts";
 import { isNewcomer, type ServeCommand, serverOptions } from "./server_flags.ts";
 import {
@@ -197,14 +202,14 @@ async function acceptIfNew(invitation: Invitation, own: Secret | undefined): Pro
 }
 
 function isInvitationOf({ end, key }: Invitation, secret: Secret): boolean {
-  return invitationKey(secret, end).is(key.reveal());
+  return [secret, invitingForComputers(secret)].some((one) => invitationKey(one, end).is(key.reveal()));
 }
 
 /** @throws {LocalError} if `RING_SECRET` is set, and is not the secret of a ring. */
 function readSecretVariable({ secretText }: ServeCommand): Secret | undefined {
   if (secretText === undefined) return undefined;
   const secret = parseSecret(secretText, `$${secretVariable}`);
-  assertNoKey(secret, `start a server from $${secretVariable}`);
+  assertRingSecret(secret, `start a server from $${secretVariable}`);
   return secret;
 }
 
@@ -251,7 +256,7 @@ async function readFormerFile(path: string | undefined): Promise<Secret | undefi
 async function readAgain(path: string): Promise<Secret> {
   try {
     const secret = await readSecret(path);
-    assertNoKey(secret, "start a server");
+    assertRingSecret(secret, "start a server");
     return secret;
   } catch (cause) {
     if (!(cause instanceof LocalError)) throw cause;

@@ -15,7 +15,7 @@ import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { AccessLog, isStandardOutput } from "../../web/http/access_log.ts";
 import type { Command } from "../command.ts";
 import {
-  assertNoKey,
+  assertRingSecret,
   isReadableByOthers,
   readCredentials,
   readSecret,
@@ -262,7 +262,7 @@ async function startAt(ip: string | undefined, options: (ip: string) => ServerOp
 async function secretOf({ secretFile }: ServeCommand): Promise<Secret | undefined> {
   if (secretFile === undefined) return undefined;
   const secret = await readSecret(secretFile);
-  assertNoKey(secret, "start a server");
+  assertRingSecret(secret, "start a server");
   await warnIfReadable(secretFile, "secret");
   return secret;
 }

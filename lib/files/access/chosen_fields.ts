@@ -7,10 +7,10 @@ import { movedFrom, movedTo } from "../../protocol/records/move.ts";
 import type { DeletedAnswer } from "../../ring/bin_request.ts";
 import type { RingEvent } from "../../status/traffic/activity.ts";
 import { commandKindOf, conflictText, hasWonConflict } from "../../protocol/records/command_kind.ts";
-import { type Facts, factsOf, withFacts } from "../../protocol/records/facts.ts";
+import { factOf, type Facts, factsOf, withFacts } from "../../protocol/records/facts.ts";
 import { deployDepthOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { StatusAnswer } from "../../ring/request.ts";
+import type { LogAnswer, StatusAnswer } from "../../ring/request.ts";
 import type { Key } from "./key.ts";
 
 /** Whether each field is passed on as it is. */
@@ -48,6 +48,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   outerPage: true,
   outerSites: true,
   rotates: false,
+  knowsComputers: false,
   mirrors: true,
   deployed: true,
   pastBytes: true,
@@ -82,6 +83,8 @@ const factChoice: Choice<Facts> = {
   executable: true,
   series: true,
   mounted: true,
+  // This can tell whose machine it is.
+  computer: false,
   // These can name other files.
   what: false,
   from: false,
@@ -122,12 +125,19 @@ export function chooseEvent(event: RingEvent): RingEvent {
   return { type: "file", record, isNew: event.isNew };
 }
 
-/** A record for a key. One that reads all files gets all of it. */
+/** The log for a key: without the names of computers. */
+export function chooseLog(answer: LogAnswer): LogAnswer {
+  return { ...answer, commands: answer.commands.map(({ computer: _, ...command }) => command) };
+}
+
+/** A record for a key. One that reads all files gets all of it but the name of the computer. */
 export function chooseRecord(record: FileRecord, key: Key): FileRecord {
   if (record.more === undefined) return record;
   const other = movedFrom(record) ?? movedTo(record);
   const hidesMove = other !== undefined && (key.isLink || !key.mayWrite(other));
-  if (key.mayRead("")) return hidesMove ? { ...record, more: withFacts(record.more, { moved: undefined }) } : record;
+  if (key.mayRead("")) {
+    return withoutComputer(hidesMove ? { ...record, more: withFacts(record.more, { moved: undefined }) } : record);
+  }
   const facts = factsOf(record);
   const { by, what, aclFrom, key: objectKey } = facts;
   const more = withFacts(undefined, {
@@ -147,6 +157,11 @@ export function chooseDeleted(page: DeletedAnswer, key: Key): DeletedAnswer {
   const choose = (record: FileRecord) => chooseRecord(record, key);
   const files = page.files.map((file) => ({ ...file, record: choose(file.record), deletion: choose(file.deletion) }));
   return { ...page, files };
+}
+
+function withoutComputer(record: FileRecord): FileRecord {
+  if (factOf(record, "computer") === undefined) return record;
+  return { ...record, more: withFacts(record.more, { computer: undefined }) };
 }
 
 /** The text of a command, with only its kind. `name` is a file that it has written. */

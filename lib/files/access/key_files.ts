@@ -18,7 +18,7 @@ import { type ClientFile, StatusError } from "../backend.ts";
 import { changeAllowed } from "../change.ts";
 import type { History } from "../history.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
-import { chooseDeleted, chooseRecord, chooseStatus } from "./chosen_fields.ts";
+import { chooseDeleted, chooseLog, chooseRecord, chooseStatus } from "./chosen_fields.ts";
 import { statusForGuest, versionsFor } from "./guest_view.ts";
 import type { Key } from "./key.ts";
 import { statusWithoutPrivateTotals } from "./totals.ts";
@@ -50,6 +50,7 @@ export function keyFiles(backend: Backend, key: Key): Backend {
   const refuse = (what: string) => ({ status: 403, error: key.refuse(what).detail });
   const members: Omit<Backend, OpenMember> = {
     isForGuest: key.isLink,
+    computerKeeper: undefined,
     status: () => statusFor(key, backend),
     look: (name) => mayRead(key, name) ? backend.look(name) : undefined,
     request: async (ask, options) => {
@@ -117,7 +118,7 @@ function pastOf(past: History, key: Key): History {
       key.mayWrite(ask.item) && !key.isLink ? past.listVersions(ask) : { type: "VERSIONS", status: 200, records: [] },
     log: (ask) =>
       key.mayWrite("") && !key.isLink
-        ? past.log(ask)
+        ? past.log(ask).then(chooseLog)
         : Promise.resolve({ type: "LOG", status: 200, commands: [], keptFrom: past.keptFrom }),
     bin: withMembers(past.bin, {
       list: async (ask) => {

@@ -24,6 +24,7 @@ export interface Version {
   contentType?: string;
   /** The IP address of the client. */
   by?: string;
+  computer?: string;
 }
 
 /** How many versions are shown. */
@@ -73,10 +74,10 @@ export function versionList(
   { seen, ring, onView }: { seen: string; ring: Ring; onView: (version: Version) => void },
 ): HTMLElement {
   const items = versions.slice(0, shownMax).map((version, index) => {
-    const { name, movedFrom, movedTo, stamp, deleted, size = 0, by } = version;
+    const { name, movedFrom, movedTo, stamp, deleted, size = 0, by, computer } = version;
     const moment = momentOf(version);
     const details = [
-      ...(by === undefined ? [] : [authorOf(by, ring)]),
+      ...(by === undefined ? [] : [computer ?? authorOf(by, ring)]),
       movedTo ? `moved to ${movedTo}` : deleted ? "deleted" : formatSize(size),
       name && `as ${name}`,
       movedFrom && `moved from ${movedFrom}`,

@@ -74,6 +74,7 @@ export interface OwnStatus {
   rights?: { read: readonly string[]; write: readonly string[]; add: readonly string[] };
   /** Present if the ring has a list of mirrors. */
   mirrorDigest?: string;
+  knowsComputers?: boolean;
   /** Whether this key is that of a link. */
   isLink?: boolean;
   /** Whether nobody can read files without a login. */

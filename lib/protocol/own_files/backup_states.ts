@@ -24,6 +24,8 @@ export type BackupTrouble = typeof backupTroubles[number];
 /** A folder that gets backups. All times are in milliseconds since 1970, by the clock of a server. */
 export interface ListedBackup extends BackupReport {
   readonly machine: string;
+  /** The ID of its computer, if that has a key of its own. */
+  readonly computerId?: string;
   readonly triedAt: number;
   /** The end of the last complete backup; absent if there was none. */
   readonly doneAt?: number;
@@ -61,7 +63,7 @@ export function isSameBackup(a: BackupReport, b: BackupReport): boolean {
 /** The backups after a report. The newest one is the first. */
 export function withReport(
   backups: readonly ListedBackup[],
-  report: Pick<ListedBackup, keyof BackupReport | "triedAt">,
+  report: Pick<ListedBackup, keyof BackupReport | "triedAt" | "computerId">,
 ): readonly ListedBackup[] {
   const before = backups.find((backup) => isSameBackup(backup, report));
   const { triedAt: doneAt } = report;

@@ -7,6 +7,8 @@ export interface StoredLogin {
   readonly id: string;
   /** The name of the key; absent for the ring's secret. */
   readonly user?: string;
+  /** The ID of the computer with which it ends. */
+  readonly computer?: string;
   /** The browser and its system, such as `Firefox on Android`. */
   readonly browser: string;
   /** The IP address from which it has logged in. */
@@ -38,11 +40,19 @@ export function decodeLogin(text: string): StoredLogin | undefined {
     if (error instanceof SyntaxError) return undefined;
     throw error;
   }
-  const { id, user, browser, client, since, until } = fields;
+  const { id, user, computer, browser, client, since, until } = fields;
   const isValid = typeof id === "string" && typeof browser === "string" &&
     typeof client === "string" && typeof since === "number" && typeof until === "number";
   if (!isValid) return undefined;
-  return { id, ...(typeof user === "string" && { user }), browser, client, since, until };
+  return {
+    id,
+    ...(typeof user === "string" && { user }),
+    ...(typeof computer === "string" && { computer }),
+    browser,
+    client,
+    since,
+    until,
+  };
 }
 
 /** The logins that still work, the oldest first. `hasKey` returns whether the ring still has a key. */

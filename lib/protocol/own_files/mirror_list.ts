@@ -42,6 +42,8 @@ interface Source {
   readonly path: string;
   /** The name of the mirror's key; absent if it has the ring's secret. */
   readonly key?: string;
+  /** The ID of its computer, if it has joined with a key of its own. */
+  readonly computerId?: string;
 }
 
 /** A mirror with its last report. */
@@ -119,17 +121,25 @@ const readBackup = objectOf(
     periodMs: readCount,
     held: readText,
     told: oneOf(backupTroubles),
+    computerId: readLabel,
   },
 );
 
 const readMirror = objectOf(
   { ...source, folder: readText, state: oneOf([...states, "away"]), ...reported, seenAt: readDate },
-  { key: readText, server: readId, folderGoneAt: readDate, unsent: readUnsent, secretMark: readText },
+  {
+    key: readText,
+    computerId: readLabel,
+    server: readId,
+    folderGoneAt: readDate,
+    unsent: readUnsent,
+    secretMark: readText,
+  },
 );
 
 const readEvent = objectOf(
   { ...source, ...event, at: readDate },
-  { key: readText, command: readLabel, isTold: readTrue },
+  { key: readText, computerId: readLabel, command: readLabel, isTold: readTrue },
 );
 
 const readList = objectOf(

@@ -33,6 +33,8 @@ interface OwnKind {
   readonly isCopied?: true;
   /** Whether no client can put them. */
   readonly isReserved?: true;
+  /** Present if they decide who gets in, so that a computer cannot put them. It may delete those that are `endable`. */
+  readonly guard?: "endable" | "fixed";
 }
 
 const table = {
@@ -56,27 +58,33 @@ const table = {
   finishedUploads: { prefix: "_ring/parts/done/", about: "ring" },
 
   /** The keys of people and programs, and links (`access_key.ts`). No bucket is named `_ring`, so no object is here. */
-  keys: { prefix: "_ring/keys/_ring/", about: "ring" },
+  keys: { prefix: "_ring/keys/_ring/", about: "ring", guard: "endable" },
+  /** The keys of computers (`computer.ts`), an empty file from the day of their last use, and their invitations. */
+  computers: { prefix: "_ring/notices/computers/keys/", about: "ring", guard: "fixed" },
+  computerUses: { prefix: "_ring/notices/computers/uses/", about: "ring", guard: "fixed" },
+  invitations: { prefix: "_ring/notices/computers/invitations/", about: "ring", guard: "fixed" },
   /** The ends and the moves of links (`link_note.ts`), and their extended times (`link_time.ts`). */
-  linkNotes: { prefix: "_ring/notices/links/", about: "ring" },
-  linkMoves: { prefix: "_ring/notices/link-moves/", about: "ring" },
-  linkTimes: { prefix: "_ring/notices/link-times/", about: "ring" },
+  linkNotes: { prefix: "_ring/notices/links/", about: "ring", guard: "fixed" },
+  linkMoves: { prefix: "_ring/notices/link-moves/", about: "ring", guard: "fixed" },
+  linkTimes: { prefix: "_ring/notices/link-times/", about: "ring", guard: "fixed" },
   /** Whether the ring is private, its public folders, and its site folder (`privacy.ts`). */
   privacy: { prefix: "_ring/notices/private/", about: "ring" },
   /** A file for each login, named by its ID (`login_files.ts`). To end the login, delete the file. */
-  logins: { prefix: "_ring/notices/logins/", about: "ring" },
+  logins: { prefix: "_ring/notices/logins/", about: "ring", guard: "endable" },
   /** An empty file for each code that was used, and each session that has ended (`lib/web/auth/logins.ts`). */
-  usedCodes: { prefix: "_ring/notices/used-codes/", about: "ring" },
-  logouts: { prefix: "_ring/notices/logouts/", about: "ring" },
+  usedCodes: { prefix: "_ring/notices/used-codes/", about: "ring", guard: "fixed" },
+  logouts: { prefix: "_ring/notices/logouts/", about: "ring", guard: "fixed" },
   /** An empty file that exists if the page has an origin of its own (`lib/server/sites/page_origin.ts`). */
   separatePage: { prefix: "_ring/notices/separate-page", about: "ring" },
 
   /** Mounted buckets (`mount.ts`). The names of keys have no slash, so no key has a file here. */
   mounts: { prefix: "_ring/keys/_ring/mounts/", about: "ring" },
   /** The certificates of public sites (`lib/server/sites/site_certificate.ts`). */
-  certificates: { prefix: "_ring/certificates/", about: "ring" },
+  certificates: { prefix: "_ring/certificates/", about: "ring", guard: "fixed" },
   /** The last deploys (`lib/server/sites/deploys.ts`). */
   deploys: { prefix: "_ring/notices/deploys.json", about: "ring" },
+  /** The last command of each client that no undo takes back (`lib/files/last_commands.ts`). */
+  lastCommands: { prefix: "_ring/notices/last-commands/", about: "ring" },
   /** The mirrors and backups (`mirror_list.ts`). */
   mirrors: { prefix: "_ring/notices/mirrors.json", about: "ring" },
   /** The servers with `--notify`, and the problems that they have sent (`lib/server/news/notifier.ts`). */

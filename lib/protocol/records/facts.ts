@@ -24,6 +24,7 @@ import {
 } from "../field.ts";
 import { isJsonObject, parseFields } from "../wire/frame.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
+import { isServerName, serverNameRule } from "../wire/server_name.ts";
 import { isCommandId } from "./command_id.ts";
 import { isLongerThan } from "./name.ts";
 
@@ -62,6 +63,8 @@ export const storedFieldNames: ReadonlyMap<string, string> = new Map(
 export interface Facts {
   /** The IP address of the client that has made the write. */
   readonly by?: string | undefined;
+  /** The name of the computer that has made the write. Keys and guests do not get it. */
+  readonly computer?: string | undefined;
   /** The ID of the command that the write belongs to (`command_id.ts`): all its writes have the same. */
   readonly command?: string | undefined;
   /** The command as people write it, such as `sync site/`; or the program that made the write, such as `WebDAV`. */
@@ -153,6 +156,9 @@ const readText = textThat(() => true, "text");
 const readCommand = textThat(isCommandId, "the ID of a command");
 const readSum = objectOf({ algorithm: oneOf(algorithms), value: readText }, { isComposite: readBoolean });
 
+/** The names of computers follow the rule for those of servers: `ring forget` takes both. */
+export const readComputerName = textThat(isServerName, serverNameRule);
+
 /** Decodes the series of a mirror's write. */
 export const readSeries = objectOf({ after: emptyOr(readStamp), first: textUpTo(64) }, {});
 
@@ -160,6 +166,7 @@ export const readSeries = objectOf({ after: emptyOr(readStamp), first: textUpTo(
 const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
   {
     by: readText,
+    computer: readComputerName,
     command: readCommand,
     what: readText,
     from: readText,
@@ -235,10 +242,10 @@ export function withFacts(more: string | undefined, facts: Facts): string {
  * `what` is left out, and then `from`.
  */
 export function encodeMore(
-  { by, command, what, from }: Pick<Facts, "by" | "command" | "what" | "from">,
+  { by, computer, command, what, from }: Pick<Facts, "by" | "computer" | "command" | "what" | "from">,
   facts?: string,
 ): string {
-  let more = withFacts(facts, { by, command, what, from });
+  let more = withFacts(facts, { by, computer, command, what, from });
   if (isLongerThan(more, moreBytesMax)) more = withFacts(more, { what: undefined });
   if (isLongerThan(more, moreBytesMax)) more = withFacts(more, { from: undefined });
   assert(!isLongerThan(more, moreBytesMax), `"more" has over ${moreBytesMax} bytes`);

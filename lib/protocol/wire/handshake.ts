@@ -16,7 +16,7 @@
  * - An invited machine (`invitation.ts`) sends `"invitation":END` in its HELLO. Both sides then prove that they know
  *   the key of the invitation instead of the secret.
  * - A client with a key (`lib/protocol/own_files/access_key.ts`) sends `"key":NAME` in its HELLO. The proofs are then made with the key's
- *   password.
+ *   password. A computer does the same, and asks for its key with `"wantsKey":true` beside its invitation.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { keyNameError } from "../own_files/access_key.ts";
@@ -24,7 +24,7 @@ import { ConnectionError, type FrameConnection } from "./connection.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
 import { invitationFault, invitationKey } from "./invitation.ts";
 import { HandshakeError, ProtocolError } from "./protocol_error.ts";
-import { Secret } from "./secret.ts";
+import { keyNameOfComputer, Secret } from "./secret.ts";
 
 export { HandshakeError } from "./protocol_error.ts";
 
@@ -65,11 +65,15 @@ export interface Party {
   /** If this side has an invitation: when the invitation ends, in seconds since 1970. `secret` is then its key. */
   readonly invitation?: number;
   /** Finds the password of a key by its name. Without it, a listener admits no keys. */
-  readonly passwordOf?: (key: string) => Secret | undefined;
+  readonly passwordOf?: (key: string) => Secret | undefined | Promise<Secret | undefined>;
+  /** Whether an invited side asks for a key of its own. Older servers send the secret. */
+  readonly wantsKey?: boolean;
+  /** Finds the secret of the invitation with this end, if a computer has made it. */
+  readonly inviterOf?: (end: number) => Promise<Secret | undefined>;
 }
 
-/** The result of a handshake: the other side knows the secret, has an invitation, or has a key. */
-export type Admitted = "member" | "guest" | "key";
+/** The result of a handshake: the other side knows the secret, has an invitation, asks for a key with one, or has a key. */
+export type Admitted = "member" | "guest" | "applicant" | "key";
 
 /**
  * Performs the handshake on a connection that this side has opened. Returns the secret that both sides know.
@@ -78,14 +82,16 @@ export type Admitted = "member" | "guest" | "key";
  * @throws {ConnectionError} if the connection ends, or the other side is too busy.
  */
 export async function greet(connection: FrameConnection, party: Party): Promise<Secret> {
-  const { secret, id, invitation } = party;
+  const { secret, id, invitation, wantsKey } = party;
+  const key = secret.computer === undefined ? secret.user : keyNameOfComputer(secret.computer);
   const nonce = makeNonce(party);
   send(connection, {
     type: "HELLO",
     nonce,
     id,
     ...(invitation === undefined ? {} : { invitation }),
-    ...(secret.user === undefined ? {} : { key: secret.user }),
+    ...(wantsKey ? { wantsKey } : {}),
+    ...(key === undefined ? {} : { key }),
   });
   const hello = await receive(connection);
   if (hello.type === "ERROR" && typeof hello.error === "string") {
@@ -103,16 +109,22 @@ export async function greet(connection: FrameConnection, party: Party): Promise<
     // Tells the listener why this side closes the connection: otherwise it may only have been too slow.
     send(connection, { type: "ERROR", status: unprovenStatus, error: "The secrets differ" });
     await connection.flush().catch(() => {});
-    throw new HandshakeError(
-      secret.user === undefined
-        ? "The server has another secret"
-        : `The server does not accept the key ${secret.user}: the password is wrong, the key was removed or ` +
-          "made again, or the server is of an older version",
-    );
+    throw new HandshakeError(describeMismatch(secret));
   }
   if (isDowngraded(party, listener)) throw new HandshakeError(downgraded);
   send(connection, { type: "PROOF", proof: known.prove(diallerPurpose, facts) });
   return known;
+}
+
+/** Explains why a server has not proven this secret. */
+function describeMismatch({ user, computer }: Secret): string {
+  if (computer !== undefined) {
+    return "The server does not accept this computer: it was forgotten, the ring has another secret, or the server " +
+      "is of an older version. Type `ring join` with a new invitation";
+  }
+  if (user === undefined) return "The server has another secret";
+  return `The server does not accept the key ${user}: the password is wrong, the key was removed or ` +
+    "made again, or the server is of an older version";
 }
 
 /**
@@ -126,7 +138,7 @@ export async function welcome(connection: FrameConnection, party: Party): Promis
   const hello = await receiveFromStranger(connection);
   if (hello.type !== "HELLO") throw unproven(needsSecret);
   const dialler = helloOf(hello);
-  const secret = secretFor(dialler, party);
+  const secret = await secretFor(dialler, party);
   const nonce = makeNonce(party);
   const facts = factsOf(dialler, { nonce, id }, party);
   send(connection, { type: "HELLO", nonce, id, proof: secret.prove(listenerPurpose, facts) });
@@ -137,18 +149,22 @@ export async function welcome(connection: FrameConnection, party: Party): Promis
   }
   if (isDowngraded(party, dialler)) throw unproven(downgraded);
   if (dialler.key !== undefined) return "key";
-  return dialler.invitation === undefined ? "member" : "guest";
+  if (dialler.invitation === undefined) return "member";
+  return hello.wantsKey === true ? "applicant" : "guest";
 }
 
 /** The secret that the other side has to prove: the ring's, the password of a key, or the key of an invitation. */
-function secretFor({ invitation, key }: Hello, { secret, endPoint, passwordOf }: Party): Secret {
+async function secretFor(
+  { invitation, key }: Hello,
+  { secret, endPoint, passwordOf, inviterOf }: Party,
+): Promise<Secret> {
   // For an unknown key, uses a random secret, which nobody can prove. So strangers cannot find out which keys exist.
-  if (key !== undefined) return passwordOf?.(key) ?? new Secret(Secret.generate());
+  if (key !== undefined) return await passwordOf?.(key) ?? new Secret(Secret.generate());
   if (invitation === undefined) return secret;
   if (endPoint === undefined) throw unproven("An invitation needs TLS");
   const fault = invitationFault(invitation, Date.now());
   if (fault !== undefined) throw unproven(fault);
-  return invitationKey(secret, invitation);
+  return invitationKey(await inviterOf?.(invitation) ?? secret, invitation);
 }
 
 /** The error for a handshake at a server that has no secret. */

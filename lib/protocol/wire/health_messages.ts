@@ -74,6 +74,7 @@ export const readHealth: Reader<Health> = objectOf(
       objectOf({ id: readId, name: readSentence, has: oneOf(["everything", "part", "unknown"]), text: readSentence }, {
         freeBytes: readCount,
         flags: readFlags,
+        refusesComputers: readTrue,
         domains: listOf(objectOf({ url: readSentence, folder: readSentence }), domainsMax),
       }),
       membersMax,

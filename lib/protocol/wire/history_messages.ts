@@ -22,6 +22,7 @@ import {
   textUpTo,
 } from "../field.ts";
 import { isCommandId, isCommandIdStart } from "../records/command_id.ts";
+import { readComputerName } from "../records/facts.ts";
 import { whatBytesMax } from "../records/origin.ts";
 import { isJsonObject } from "./frame.ts";
 
@@ -93,6 +94,7 @@ const readLogged = objectOf(
   },
   {
     by: readLabel,
+    computer: readComputerName,
     what: readWhat,
     folder: textUpTo(nameBytesMax),
     pictures: readCount,
@@ -131,7 +133,7 @@ export const answerReaders: readonly [string, Reader<LogAnswer | VersionsAnswer 
           pageRecordsMax,
         ),
       },
-      { next: readPlanPlace, command: readCommandId, undone: readLogged, error: readError },
+      { next: readPlanPlace, command: readCommandId, undone: readLogged, rival: readCommandId, error: readError },
     ),
   ],
   [

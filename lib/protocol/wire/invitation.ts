@@ -9,6 +9,8 @@
  * Nothing is stored: every server can check an invitation. The invited machine proves that it knows the key, as others
  * prove that they know the secret (`handshake.ts`). Then it receives the secret, over TLS. The characters are those of
  * Douglas Crockford's Base32, which cannot be confused with each other.
+ *
+ * The invitation of a computer has another key, and counts only while it is stored (`lib/files/access/computers.ts`).
  */
 import { createHash } from "node:crypto";
 import { type Address, formatAddress, parseAddress, portDefault } from "../../ring/address.ts";
@@ -32,6 +34,22 @@ export interface Invitation {
 /** A text is not a valid invitation. The message is a sentence that explains why. */
 export class InvitationError extends Error {
   override readonly name = "InvitationError";
+}
+
+/** The end of an invitation that is valid until a time in milliseconds: an even second. Computers use the odd ones. */
+export function invitationEnd(until: number): number {
+  return 2 * Math.ceil(until / 2000);
+}
+
+/** Takes the place of the secret in the invitations of computers, so that older servers refuse these. */
+export function invitingForComputers(secret: Secret): Secret {
+  const [first = "", ...others] = secret.all.map((one) => one.prove("ring invitation of a computer", []));
+  return new Secret(first, others.map((other) => new Secret(other)));
+}
+
+/** Whether a computer may have made the invitation with this end. Older releases use all seconds. */
+export function isEndOfComputer(end: number): boolean {
+  return end % 2 === 1;
 }
 
 /**

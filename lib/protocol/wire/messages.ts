@@ -68,6 +68,7 @@ import { publishedMax } from "../own_files/privacy.ts";
 import { readSeries } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
 import { answerReaders as binAnswers, requestReaders as binRequests } from "./bin_messages.ts";
+import { readComputerAnswer, readComputerRequest } from "./computer_messages.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
 import { readCondition, readHealth } from "./health_messages.ts";
 import { answerReaders as historyAnswers, inCommand, requestReaders as historyRequests } from "./history_messages.ts";
@@ -370,6 +371,7 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
   ],
   ["PACK", readPack],
   ["JUDGE", readJudgeRequest],
+  ["COMPUTER", readComputerRequest],
   [
     "CHANGE",
     objectOf(
@@ -486,6 +488,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
   ...binAnswers,
   ...pieceAnswers,
   ["JUDGE", readJudgeAnswer],
+  ["COMPUTER", readComputerAnswer],
   ["GET", (value, at) => readGetStatus(value, at).status === 200 ? readFound(value, at) : readNotFound(value, at)],
   ["PUT", objectOf({ type: oneOf(["PUT"]), ...fileFields }, fileOptions)],
   [
@@ -581,6 +584,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         outerPage: readUrl,
         outerSites: readSites,
         rotates: readTrue,
+        knowsComputers: readTrue,
         deployed: emptyOr(readStamp),
         mounts: readMounts,
         mirrorDigest: readDigest,
@@ -618,6 +622,12 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
 
 /** A message on a connection that another server or a client has opened. */
 export type Incoming = ClientRequest | MemberMessage | BodyMessage | FetchMessage;
+
+/** Whether only servers send a message. */
+export function isBetweenServers(message: Incoming): boolean {
+  if (message.type === "COMPUTER") return message.act === "disclosures";
+  return memberReaders.has(message.type) || ["BODY", "FETCH", "ENDED"].includes(message.type);
+}
 
 /** A message on a connection that this server has opened. */
 export type Reply = MemberMessage | FetchAnswer | ErrorAnswer;

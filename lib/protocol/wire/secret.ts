@@ -19,6 +19,16 @@ const generatedBytes = 32;
 /** The forms of a secret with at least 128 random bits: in base64 or hexadecimal digits. */
 const randomText = /^(?:ring\.)?[\w+/-]{43}=?$|^[\da-f]{32,}$/i;
 
+/** The name of a computer's key in the handshake and in its password. */
+export function keyNameOfComputer(id: string): string {
+  return `computer-${id}`;
+}
+
+/** The ID of the computer in the name of a key; `undefined` for other keys. */
+export function computerIn(keyName = ""): string | undefined {
+  return /^computer-([0-9a-f]{16})$/.exec(keyName)?.[1];
+}
+
 /** A text is not valid as a secret. The message continues a sentence that begins with "the secret". */
 export class SecretError extends Error {
   override readonly name = "SecretError";
@@ -30,8 +40,10 @@ export class Secret {
   /** The SHA-256 of the text. */
   readonly #hash: Uint8Array;
   readonly #others: readonly Secret[];
-  /** The name of the key that this is the password of; absent for the secret of a ring. */
+  /** The name of the key that this is the password of; absent for the secret of a ring, and for a computer. */
   readonly user: string | undefined;
+  /** The ID of the computer that this is the password of. It has the owner's rights, and proves no membership. */
+  readonly computer: string | undefined;
 
   /**
    * @param text Visible ASCII characters, as the secret is also sent in an HTTP header.
@@ -52,7 +64,8 @@ export class Secret {
     this.#text = text;
     this.#hash = hashOf(text);
     this.#others = others;
-    this.user = user;
+    this.computer = computerIn(/^key\.([\w-]+)\.[\w-]{43}$/.exec(text)?.[1]);
+    this.user = this.computer === undefined ? user : undefined;
   }
 
   /**
@@ -111,6 +124,15 @@ export class Secret {
   /** All accepted secrets, this one first. */
   get all(): readonly Secret[] {
     return [this, ...this.#others];
+  }
+
+  /** The accepted secrets in groups that one handshake can try: that names at most one computer. */
+  get byComputer(): readonly Secret[] {
+    if (this.#others.every(({ computer }) => computer === this.computer)) return [this];
+    const groups = [...new Set(this.all.map(({ computer }) => computer))].map((id) =>
+      this.all.filter(({ computer }) => computer === id)
+    );
+    return groups.map(([first = this, ...others]) => new Secret(first.#text, others, first.user));
   }
 
   /** The text of the secret. Pass it on only to those who may know the secret. */

@@ -13,6 +13,9 @@
  *
  * A browser can also log in with the password of a key (`lib/web/auth/keys.ts`). Its tokens begin with the name of the key and a
  * colon.
+ *
+ * If a computer has asked for the login, the nonce of each token ends with the ID of that computer. Older servers refuse
+ * such a nonce: they would not know that the computer has ended.
  */
 import { randomBytes } from "node:crypto";
 import { loginIdDigits } from "../own_files/login_files.ts";
@@ -176,9 +179,9 @@ export function makeLoginUrl(secret: Secret, web: string): string {
   return `${new URL(makeLoginReference(secret), web)}`;
 }
 
-/** The same URL as a reference, relative to the root of a server. */
-export function makeLoginReference(secret: Secret): string {
-  const pass = makeToken(secret, { purpose: "ring pass", seconds: codeSeconds, nonce: makeNonce() });
+/** The same URL as a reference, relative to the root of a server. The login ends with the `computer` of this ID. */
+export function makeLoginReference(secret: Secret, computer = ""): string {
+  const pass = makeToken(secret, { purpose: "ring pass", seconds: codeSeconds, nonce: makeNonce() + computer });
   // The log of requests hides the value of a `ticket`.
   return `_ring/login?ticket=${pass}`;
 }
@@ -217,10 +220,15 @@ export function loginIdOf({ nonce }: Pick<Token, "nonce">): string | undefined {
   return nonce.slice(storedMark.length, storedMark.length + loginIdDigits);
 }
 
+/** The ID of the computer with which a token ends, if there is one. */
+export function computerOf({ nonce }: Pick<Token, "nonce">): string | undefined {
+  return nonce.slice(32) || undefined;
+}
+
 /** Splits a token into its parts; `undefined` if the text is no token. */
 export function decodeToken(text: string): Token | undefined {
   const [, user, end, nonce = "", proof = ""] =
-    /^(?:([\w-]+):)?([0-9]{1,12})\.([0-9a-f]{32})\.([0-9a-f]{64})$/.exec(text) ?? [];
+    /^(?:([\w-]+):)?([0-9]{1,12})\.([0-9a-f]{32}|[0-9a-f]{48})\.([0-9a-f]{64})$/.exec(text) ?? [];
   if (end === undefined) return undefined;
   return { ...(user !== undefined && { user }), end: Number(end), nonce, proof };
 }

@@ -9,6 +9,7 @@ import { type ByteStream, ConnectionError, FrameConnection } from "./connection.
 import { type Attempt, firstSuccess } from "./first_success.ts";
 import { connectWithTicket, receiveLineAnswer, sendLineMessage } from "./line_messages.ts";
 import { greetInTime, open, type OpenOptions, targetOf } from "./opening.ts";
+import { HandshakeError } from "./protocol_error.ts";
 import type { Secret } from "./secret.ts";
 
 /** The head start of a server that may be in the same network, in milliseconds. */
@@ -39,6 +40,22 @@ export interface Greeted {
  * @throws As {@linkcode open} and {@linkcode greetInTime}.
  */
 export async function connectDirectly(address: Address, options: WayOptions): Promise<Greeted> {
+  const { party } = options;
+  if (party === undefined) return await connectOnce(address, options);
+  const refusals: HandshakeError[] = [];
+  // With --ip, a user who has joined several rings does not know which key the server accepts.
+  for (const secret of party.secret.byComputer) {
+    try {
+      return await connectOnce(address, { ...options, party: { ...party, secret } });
+    } catch (error) {
+      if (!(error instanceof HandshakeError)) throw error;
+      refusals.push(error);
+    }
+  }
+  throw refusals[0];
+}
+
+async function connectOnce(address: Address, options: WayOptions): Promise<Greeted> {
   const opened = await open({ ...options, ...targetOf(address) });
   const connection = options.frame(opened.stream);
   const party = opened.party && { ...opened.party, expectedId: hiddenIdOf(address) };
@@ -50,7 +67,7 @@ export function directWay(address: Address, options: WayOptions): Attempt<Greete
   return { start: (signal) => connectDirectly(address, withSignal(options, signal)), headStartMs: nearbyMs };
 }
 
-/** The attempts to connect through each of the `relays`. They need the ring's secret. */
+/** The attempts to connect through each of the `relays`. They need the ring's secret, or the key of a computer. */
 export function relayedWays(
   address: Address,
   { relays, ...options }: WayOptions & { readonly relays: readonly Address[] },

@@ -43,6 +43,7 @@ export interface Reporter {
   /** Its IP address. */
   readonly client: string;
   readonly key: string | undefined;
+  readonly computerId?: string | undefined;
   readonly folder: string;
 }
 
@@ -97,10 +98,15 @@ export class MirrorKeeper implements Job {
 
   handleReport(
     { events, laterEvents = [], ...report }: MirrorReport,
-    { session, client, key, folder }: Reporter,
+    { session, client, key, computerId, folder }: Reporter,
   ): void {
     const now = Date.now();
-    const source = { machine: report.machine ?? client, path: report.path, ...optional("key", key) };
+    const source = {
+      machine: report.machine ?? client,
+      path: report.path,
+      ...optional("key", key),
+      ...optional("computerId", computerId),
+    };
     const mirror = { ...report, ...source, ...this.#secretMark, folder: fitText(folder), seenAt: now };
     this.#connected.set(session, { ...mirror, server: this.#self });
     const fresh = [...events, ...laterEvents].map((event) => ({ ...event, ...source, at: now })).reverse();
@@ -108,9 +114,12 @@ export class MirrorKeeper implements Job {
     void this.#jobs.wake(this);
   }
 
-  /** Stores the result of a backup. `client` is the IP address of its machine. The backup is valid even if this fails. */
-  async handleBackup({ machine, ...report }: BackupReport, client: string): Promise<void> {
-    const tried = { ...report, machine: machine ?? client, triedAt: Date.now() };
+  /** Stores the result of a backup. The backup is valid even if this fails. */
+  async handleBackup(
+    { machine, ...report }: BackupReport,
+    { client, computerId }: Pick<Reporter, "client" | "computerId">,
+  ): Promise<void> {
+    const tried = { ...report, machine: machine ?? client, triedAt: Date.now(), ...optional("computerId", computerId) };
     try {
       await this.#file.change((list) => this.#current({ ...list, backups: withReport(list.backups, tried) }));
     } catch (error) {
@@ -118,13 +127,37 @@ export class MirrorKeeper implements Job {
     }
   }
 
-  /** The list to store. Takes over the entries that an older release still shows. */
+  /** Takes the entries of forgotten computers off the list. If that fails, the next write of the list does it. */
+  async dropForgotten(): Promise<void> {
+    try {
+      const { mirrors, backups, events } = await this.#file.read();
+      if ([...mirrors, ...backups, ...events].every(this.#isKept)) return;
+      await this.#file.change((list) => this.#current(list));
+    } catch (error) {
+      log.warn(`Cannot ${this.purpose}: ${String(error)}`);
+    }
+  }
+
+  /** Whether an entry is not that of a forgotten computer. */
+  readonly #isKept = ({ computerId }: { readonly computerId?: string }): boolean => {
+    const computer = computerId === undefined ? undefined : this.#backend.computerKeeper?.computers.look(computerId);
+    return computer?.endedAt === undefined || computer.isReplaced === true;
+  };
+
   /** Whether the undo of an event has written its first file. */
   #isUndone({ name, command }: ListedEvent): boolean {
     return command !== undefined && undoneBy(originOf(this.#backend.look(name) ?? {})) === command;
   }
 
-  #current(list: MirrorList): MirrorList {
+  /** The list to store. Takes over the entries that an older release still shows. */
+  #current(all: MirrorList): MirrorList {
+    const isKept = this.#isKept;
+    const list = {
+      ...all,
+      mirrors: all.mirrors.filter(isKept),
+      events: all.events.filter(isKept),
+      backups: all.backups.filter(isKept),
+    };
     const now = Date.now();
     const current = currentList(list, { members: this.#backend.status().members, now });
     // A dismissed backup stays in the file: if it runs again, its intervals count.

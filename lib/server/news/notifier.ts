@@ -24,6 +24,7 @@ import { isJsonObject } from "../../protocol/wire/frame.ts";
 import type { Health, WebhookState } from "../../ring/health_answer.ts";
 import { comparePlace, isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import { MirrorFile } from "../../web/status/mirror_file.ts";
+import { describeDisclosure, type Disclosures } from "../computers/disclosures.ts";
 import type { HealthWatch } from "../health/health_watch.ts";
 import type { Job } from "../jobs.ts";
 import { type Fields, SharedNotes } from "./shared_notes.ts";
@@ -69,6 +70,8 @@ export interface NotifierOptions {
   readonly backend: Backend;
   readonly members: () => readonly Member[];
   readonly health: Pick<HealthWatch, "read" | "last" | "version" | "ownVersion" | "alert">;
+  /** Absent if the ring has no secret. */
+  readonly disclosures?: Disclosures | undefined;
   /** Absent if this server sends nothing. */
   readonly notify: NotifyOptions | undefined;
 }
@@ -155,6 +158,7 @@ export class Notifier implements Job {
     if (!this.#isTested) return await this.#test(notify);
     const sendAt = this.#sendAt;
     const maySend = this.#now() >= sendAt;
+    await this.#sendDisclosures(notify);
     if (this.#now() - (this.#replacedAt ?? Infinity) >= this.#settleMs) this.#news.reset();
     this.#replacedAt = sender?.id === self ? undefined : this.#replacedAt ?? this.#now();
     if (this.#replacedAt === undefined) await this.#sendProblems(notify, decodeTold(problems.told));
@@ -218,6 +222,15 @@ export class Notifier implements Job {
     if (outcome !== "sent") return;
     this.#handled = health;
     if (told !== before) await this.#problems.change("told", () => told);
+  }
+
+  /** Reports that somebody has got the ring's secret through a computer. */
+  async #sendDisclosures(notify: NotifyOptions): Promise<void> {
+    const { disclosures } = this.#options;
+    const unsent = disclosures?.unsent ?? [];
+    const why = ["If that was not you, type on a server: ", { code: "ring secret change" }];
+    const states = unsent.map((one): State => ({ tone: "late", title: describeDisclosure(one), why }));
+    if (states.length > 0 && await this.#send(notify, states) === "sent") disclosures?.noteSent(unsent);
   }
 
   /** Sends the events of mirrors that no server has sent yet. */

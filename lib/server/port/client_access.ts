@@ -1,16 +1,18 @@
 /**
  * Client access: what a client at the ring's port may use. That is found out once, when the client has proved who it is.
  * With the ring's secret, it may use everything. With a key, the rules for files are those of HTTP
- * (`lib/files/access/key_files.ts`).
+ * (`lib/files/access/key_files.ts`). A computer may do all that clients do, except write the files that let others in.
  */
-import { chooseDeleted, chooseRecord } from "../../files/access/chosen_fields.ts";
+import { chooseDeleted, chooseLog, chooseRecord } from "../../files/access/chosen_fields.ts";
 import type { Key } from "../../files/access/key.ts";
 import { keyFiles } from "../../files/access/key_files.ts";
 import type { Refused } from "../../files/change.ts";
 import type { Backend } from "../../files/server_backend.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
-import { quoteText } from "../../protocol/records/name.ts";
-import type { Incoming } from "../../protocol/wire/messages.ts";
+import type { Computer } from "../../protocol/own_files/computer.ts";
+import { mountedFolderOf } from "../../protocol/own_files/mount.ts";
+import { kindOf, ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
+import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
+import { type Incoming, isBetweenServers } from "../../protocol/wire/messages.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import type { ClientAnswer } from "../../ring/request.ts";
 import { isStaged } from "../../storage/version_rules.ts";
@@ -30,6 +32,25 @@ export interface ClientAccess {
    */
   readonly refusalOf?: (message: Incoming) => ClientAnswer | undefined;
   readonly refusalToWrite?: RefusalToWrite;
+  /** Present if it has the key of a computer. It has `refusalOf` then, too. */
+  readonly computer?: Computer;
+}
+
+/** The access of a computer. */
+export function accessOfComputer(computer: Computer, backend: Backend): ClientAccess {
+  return { files: backend, computer, refusalOf: refuseComputer };
+}
+
+/** The list of a change needs no check: no client can have the ring's own files in it. */
+function refuseComputer(message: Incoming): ClientAnswer | undefined {
+  if (isBetweenServers(message)) return refused(`Only servers send ${message.type}, and this is a computer`);
+  if (!("item" in message) || ["GET", "VERSIONS", "PIECES", "READ"].includes(message.type)) return undefined;
+  const { type, item } = message;
+  const { guard } = kindOf(item.startsWith(purgedFolder) ? item.slice(purgedFolder.length) : item) ?? {};
+  // The servers would look for the ring's own files in that bucket.
+  const mountsOwnFolder = item.startsWith(ownNames.mounts) && isOwnFile(mountedFolderOf(item));
+  const isGuarded = guard === "fixed" || (guard === "endable" && type !== "DELETE");
+  return isGuarded || mountsOwnFolder ? refused(`Only servers change ${quoteText(item)}`) : undefined;
 }
 
 /** The access of clients with a key. */
@@ -57,6 +78,8 @@ export function answerFor({ key }: ClientAccess, answer: ClientAnswer): ClientAn
     }
     case "DELETED":
       return chooseDeleted(answer, key);
+    case "LOG":
+      return chooseLog(answer);
     default:
       return answer;
   }

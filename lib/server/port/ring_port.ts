@@ -143,13 +143,14 @@ export class RingPort {
     this.#sessions.set(session, run);
   }
 
-  /** Closes connections whose handshake takes too long, and those that have been idle for long. */
+  /** Closes connections whose handshake takes too long, those that have been idle for long, and those of ended computers. */
   #closeSilent(): void {
     // A late look means that this process stood still. It first has to read the data that has arrived meanwhile.
     const at = performance.now();
     this.#look = { at, wasSkipped: !this.#look.wasSkipped && at - this.#look.at > lateMs };
     if (this.#look.wasSkipped) return;
     for (const session of this.#sessions.keys()) {
+      if (session.isForgotten) session.close();
       if (session.isClosed || !session.isSilent) continue;
       this.#options.session().refusals.note("silence");
       session.close();

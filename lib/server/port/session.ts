@@ -7,13 +7,15 @@
  * A client with a key may only use the folders of the key (`client_access.ts`).
  */
 import type { Key } from "../../files/access/key.ts";
-import { MountError, type Refusal } from "../../files/backend.ts";
+import { MountError, type Refusal, ResourceError } from "../../files/backend.ts";
 import { bucketRefusal } from "../../files/change.ts";
 import { stagingRequest } from "../../files/change.ts";
 import { FileRefusedError, receiveFile } from "../../files/file_request.ts";
 import { openVersion } from "../../files/version_requests.ts";
+import { type Computer, computerPassword } from "../../protocol/own_files/computer.ts";
+import { invitingForComputers } from "../../protocol/wire/invitation.ts";
 import type { Bound, Refusals } from "../../status/traffic/activity.ts";
-import { handleFor } from "../../files/client_changes.ts";
+import { handleFor, type Requester } from "../../files/client_changes.ts";
 import { logger } from "../../runtime/log.ts";
 import { listBytesMax } from "../../protocol/change_list.ts";
 import { optional } from "../../protocol/field.ts";
@@ -26,25 +28,31 @@ import {
   SendQueueFullError,
 } from "../../protocol/wire/connection.ts";
 import {
-  type Admitted,
   HandshakeError,
   handshakeMs,
   unexpectedHello,
   unprovenStatus,
   welcome,
 } from "../../protocol/wire/handshake.ts";
-import { tellSecret } from "../../protocol/wire/redeem.ts";
 import { decodeLineRequest, type LineRequest } from "../../protocol/wire/line_messages.ts";
 import { decodeIncoming, encodeAnswer, type Incoming, withBody } from "../../protocol/wire/messages.ts";
 import { IncompleteError, ProtocolError } from "../../protocol/wire/protocol_error.ts";
-import type { Secret } from "../../protocol/wire/secret.ts";
+import { computerIn, type Secret } from "../../protocol/wire/secret.ts";
 import { expandCheck } from "../../protocol/wire/short_checks.ts";
 import { parseAddress } from "../../ring/address.ts";
 import { inlineBytesMax, isPack, unpackBodies } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import type { BodyMessage, FetchMessage, Forward, MemberMessage } from "../../ring/message.ts";
 import { decodePack, packBytesMax } from "../../ring/pack.ts";
-import type { ClientAnswer, ClientRequest, InCommand, RotateAnswer, RotateRequest } from "../../ring/request.ts";
+import type {
+  ClientAnswer,
+  ClientRequest,
+  ComputerRequest,
+  ErrorAnswer,
+  InCommand,
+  RotateAnswer,
+  RotateRequest,
+} from "../../ring/request.ts";
 import type { Link } from "../../ring/step.ts";
 import { sha256Of } from "../../storage/body.ts";
 import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
@@ -56,6 +64,7 @@ import type { BodyTransfers } from "../bodies/body_transfers.ts";
 import { PageBodies } from "../bodies/page_bodies.ts";
 import type { Scrub } from "../bodies/scrub.ts";
 import { storeRefusal } from "../buckets/folders.ts";
+import type { Guest } from "../computers/computer_keeper.ts";
 import type { Driver } from "../driver.ts";
 import type { HealthWatch } from "../health/health_watch.ts";
 import { refuseOlderNewcomer } from "../hidden/older_servers.ts";
@@ -63,7 +72,7 @@ import type { Switchboard } from "../hidden/switchboard.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { describeMessage, post } from "../peers/peers.ts";
 import { AnswerQueue, type QueuedAnswer } from "./answer_queue.ts";
-import { accessWith, answerFor, type ClientAccess } from "./client_access.ts";
+import { accessOfComputer, accessWith, answerFor, type ClientAccess } from "./client_access.ts";
 import { PieceRequests } from "./piece_requests.ts";
 import type { RefusedHostLog } from "./ring_port.ts";
 import { readSmallBodies } from "./small_bodies.ts";
@@ -124,6 +133,8 @@ export class Session {
   #access: ClientAccess;
   #receivingBody = false;
   #isMute = true;
+  /** Whether a computer is being forgotten for this client. That may be the client itself, which needs the answer. */
+  #isForgetting = false;
   /** The deadline of the handshake, in milliseconds of `performance.now()`; 0 if no handshake is under way. */
   #provenBy = 0;
 
@@ -144,14 +155,15 @@ export class Session {
   async run(): Promise<void> {
     const { connection, driver, backend, remote, refusals } = this.#options;
     try {
-      if (await this.#prove() === "guest") await this.#tellSecret();
+      const guest = await this.#prove();
+      if (guest !== undefined) await this.#welcome(guest);
       // A mirror has gone before its last WATCH is answered.
       else await this.#serve().finally(() => backend.mirrors.handleEnd(this));
       await this.#answers.flush();
       await connection.flush();
     } catch (error) {
       if (error instanceof SendQueueFullError) refusals.note("send_queue");
-      if (error instanceof ProtocolError) await this.#refuse(error);
+      if (error instanceof ProtocolError || error instanceof ResourceError) await this.#refuse(error);
       else if (error instanceof HandshakeError) this.#noteRefused("stranger", error);
       else this.#handleError(error);
       log.debug(() => `lost the connection from ${remote}: ${String(error)}`);
@@ -167,6 +179,17 @@ export class Session {
     const { backend, connection } = this.#options;
     const idleMsMax = backend.mirrors.has(this) ? mirrorIdleMs : sessionIdleMs;
     return !this.isBusy && connection.idleMs > idleMsMax;
+  }
+
+  get isComputer(): boolean {
+    return this.#access.computer !== undefined;
+  }
+
+  /** Whether the other side is a computer that has ended. */
+  get isForgotten(): boolean {
+    const { computer } = this.#access;
+    if (computer === undefined || this.#isForgetting) return false;
+    return this.#options.backend.computerKeeper?.computers.look(computer.id)?.endedAt !== undefined;
   }
 
   /** Whether no valid message has come yet. */
@@ -196,37 +219,50 @@ export class Session {
     this.#options.driver.fail(error);
   }
 
-  /** Lets the other side prove that it belongs to the ring, was invited, or has a key. */
-  async #prove(): Promise<Admitted> {
+  /** Lets the other side prove that it belongs to the ring, has a key, or was invited. Only then there is a result. */
+  async #prove(): Promise<Guest | undefined> {
     const { connection, remote, tlsAcceptor, secret, keys, store, backend, refusedHosts } = this.#options;
-    if (tlsAcceptor === undefined && secret === undefined) return "member";
+    if (tlsAcceptor === undefined && secret === undefined) return undefined;
     this.#provenBy = performance.now() + handshakeMs;
     await tlsAcceptor?.enter();
     if (secret === undefined) {
       this.#provenBy = 0;
-      return "member";
+      return undefined;
     }
     const endPoint = tlsAcceptor?.endPoint;
     const encryption = endPoint === undefined ? { canEncrypt: true } : { endPoint };
     let key: Key | undefined;
-    const passwordOf = (name: string) => {
-      key = keys?.get(name);
-      return key?.secret;
+    let computer: Computer | undefined;
+    let invitation = 0;
+    const computers = backend.computerKeeper?.computers;
+    const passwordOf = async (name: string) => {
+      const id = computerIn(name);
+      if (id === undefined) key = keys?.get(name);
+      else computer = await computers?.findActive(id);
+      return computer === undefined ? key?.secret : computerPassword(secret, computer.id);
     };
-    const party = { secret, id: store.id, passwordOf, ...encryption };
+    const inviterOf = async (end: number) => {
+      invitation = end;
+      const id = await computers?.findInviter(end);
+      if (id === undefined) return undefined;
+      computer = await computers?.findActive(id);
+      if (computer !== undefined) return invitingForComputers(secret);
+      throw new ProtocolError(unprovenStatus, "This invitation has ended with the computer that made it");
+    };
+    const party = { secret, id: store.id, passwordOf, inviterOf, ...encryption };
     const admitted = await welcome(connection, party);
     if (key !== undefined) this.#access = accessWith(key, backend);
     this.#provenBy = 0;
     refusedHosts.noteAccepted(remote);
-    return admitted;
+    if (admitted === "key" && computer !== undefined) this.#access = accessOfComputer(computer, backend);
+    if (admitted === "key" || admitted === "member") return undefined;
+    return { invitation, inviter: computer, wantsKey: admitted === "applicant" };
   }
 
-  /** Sends the ring's secret to a client that was invited. */
-  async #tellSecret(): Promise<void> {
-    const { connection, secret, remote } = this.#options;
-    if (secret === undefined) return;
-    await tellSecret(connection, secret);
-    serverLog.info(`${remote} was invited, and has the ring's secret now`);
+  /** Sends the ring's secret, or the key of a computer, to a machine that was invited. */
+  async #welcome(guest: Guest): Promise<void> {
+    const { connection, backend, remote } = this.#options;
+    serverLog.info(`${remote} was invited, and has ${await backend.computerKeeper?.welcome(connection, guest)} now`);
   }
 
   async #serve(): Promise<void> {
@@ -244,10 +280,11 @@ export class Session {
     }
   }
 
-  /** Gives the connection to the switchboard, if the other side has proven the ring's secret. */
+  /** Gives the connection to the switchboard, if the other side has proven the ring's secret. A computer gets only a relay. */
   async #passToSwitchboard(request: LineRequest, { size }: Received): Promise<void> {
-    const { switchboard, connection } = this.#options;
-    if (switchboard === undefined || this.#access.key !== undefined) {
+    const { switchboard, connection, backend } = this.#options;
+    await backend.computerKeeper?.admit(this.#access.computer);
+    if (switchboard === undefined || this.#access.key !== undefined || (this.isComputer && request.type !== "RELAY")) {
       throw new ProtocolError(unprovenStatus, `${request.type} needs the ring's secret`);
     }
     if (size !== undefined) throw new ProtocolError(400, `${request.type} has no body`);
@@ -275,7 +312,9 @@ export class Session {
   /** Handles a message, and reads its body if it has one. Does not wait for the answer. */
   async #handleMessage(message: Incoming, received: Received): Promise<void> {
     const { connection, backend, driver, keys, scrub, leave, remote } = this.#options;
-    const { files, key, refusalOf, refusalToWrite } = this.#access;
+    const { files, key, computer, refusalOf, refusalToWrite } = this.#access;
+    const ended = computer && await backend.computerKeeper?.admit(computer).catch(errorAnswerOf);
+    if (ended) return await this.#answerUnread(ended);
     const missed = key && message.type !== "STATUS" && await keys?.missedEnds.find(key);
     if (missed) {
       return await this.#answerUnread({ type: "ERROR", status: 503, error: missed.detail });
@@ -330,7 +369,7 @@ export class Session {
       case "WATCH":
         this.#noteMirror(message);
         if (message.backup !== undefined && key === undefined) {
-          await backend.mirrors.handleBackup(message.backup, this.#client);
+          await backend.mirrors.handleBackup(message.backup, { client: this.#client, computerId: computer?.id });
         }
         return await this.#answers.add(this.#shown(backend.feed.watch(message, files)));
       case "STATUS":
@@ -342,7 +381,13 @@ export class Session {
       case "FORGET":
         return await this.#answers.add({ answer: backend.forget(message.member) });
       case "ROTATE":
-        return await this.#answers.add({ answer: this.#options.rotate(message, this) });
+        return await this.#answers.add({ answer: await this.#rotate(message).catch(errorAnswerOf) });
+      case "COMPUTER":
+        this.#isForgetting = message.act === "forget";
+        await this.#answers.add(answerOf(this.#answerAboutComputers(message).catch(errorAnswerOf)));
+        await this.#answers.flush();
+        this.#isForgetting = false;
+        return;
       case "GC":
         return await this.#answers.add(answerOf(driver.collect()));
       case "VERIFY":
@@ -388,6 +433,26 @@ export class Session {
     }
   }
 
+  async #rotate(request: RotateRequest): Promise<RotateAnswer> {
+    const { computer } = this.#access;
+    if (computer !== undefined) await this.#options.backend.computerKeeper?.noteChange(computer, request.secret);
+    return this.#options.rotate(request, this);
+  }
+
+  async #answerAboutComputers(request: ComputerRequest): Promise<ClientAnswer> {
+    const { backend, backend: { computerKeeper } } = this.#options;
+    const answer = { type: "COMPUTER", status: 200 } as const;
+    if (request.act === "done") {
+      await backend.noteLastCommand({ ...this.#requester, what: request.what });
+      return answer;
+    }
+    const result = await handleFor(this.#requester, () => computerKeeper?.handle(request, this.#access.computer));
+    if (request.act === "forget" && result?.forgotten) {
+      await backend.noteLastCommand({ ...this.#requester, what: `forget ${request.name}` });
+    }
+    return { ...answer, ...result };
+  }
+
   /** An answer with records, as this client gets it. */
   async #shown(answer: Promise<ClientAnswer>): Promise<QueuedAnswer> {
     return { answer: answerFor(this.#access, await answer) };
@@ -395,9 +460,9 @@ export class Session {
 
   /** Passes on the report of a mirror. Guests with a link are not listed. */
   #noteMirror({ mirror, prefix: folder }: Extract<ClientRequest, { type: "WATCH" }>): void {
-    const { key } = this.#access;
+    const { key, computer } = this.#access;
     if (mirror === undefined || key?.isLink) return;
-    const reporter = { session: this, client: this.#client, key: key?.name, folder };
+    const reporter = { session: this, client: this.#client, key: key?.name, computerId: computer?.id, folder };
     this.#options.backend.mirrors.handleReport(mirror, reporter);
   }
 
@@ -408,7 +473,11 @@ export class Session {
   /** Handles a request so that its writes name the client, and its command if there is one. */
   #handle<Result>({ command, what }: InCommand & Incoming, handle: () => Result): Result {
     const inCommand = { ...(command && { command }), ...(what && { what }) };
-    return handleFor({ by: this.#client, ...this.#access.key?.requester, ...inCommand }, handle);
+    return handleFor({ ...this.#requester, ...inCommand }, handle);
+  }
+
+  get #requester(): Requester {
+    return { by: this.#client, computer: this.#access.computer?.name, ...this.#access.key?.requester };
   }
 
   async #get(get: Extract<ClientRequest, { type: "GET" }>): Promise<Answered> {
@@ -551,9 +620,11 @@ export class Session {
    * Sends an error for an invalid message, after the answers to earlier requests, and gives the other side time to read
    * it.
    */
-  async #refuse(error: ProtocolError): Promise<void> {
+  async #refuse(error: ProtocolError | ResourceError): Promise<void> {
     const { connection } = this.#options;
-    this.#noteRefused(error.status === unprovenStatus ? "stranger" : "frame", error);
+    if (error instanceof ProtocolError) {
+      this.#noteRefused(error.status === unprovenStatus ? "stranger" : "frame", error);
+    }
     let linger: ReturnType<typeof setTimeout> | undefined;
     try {
       await this.#answers.flush();
@@ -600,4 +671,10 @@ function verified(message: Forward): Forward {
 
 async function answerOf(answer: Promise<ClientAnswer>): Promise<QueuedAnswer> {
   return { answer: await answer };
+}
+
+/** The answer if the ring cannot read or store a file, or a computer has ended. Throws other errors. */
+function errorAnswerOf(error: unknown): ErrorAnswer {
+  if (error instanceof ResourceError) return { type: "ERROR", status: error.status, error: error.message };
+  throw error;
 }

@@ -17,6 +17,7 @@ export function stoppingAnswer(message: Incoming): ClientAnswer | undefined {
     case "WATCH":
     case "FORGET":
     case "ROTATE":
+    case "COMPUTER":
     case "GC":
     case "VERIFY":
     case "LOG":

@@ -18,6 +18,7 @@ import {
   privateExclusionReason,
 } from "../../protocol/records/excluded_names.ts";
 import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
+import { containsSecret, type Fingerprint } from "../../protocol/wire/fingerprint.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { ifFound, isDataDirectory } from "../../storage/data_directory.ts";
 import { backupListName } from "../backup/backup_list.ts";
@@ -47,6 +48,8 @@ export interface SelectionOptions {
   readonly secrets: readonly string[];
   /** The ring's secret. The scope `private` uploads files with other secrets, but none that contains this one. */
   readonly secret?: Secret | undefined;
+  /** For a computer, whose `secret` is only its password: the fingerprints of the ring's secret, as far as it has them. */
+  readonly fingerprints?: readonly Fingerprint[] | undefined;
   /** Whether folders with the names of temporary files take part. A deploy leaves out `drafts~/`, which may be a backup. */
   readonly isMirror?: boolean;
 }
@@ -58,15 +61,20 @@ export class Selection {
   readonly #isMirror: boolean;
   readonly #secrets: SecretFiles;
   readonly #secret: Secret | undefined;
+  readonly #fingerprints: readonly Fingerprint[] | undefined;
   /** The user's list, by the rules of `.gitignore`. Absent without rules: matching a name takes as long as finding a file. */
   readonly #list: { readonly ignored: Ignore; readonly wanted: Ignore } | undefined;
   /** Whether the user's list asks for a copy from a conflict by its name. */
   readonly #namesConflictCopy: boolean;
 
   /** `lines` are those of `.ringignore`. */
-  constructor(lines: readonly string[], { prefix, scope, secrets, secret, isMirror = false }: SelectionOptions) {
+  constructor(
+    lines: readonly string[],
+    { prefix, scope, secrets, secret, fingerprints, isMirror = false }: SelectionOptions,
+  ) {
     this.#isMirror = isMirror;
     this.#secret = secret;
+    this.#fingerprints = fingerprints;
     this.#prefix = prefix.normalize();
     this.#scope = scope;
     this.#secrets = new SecretFiles(secrets);
@@ -121,6 +129,9 @@ export class Selection {
       if (this.#secret?.all.some((one) => content.includes(Buffer.from(one.reveal()).toString("latin1")))) {
         return "ring";
       }
+      if (this.#fingerprints?.some((one) => containsSecret(content, one))) return "ring";
+      // Without a fingerprint, any generated secret may be that of this ring.
+      if (this.#fingerprints?.length === 0 && /\bring\.[\w-]{43}(?![\w-])/.test(content)) return "ring";
       // A person's files may include a web site: the passwords in its `_headers` would open that folder.
       const isRule = isHeadersFile(name) && !this.isWanted(name);
       return isRule && new SiteHeaders(decodeRules(bytes)).hasPasswords ? "password" : undefined;

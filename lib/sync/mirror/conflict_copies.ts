@@ -56,12 +56,13 @@ export function conflictName(
   return name.slice(0, -last.length) + start.join("") + end;
 }
 
-/** The writer of a file: the name of its key, or of the server on its machine, or else its IP address. */
+/** The writer of a file: the name of its computer, its key, or the server on its machine, or else its IP address. */
 export function machineOf(
   record: Pick<FileRecord, "more">,
   { members }: { readonly members: readonly { readonly address: string; readonly name?: string }[] },
 ): string {
-  const { by = "unknown" } = originOf(record);
+  const { by = "unknown", computer } = originOf(record);
+  if (computer !== undefined) return computer;
   return members.find(({ address }) => address.startsWith(`${by}:`) || address.startsWith(`[${by}]:`))?.name ?? by;
 }
 

@@ -18,6 +18,7 @@
  * are treated like those of links. So are those that begin while the ring cannot store files: the owner has to be able
  * to log in to a full ring, to delete something. These last only for an hour.
  */
+import { isActive } from "../../protocol/own_files/computer.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import type { Problem } from "../../files/problem.ts";
@@ -34,6 +35,7 @@ import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { decodeLinkTicket, type LinkTicket } from "../../protocol/wire/link_ticket.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import {
+  computerOf,
   decodeToken,
   isSession,
   isUploadTicket,
@@ -188,9 +190,10 @@ export class Logins {
     if (this.#backend.isCurrent) return undefined;
     const texts = [new URLSearchParams(queryOf(request.url)).get("ticket"), request.headers["ring-ticket"]];
     const tickets = texts.flatMap((text) => decodeToken(`${text}`) ?? []);
-    const files = [...tickets, this.sessionOf(request) ?? []].flat().map((token) => {
-      const id = loginIdOf(token);
-      return id === undefined ? logouts.prefix + token.nonce : ownNames.logins + id;
+    const files = [...tickets, this.sessionOf(request) ?? []].flat().flatMap((token) => {
+      const [id, computer] = [loginIdOf(token), computerOf(token)];
+      const login = id === undefined ? logouts.prefix + token.nonce : ownNames.logins + id;
+      return computer === undefined ? [login] : [login, ownNames.computers + computer];
     });
     const key = this.#keys.of(request) ?? this.#keys.get(tickets[0]?.user ?? "");
     return this.#keys.missedEnds.find(key, files);
@@ -202,21 +205,31 @@ export class Logins {
   }
 
   /** Stores a new login in place of those that the browser has, and returns the settings of its session. */
-  async begin(request: WebRequest, { user }: Secret): Promise<Pick<SessionOptions, "nonce" | "seconds">> {
+  async begin(
+    request: WebRequest,
+    { user, computer = "" }: Pick<Secret, "user" | "computer">,
+  ): Promise<Pick<SessionOptions, "nonce" | "seconds">> {
     await this.#endStored(request);
     await this.#makeRoom(user);
     const [id, since] = [makeNonce().slice(0, loginIdDigits), Date.now()];
     const body = encodeLogin({
       id,
       ...(user !== undefined && { user }),
+      ...(computer !== "" && { computer }),
       browser: browserOf(request),
       client: clientOf(request),
       since,
       until: since + sessionSeconds * 1000,
     });
-    if (await this.#create(ownNames.logins + id, body) < 300) return { nonce: makeStoredNonce(id) };
+    if (await this.#create(ownNames.logins + id, body) < 300) return { nonce: makeStoredNonce(id) + computer };
     log.warn(`The ring cannot store the login of ${clientOf(request)}: it lasts an hour, and is not listed`);
-    return { nonce: makeNonce(), seconds: unstoredSeconds };
+    return { nonce: makeNonce() + computer, seconds: unstoredSeconds };
+  }
+
+  /** Whether a computer has asked for a code, and has ended since. */
+  async isOrphaned(code: Token): Promise<boolean> {
+    const id = computerOf(code);
+    return id !== undefined && await this.#backend.computerKeeper?.computers.findActive(id) === undefined;
   }
 
   /** Uses up a code. Returns `false` if it was used before. */
@@ -291,6 +304,8 @@ export class Logins {
   }
 
   #hasEnded(token: Token): boolean {
+    const computer = computerOf(token);
+    if (computer !== undefined && !isActive(this.#backend.computerKeeper?.computers.look(computer))) return true;
     const id = loginIdOf(token);
     return id === undefined ? this.#isSpent(logouts, token) : !this.#exists(ownNames.logins + id);
   }

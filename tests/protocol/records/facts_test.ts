@@ -6,6 +6,7 @@ const all: Required<Facts> = {
   command: "m3xk2j9a0b",
   what: "S3",
   from: "films/a.mp4",
+  computer: "laptop",
   acl: "public-read",
   aclFrom: "members/",
   passwordFrom: { name: "members/a", stamp: "01a2b2641bd0-0000-f0b8715cb6c8d7252d560d8b94a050a3" },

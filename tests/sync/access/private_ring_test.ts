@@ -82,7 +82,9 @@ testAsOwner("neither an undo nor a restore opens a private ring", async (owner) 
   owner.save({ "a.txt": "2" });
   await owner.run("put ~/a.txt");
   await owner.set("private /");
-  for (const line of ["undo", "gc", "restore / --from ~/public"]) {
+  await assertRejects(() => owner.run("undo"), Error, "ring public /");
+  const [id] = (await owner.run("log")).output.split(" ");
+  for (const line of [`undo ${id}`, "gc", "restore / --from ~/public"]) {
     await owner.run(line);
     await owner.assertFiles({ private: ["a.txt"] });
   }

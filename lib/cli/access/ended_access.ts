@@ -1,0 +1,85 @@
+/** Lists and removes what has ended with the former secret: keys, links, logins, computers and their invitations. */
+import type { RingClient } from "../../client/client.ts";
+import { type AccessKey, keyNameError, linkDaysMax, placeOfLink } from "../../protocol/own_files/access_key.ts";
+import { type Computer, decodeComputer, encodeComputer, isActive } from "../../protocol/own_files/computer.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { printable, quoteText } from "../../protocol/records/name.ts";
+import { findRecord, readText, unlessMissing } from "../../sync/ring_files.ts";
+import { shellWord, sizeText } from "../../sync/words.ts";
+import type { CommandContext } from "../context.ts";
+import { readKeyNow } from "./links.ts";
+
+/** The lines that make the keys and links again, and the names of the computers that have to join again. */
+export interface EndedAccess {
+  readonly keyLines: readonly string[];
+  readonly computers: readonly string[];
+}
+
+/** Prints what has ended, and then removes its files. The computer `kept` has the new secret, and stays. */
+export async function removeEndedAccess(
+  client: RingClient,
+  { context, kept }: { readonly context: CommandContext; readonly kept: string | undefined },
+): Promise<EndedAccess> {
+  const [keyLines, computers] = [await listKeyLines(client), await listOtherComputers(client, kept)];
+  if (keyLines.length > 0) {
+    context.note("These lines make the keys and links again. Leave out those that you do not know:");
+  }
+  for (const line of keyLines) context.note(`  ${printable(line)}`);
+  if (computers.length > 0) context.note(`These computers have to join again: ${computers.join(", ")}`);
+  const { keys, logins, computerUses, invitations } = ownNames;
+  for (const prefix of [keys, logins, ownNames.computers, computerUses, invitations]) {
+    for (const { name } of await Array.fromAsync(client.list(prefix))) {
+      if (kept !== undefined && name === ownNames.computers + kept) {
+        await noteSecret(client, { id: kept, invitation: 0 });
+      } // Skips the subfolders, which have other own files of the ring.
+      else if (!name.includes("/", prefix.length)) await unlessMissing(client.delete(name));
+    }
+  }
+  return { keyLines, computers };
+}
+
+/** Notes in the file of a computer, if the ring has one, that it has had the secret, and these other changes. */
+export async function noteSecret(client: RingClient, changes: Partial<Computer> & Pick<Computer, "id">): Promise<void> {
+  const record = await findRecord(client, ownNames.computers + changes.id);
+  const computer = record && decodeComputer(await readText(client, record.name));
+  if (record === undefined || computer === undefined) return;
+  const body = new TextEncoder().encode(encodeComputer({ ...computer, ...changes, hadSecret: true }));
+  await client.put(record.name, { size: body.length, body, replaces: record.stamp });
+}
+
+async function listOtherComputers(client: RingClient, kept: string | undefined): Promise<readonly string[]> {
+  const names: string[] = [];
+  for (const { name } of await Array.fromAsync(client.list(ownNames.computers))) {
+    const computer = decodeComputer(await unlessMissing(readText(client, name)));
+    if (computer !== undefined && isActive(computer) && computer.id !== kept) names.push(computer.name);
+  }
+  return names.sort();
+}
+
+async function listKeyLines(client: RingClient): Promise<readonly string[]> {
+  const lines: string[] = [];
+  for (const record of await Array.fromAsync(client.list(ownNames.keys))) {
+    if (keyNameError(record.name.slice(ownNames.keys.length)) !== undefined) continue;
+    const { key, until = 0, hasLostPlace } = await unlessMissing(readKeyNow(client, record)) ?? {};
+    if (key !== undefined && !hasLostPlace && until > Date.now()) lines.push(lineOf({ ...key, until }));
+  }
+  return lines;
+}
+
+/** The command that makes a key again; or a comment, if only the page can make it. */
+function lineOf(key: AccessKey): string {
+  const { name, write, read, add = [], files = [], bytes, until = Infinity, isLink, hidesPlaces } = key;
+  if (files.length > 0) return `# ${name}: share the file ${quoteText(placeOfLink(key))} again on the page`;
+  const flags = (flag: string, folders: readonly string[]) =>
+    folders.map((one) => `--${flag} ${shellWord(one || "/")}`);
+  return [
+    `ring key add ${name}`,
+    ...isLink ? ["--link"] : [],
+    ...flags("write", write),
+    ...flags("read", read),
+    ...flags("add-to", add),
+    ...until < Infinity ? [`--days ${Math.min(linkDaysMax, Math.ceil((until - Date.now()) / 86_400_000))}`] : [],
+    ...hidesPlaces ? ["--hide-places"] : [],
+    ...bytes === undefined ? [] : [`# only the page can give it its limit of ${sizeText(bytes)}`],
+  ].join(" ");
+}

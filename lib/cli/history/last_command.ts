@@ -1,0 +1,18 @@
+/** Tells the ring about a command that no undo takes back (`lib/files/last_commands.ts`). */
+import { RingError } from "../../client/ring_error.ts";
+import { shortenWhat } from "../../protocol/records/origin.ts";
+import type { CommandContext } from "../context.ts";
+
+/** Notes a command that has succeeded, so that `ring undo` does not skip it. If that fails, the command stays valid. */
+export async function noteLastCommand(context: CommandContext, what: string): Promise<void> {
+  try {
+    await context.ask(async (client) => {
+      if ((await client.status()).knowsComputers) await client.askComputers({ act: "done", what: shortenWhat(what) });
+    });
+  } catch (error) {
+    if (!(error instanceof RingError)) throw error;
+    context.note(
+      `The ring could not note this command, so \`ring undo\` would take back an earlier one. ${error.message}`,
+    );
+  }
+}

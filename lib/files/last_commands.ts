@@ -1,0 +1,51 @@
+/**
+ * The last command of each client that no undo takes back, such as `key remove ben`. Such commands are not in the log, so
+ * each client has an empty file whose origin is that command. `ring undo` stops there.
+ */
+import { hash } from "node:crypto";
+import { ownNames } from "../protocol/own_files/own_files.ts";
+import type { Origin } from "../protocol/records/origin.ts";
+import { isLoopback } from "../ring/address.ts";
+
+/** A computer is known by its name, and a client with the secret by its IP address. */
+export type Client = Pick<Origin, "by" | "computer">;
+
+/** The file of a client. */
+export function lastCommandFileOf({ by = "", computer }: Client): string {
+  return ownNames.lastCommands + hash("sha256", computer ?? (isLoopback(by) ? "" : by), "hex").slice(0, 16);
+}
+
+export function isSameClient(a: Client, b: Client): boolean {
+  return a.computer === b.computer && (a.computer !== undefined || isSameMachine(a, b));
+}
+
+/** Whether two clients have one address. A local client can appear with any loopback address. */
+function isSameMachine({ by: a }: Client, { by: b }: Client): boolean {
+  return a !== undefined && b !== undefined && (a === b || (isLoopback(a) && isLoopback(b)));
+}
+
+/** The beginnings of such commands, each with its remedy. `$1` is the rest of the command. */
+const remedies: readonly (readonly [RegExp, string])[] = [
+  [/^key add (.*)/s, "To end that key, type `ring key remove $1`"],
+  [/^key remove (.*)/s, "To make that key again, with a new password, type `ring key add $1` with its folders"],
+  [/^site --off$/, "To have a site folder again, type `ring site FOLDER/`"],
+  [/^site .*/s, "To end the site folder, type `ring site --off`"],
+  [/^mount (.*)/s, "To remove that folder, type `ring unmount $1`"],
+  [/^unmount (.*)/s, "To bring that folder back, type `ring mount $1` with its bucket"],
+  [/^private (.*)/s, "To open it again, type `ring public $1`"],
+  [/^public (.*)/s, "To close it again, type `ring private $1`"],
+  [
+    /^(?:forget|secret) .*/s,
+    "To bring a machine back, type `ring invite`, and there `ring join` or `ring server --join`",
+  ],
+];
+
+/** The error for an undo without an ID after such a command. */
+export function lastCommandText(what: string): string {
+  const remedy = remedies.filter(([pattern]) => pattern.test(what)).slice(0, 1).map((rule) => what.replace(...rule));
+  return [
+    `The last command is "${what}", which no undo takes back, so nothing was changed`,
+    ...remedy,
+    "For an earlier command, type `ring undo ID`: `ring log` shows the IDs",
+  ].join(". ");
+}

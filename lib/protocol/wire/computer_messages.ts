@@ -1,0 +1,84 @@
+/** Decodes the requests about computers, and their answers (`lib/ring/computer_request.ts`). */
+import {
+  type ComputerAct,
+  type ComputerAnswer,
+  type ComputerRequest,
+  computersMax,
+  disclosuresMax,
+} from "../../ring/computer_request.ts";
+import { inlineBytesMax, nameBytesMax } from "../../ring/file_record.ts";
+import {
+  emptyOr,
+  listOf,
+  objectOf,
+  oneOf,
+  readBoolean,
+  readCount,
+  readDate,
+  type Reader,
+  readError,
+  readLabel,
+  readStamp,
+  readTrue,
+  textUpTo,
+} from "../field.ts";
+import { readComputerName } from "../records/facts.ts";
+import { whatBytesMax } from "../records/origin.ts";
+
+/** More lines than the report about a forgotten computer has. */
+const linesMax = 10_000;
+
+const readFile = textUpTo(inlineBytesMax);
+const readNames = listOf(readComputerName, computersMax);
+
+export const readDisclosures = listOf(
+  objectOf(
+    {
+      id: readLabel,
+      computer: readComputerName,
+      way: oneOf(["made", "used", "change"]),
+      at: readDate,
+      secretMark: readLabel,
+    },
+    { isUnsent: readTrue },
+  ),
+  disclosuresMax,
+);
+
+const actReaders: Readonly<Record<ComputerAct["act"], Reader<ComputerAct>>> = {
+  list: objectOf({ act: oneOf(["list"]) }),
+  forget: objectOf({ act: oneOf(["forget"]), name: textUpTo(nameBytesMax) }),
+  done: objectOf({ act: oneOf(["done"]), what: textUpTo(whatBytesMax) }),
+  invite: objectOf({ act: oneOf(["invite"]), validMs: readCount }),
+  login: objectOf({ act: oneOf(["login"]) }),
+  key: objectOf({ act: oneOf(["key"]), name: readLabel, file: readFile, replaces: emptyOr(readStamp) }),
+  seal: objectOf({ act: oneOf(["seal"]), folder: textUpTo(nameBytesMax), file: readFile }),
+  reseal: objectOf({ act: oneOf(["reseal"]) }),
+  disclosures: objectOf({ act: oneOf(["disclosures"]), disclosures: readDisclosures }),
+};
+
+const readAct = objectOf({
+  act: oneOf(["list", "forget", "done", "invite", "login", "key", "seal", "reseal", "disclosures"]),
+});
+
+export const readComputerRequest: Reader<ComputerRequest> = (value, at) => ({
+  type: "COMPUTER",
+  ...actReaders[readAct(value, at).act](value, at),
+});
+
+export const readComputerAnswer: Reader<ComputerAnswer> = objectOf(
+  { type: oneOf(["COMPUTER"]), status: oneOf([200]) },
+  {
+    text: readFile,
+    computers: listOf(objectOf({ name: readComputerName, joinedAt: readDate, usedAt: readDate }), computersMax),
+    forgotten: objectOf({
+      names: readNames,
+      verdict: oneOf(["enough", "change", "unknown"]),
+      sameMachine: readNames,
+      lines: listOf(readError, linesMax),
+    }),
+    disclosures: readDisclosures,
+    keptFrom: readDate,
+    notifies: readBoolean,
+  },
+);

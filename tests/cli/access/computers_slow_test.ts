@@ -1,0 +1,385 @@
+/** Computers with keys of their own: `ring join`, `ring forget`, and the other commands with such a key. */
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { RingClient } from "../../../lib/client/client.ts";
+import { acceptInvitation } from "../../../lib/client/invitation.ts";
+import { connect } from "../../../lib/library/library.ts";
+import { decodeComputer, encodeComputer } from "../../../lib/protocol/own_files/computer.ts";
+import { decodeMount, encodeMount, mountFileOf } from "../../../lib/protocol/own_files/mount.ts";
+import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { parseInvitation } from "../../../lib/protocol/wire/invitation.ts";
+import type { Secret } from "../../../lib/protocol/wire/secret.ts";
+import type { ServerOptions } from "../../../lib/server/options.ts";
+import { startServer } from "../../../lib/server/server.ts";
+import { readText } from "../../../lib/sync/ring_files.ts";
+import { eventually } from "../../eventually.ts";
+import { ip, untilAlive } from "../../server/ring.ts";
+import { Wire } from "../../server/wire.ts";
+import { ask } from "../../web/exchange.ts";
+import { type Owner, testAsOwner } from "../owner.ts";
+import { useTerminal } from "../terminal.ts";
+import { Browser, invitationOf, Laptop } from "./laptop.ts";
+
+/** Gets the secret with an invitation, as a new server does. */
+async function redeem(invitation: string): Promise<Secret> {
+  return (await acceptInvitation(parseInvitation(invitation), { timeoutMs: 60_000 })).secret;
+}
+
+function put(client: RingClient, [name, text]: readonly [string, string]): Promise<unknown> {
+  const body = new TextEncoder().encode(text);
+  return client.put(name, { size: body.length, body });
+}
+
+/** Lets a computer have joined in 1970, with an invitation of that time, on a machine of this name. */
+function backdate({ owner, joined }: Laptop, machine = joined.name ?? ""): Promise<unknown> {
+  return owner.context().ask(async (client) => {
+    const name = ownNames.computers + joined.secret.computer;
+    const computer = decodeComputer(await readText(client, name));
+    assert(computer !== undefined);
+    return await put(client, [
+      name,
+      encodeComputer({ ...computer, machine, joinedAt: 1, invitation: computer.invitation % 1e8 }),
+    ]);
+  });
+}
+
+async function addServer({ ring, secret }: Owner, options: Partial<ServerOptions> = {}) {
+  const server = await startServer({
+    ip,
+    port: 0,
+    previous: ring.server().address,
+    ...secret && { secret },
+    ...options,
+  });
+  ring.servers.push(server);
+  for (const { address } of ring.servers) await untilAlive(address, ring.servers.length, secret);
+  return server;
+}
+
+async function forget(owner: Owner, name: string): Promise<string> {
+  return (await owner.run(`forget ${name}`)).output;
+}
+
+async function listed(owner: Owner): Promise<readonly string[]> {
+  return (await owner.run("status")).output.match(/(?<=^computer ).*(?=, last used on \d{4}-\d\d-\d\d$)/gm)?.sort() ??
+    [];
+}
+
+testAsOwner("a second computer of a name gets a number, and a key can have that name, too", async (owner) => {
+  const first = await Laptop.join(owner, "laptop");
+  assertStringIncludes(
+    await new Laptop(owner, "ben").type(`join ${invitationOf(owner)} --name laptop`),
+    "called laptop-2,",
+  );
+  await first.type("key add laptop --read docs/");
+  await first.type("key remove laptop");
+  assertEquals(await listed(owner), ["laptop", "laptop-2"]);
+  assertStringIncludes(await first.type("key list"), "There are no keys");
+});
+
+testAsOwner("joining again replaces the secret of an earlier release, and then the key", async (owner) => {
+  const [laptop, { secret }, { address }] = [new Laptop(owner, "ada"), owner, owner.ring.server()];
+  assert(secret !== undefined);
+  laptop.rings.write({ addresses: [`${ip}:1`], secret, joinedAt: 1 });
+  await laptop.type(`join ${invitationOf(owner)} --name old`);
+  const first = laptop.joined.secret;
+  assertStringIncludes(await laptop.type(`join ${await laptop.invite()}`), "called old,");
+  await assertRejects(() => RingClient.connect(address, { secret: first }), Error, "ring join");
+  assertEquals([laptop.rings.read().length, laptop.saved.includes(secret.reveal())], [1, false]);
+  await laptop.type(`join ${await laptop.invite()} --name new`);
+  assertEquals(await listed(owner), ["new"]);
+  assertMatch(await forget(owner, "old"), /old, also called new.*secret change.*old once had the secret/s);
+  await assertRejects(() => laptop.type("list"), Error, "ring join");
+});
+
+testAsOwner("a computer joins a full ring, invites to it, and is forgotten there", async (owner) => {
+  await (await Laptop.join(owner, "laptop")).invite();
+  await forget(owner, "laptop");
+  assertEquals(await listed(owner), []);
+}, { server: { bytesMax: 1 } });
+
+testAsOwner("a computer runs the owner's commands, also with --ip and in the library", async (owner) => {
+  const laptop = await Laptop.join(owner, "laptop");
+  owner.save({ "site/index.html": "Hello", "a.txt": "a" });
+  const at = `--ip ${ip} --port ${owner.ring.server().address.split(":")[1]}`;
+  const lines = [
+    "site www/ --yes",
+    "sync ~/site/",
+    "put ~/a.txt",
+    "backup ~/backup",
+    "purge a.txt --yes",
+    "verify",
+    "gc",
+  ];
+  for (const line of [...lines, "restore / --from ~/backup --yes", "login list", `invite ${at}`]) {
+    await laptop.type(line);
+  }
+  using _ = laptop.use();
+  const ring = await connect({ timeoutMs: 60_000 });
+  assertEquals(await ring.get("a.txt").finally(() => ring.close()), "a");
+  await laptop.type(`leave --yes ${at}`);
+  await owner.ring.server().finished;
+});
+
+testAsOwner("forget ends the connections, logins, codes, invitations and backups of one computer", async (owner) => {
+  const [lost, other] = [await Laptop.join(owner, "lost"), await Laptop.join(owner, "other")];
+  const [browser, otherBrowser] = [await lost.logIn(), await other.logIn()];
+  const phone = await Browser.open(await browser.pass());
+  const code = await phone.pass();
+  const invitations = [await lost.invite(), JSON.parse((await phone.send("POST _ring/invite")).text).invitation];
+  const otherInvitation = await other.invite();
+  const { password } = JSON.parse(await lost.type("key add ben --read / --json"));
+  await owner.send({ method: "PUT", target: "/a.txt", body: "a" });
+  await lost.type("backup ~/lost");
+  await other.type("backup ~/other");
+  using wire = await Wire.connect(owner.ring.server().address, lost.joined.secret);
+
+  await other.type("forget lost");
+  assertEquals(await wire.receive(), undefined);
+  await owner.run("gc");
+  await assertRejects(() => other.type("undo"), Error, 'the last command is "forget lost"');
+  await assertRejects(() => lost.type("list"), Error, "ring join");
+  for (const invitation of invitations) await assertRejects(() => redeem(invitation), Error, "has ended");
+  for (const one of [browser, phone, await Browser.open(code)]) {
+    assertEquals((await one.send("GET _ring/log.json")).status, 401);
+  }
+  assertEquals(JSON.parse((await otherBrowser.send("GET _ring/logins.json")).text).logins.length, 1);
+  assertEquals((await other.type("status")).match(/(?<=^backup .*\/)\w+(?=: )/gm), ["other"]);
+  await Laptop.join(owner, "new", otherInvitation);
+  assertEquals(await listed(owner), ["new", "other"]);
+  owner.logIn(password);
+  assertEquals(await owner.names(), ["a.txt"]);
+});
+
+testAsOwner("forget is enough only without a valid invitation, and lists what the computer has made", async (owner) => {
+  const lost = await Laptop.join(owner, "lost");
+  await lost.type("key add ben --read docs/");
+  await owner.send({ method: "POST", target: "/_ring/share?folder=a/&kind=add&name=oma&days=1" });
+  await owner.addKey({ name: "mine", read: [""], write: [] });
+  const browser = await lost.logIn();
+  await browser.send("POST _ring/extend?name=oma");
+  await browser.send("POST _ring/share?folder=b/&kind=add&name=opa");
+  await Laptop.join(owner, "second", await lost.invite());
+  assertMatch(await forget(owner, "lost"), /secret change.*\n.*invitation with which lost has joined is still valid/);
+  await backdate(lost);
+  assertEquals((await forget(owner, "lost")).replaceAll(/ on [\d :-]+ UTC/g, "").split("\n").slice(1, -1), [
+    "That is enough, apart from what is listed below: no server has given the ring's secret to lost.",
+    "These go on. End each that you do not know:",
+    "  the key ben, made by lost: ring key remove ben",
+    "  the link oma, extended by lost: ring key remove oma",
+    "  the link opa, made by lost: ring key remove opa",
+    "  the computer second, which joined with an invitation of lost: ring forget second",
+    "A thief may have read the address of any link: `ring key list` shows the links, and `ring log` what was changed.",
+  ]);
+});
+
+/** The ways from a computer to an invitation. `used` is the one with which it has joined. */
+const waysToSecret: Readonly<Record<string, (lost: Laptop, used: string) => string | Promise<string>>> = {
+  "its own invitation": (lost) => lost.invite(),
+  "the invitation with which it joined": (_, used) => used,
+  "the invitation of its login": async (lost) =>
+    JSON.parse((await (await lost.logIn()).send("POST _ring/invite")).text).invitation,
+  "a computer that it has invited": async (lost) =>
+    await (await Laptop.join(lost.owner, "second", await lost.invite())).invite(),
+};
+
+for (const [way, invite] of Object.entries(waysToSecret)) {
+  testAsOwner(`forget knows after a restart that a computer has got the secret by ${way}`, async (owner) => {
+    const { ring, secret } = owner;
+    const used = invitationOf(owner);
+    const [lost, other] = [await Laptop.join(owner, "lost", used), await Laptop.join(owner, "other")];
+    assert(secret !== undefined && secret.is((await redeem(await invite(lost, used))).reveal()));
+    for (const laptop of [lost, other]) await backdate(laptop);
+    await ring.server().stop();
+    ring.servers[0] = await startServer({ ip, port: 0, secret, dataDirectory: () => ring.directories[0] ?? "" });
+    await untilAlive(ring.server().address, 1, secret);
+    assertMatch(await forget(owner, "lost"), /secret change.*\n {2}A machine has got the ring's secret .*, on \d{4}-/);
+    assertStringIncludes(await forget(owner, "other"), "That is enough");
+  }, { onDisk: true });
+}
+
+testAsOwner("a server that cannot save the note keeps the secret", async (owner) => {
+  const laptop = await Laptop.join(owner, "laptop");
+  Deno.mkdirSync(`${owner.ring.directories[0]}/disclosures.json.new`);
+  await assertRejects(async () => await redeem(await laptop.invite()), Error, "cannot note who gets the secret");
+  await assertRejects(() => laptop.type("secret change --yes"), Error, "cannot note who gets the secret");
+  assertEquals(await listed(owner), ["laptop"]);
+}, { onDisk: true });
+
+testAsOwner("another server with --notify reports that a computer has passed the secret on", async (owner) => {
+  let messages = "";
+  await using webhook = Deno.serve({ hostname: ip, port: 0, onListen() {} }, async (request) => {
+    const text = await request.text();
+    messages += text;
+    return new Response();
+  });
+  const sender = await addServer(owner, { notify: { url: `http://${ip}:${webhook.addr.port}/`, lookMs: 20 } });
+  const laptop = await Laptop.join(owner, "laptop");
+  await redeem(await laptop.invite());
+  await eventually(() => messages.includes("with an invitation that laptop has made"));
+  await sender.stop();
+});
+
+testAsOwner("forget cannot tell without a server, and ends a computer with the server of its name", async (owner) => {
+  const attic = await addServer(owner, { name: "attic" });
+  for (const name of ["lost", "attic"]) await backdate(await Laptop.join(owner, name));
+  const members = async () => (await owner.context().status()).members;
+  await eventually(async () => (await members()).some(({ name }) => name === "attic"));
+  await attic.stop();
+  await eventually(async () => (await members()).some(({ status }) => status === "left" || status === "dead"));
+  assertMatch(await forget(owner, "lost"), /cannot tell.*\n {2}attic \S+ is away/);
+  assertMatch(
+    await forget(owner, "attic"),
+    new RegExp(`^forgot the computer attic.*not enough.*forgot ${attic.address}`, "s"),
+  );
+  assertMatch(await forget(owner, "lost"), /cannot tell.*\n.*was forgotten since/);
+}, { server: { name: "nas" } });
+
+testAsOwner("forget names the other computers on that machine, and a terminal asks for each", async (owner) => {
+  for (const name of ["ada", "root"]) await backdate(await Laptop.join(owner, name), "shared");
+  await backdate(await Laptop.join(owner, "ben"));
+  for (const [answer, left] of [[false, ["ben", "root"]], [true, ["ben"]]] as const) {
+    using terminal = useTerminal(answer);
+    assertMatch(await forget(owner, "ada"), /same machine.*\n {2}root: ring forget root\n/);
+    assertEquals([terminal.questions, await listed(owner)], [["Forget root on that machine, too?"], left]);
+  }
+});
+
+testAsOwner("the owner sees the name of a computer and the day of its last use, and no key does", async (owner) => {
+  const laptop = await Laptop.join(owner, "thinkpad");
+  await backdate(laptop);
+  owner.save({ "a.txt": "a" });
+  await laptop.type("put ~/a.txt");
+  await eventually(async () => /thinkpad, last used on 2/.test((await owner.run("status")).output));
+  for (const line of ["log", "versions a.txt"]) {
+    assertMatch(await laptop.type(line), / thinkpad +put /);
+    assertStringIncludes(await laptop.type(`${line} --json`), `"by":"${ip}","computer":"thinkpad"`);
+  }
+  for (const line of ["put ~/a.txt --as b.txt", "delete b.txt"]) await laptop.type(line);
+  assertStringIncludes(await laptop.type("list --deleted"), "by thinkpad");
+  const password = await owner.addKey({ name: "all", write: [""], read: [] });
+  const browser = await laptop.logIn();
+  for (const path of ["log.json", "versions.json?name=a.txt", "deleted.json", "computers.json"]) {
+    assertStringIncludes((await browser.send(`GET _ring/${path}`)).text, "thinkpad");
+    const { text } = await ask(Number(browser.url.port), {
+      target: `/_ring/${path}`,
+      headers: { authorization: `Bearer ${password}` },
+    });
+    assert(!text.includes("thinkpad"), path);
+  }
+  owner.logIn(password);
+  const records = await owner.context().ask((client) => Array.fromAsync(client.list()));
+  const results = await Array.fromAsync(
+    ["log", "versions a.txt", "status", "list --deleted"],
+    (line) => owner.run(line),
+  );
+  assert(!JSON.stringify([records, results]).includes("thinkpad"));
+});
+
+testAsOwner(
+  "undo takes back this computer's command, and a terminal asks after a program has written",
+  async (owner) => {
+    const [ada, ben] = [await Laptop.join(owner, "ada"), await Laptop.join(owner, "ben")];
+    owner.save({ "ada.txt": "a", "ben.txt": "b", "owner.txt": "c" });
+    await owner.run("put ~/owner.txt");
+    await ada.type("put ~/ada.txt");
+    await ben.type("put ~/ben.txt");
+    await ben.type("key add oma --read /");
+    await ada.invite();
+    await ada.logIn();
+    await owner.send({ method: "PUT", target: "/snapshot", body: "s", headers: { "user-agent": "restic" } });
+    {
+      using terminal = useTerminal(false);
+      assertMatch(
+        await ada.type("undo --dry-run"),
+        /^takes back .*ada.txt\nAlso from this machine .*restic: put snapshot/,
+      );
+      assertMatch(
+        (await owner.run("undo --dry-run")).output,
+        /^takes back .*snapshot\nAlso from this machine .*owner.txt/,
+      );
+      await assertRejects(() => ada.type("undo"), Error, "Nothing was undone");
+      assertEquals(terminal.questions.length, 1);
+    }
+    await ada.type("undo --yes");
+    await assertRejects(() => ada.type("undo"), Error, "no command from this machine (ada)");
+    assertEquals(await owner.names(), ["ben.txt", "owner.txt", "snapshot"]);
+  },
+);
+
+testAsOwner("undo stops at a command that it cannot take back, also after gc, and says what to type", async (owner) => {
+  const laptop = await Laptop.join(owner, "laptop");
+  const remedies = [
+    ["key add ben --read /", "ring key remove ben"],
+    ["key remove ben", "ring key add ben"],
+    ["site www/ --yes", "ring site --off"],
+    ["site --off --yes", "ring site FOLDER/"],
+  ] as const;
+  for (
+    const [turn, flags] of [
+      "",
+      ` --secret-file ~/secret --ip ${ip} --port ${owner.ring.server().address.split(":")[1]}`,
+    ].entries()
+  ) {
+    for (const [line, remedy] of remedies.slice(0, turn === 0 ? 4 : 2)) {
+      owner.save({ "a.txt": line + flags });
+      for (const typed of ["put ~/a.txt", line, "gc"]) await laptop.type(typed + flags);
+      await assertRejects(() => laptop.type(`undo --yes${flags}`), Error, remedy);
+    }
+  }
+});
+
+testAsOwner("a computer changes the secret, keeps the mounts, and prints what has to be made again", async (owner) => {
+  const [ada, ben] = [await Laptop.join(owner, "ada"), await Laptop.join(owner, "ben")];
+  const [{ address }, earlier] = [owner.ring.server(), new Laptop(owner, "earlier")];
+  assert(owner.secret !== undefined);
+  earlier.rings.write({ addresses: [address], secret: owner.secret, joinedAt: 1 });
+  const lines = [
+    "key add ci --write www/ --read /",
+    "key add oma --link --read a/ --add-to a/ --days 30 --hide-places",
+  ];
+  for (const line of lines) await ada.type(line);
+  const [folder, credentials] = ["films/", { accessKey: "a", secretKey: "b" }];
+  const file = encodeMount(
+    { folder, endpoint: `http://${ip}:1/`, bucket: "b", prefix: "", credentials },
+    ada.joined.secret,
+  );
+  owner.logIn(ada.joined.secret.reveal());
+  await owner.context().ask(async (client) =>
+    put(client, [mountFileOf(folder), await client.askToMake({ act: "seal", folder, file })])
+  );
+
+  const output = await ada.type("secret change --yes");
+  assertEquals(output.match(/(?<=^ {2}ring ).*/gm), lines);
+  assertStringIncludes(output, "These computers have to join again: ben\n");
+  for (const laptop of [ben, earlier]) await assertRejects(() => laptop.type("list"), Error, "ring join");
+  const invitation = output.trim().split("\n").at(-1) ?? "";
+  const next = await redeem(invitation);
+  assert(!ada.saved.includes(next.reveal()));
+  owner.logIn(next.reveal());
+  const mount = await owner.context().ask((client) => readText(client, mountFileOf(folder)));
+  assertEquals(decodeMount(folder, mount, next)?.credentials, credentials);
+  for (const line of lines) await ada.type(line);
+  assertStringIncludes(await ben.type(`join ${invitation}`), "called ben,");
+  assertEquals(ben.rings.read().length, 1);
+  assertMatch(await ben.type("forget ada"), /not enough.*\n {2}The computer ada has chosen the ring's secret, on /);
+});
+
+testAsOwner(
+  "a computer's mirror and deploy leave out the ring's secret, and the mirror ends with it",
+  async (owner) => {
+    const laptop = await Laptop.join(owner, "laptop");
+    const secret = owner.secret?.reveal();
+    owner.save({ "docs/notes.txt": `RING_SECRET=${secret};`, "docs/key.txt": laptop.saved, "docs/a.txt": "a" });
+    owner.save({ "site/index.html": "Hello", "site/s.txt": `${secret}\n`, "site/key.json": laptop.saved });
+    await assertRejects(() => laptop.type("sync ~/site/ --to www/"), Error, "Left out 2 files");
+    using _ = laptop.use();
+    owner.logIn(laptop.joined.secret.reveal());
+    await owner.mirrorOnce("~/docs --private");
+    owner.logIn();
+    assertEquals(await owner.names(), ["docs/a.txt", "www/index.html"]);
+    const hasMirror = async () => /^mirror /m.test((await owner.run("status")).output);
+    await eventually(hasMirror);
+    await forget(owner, "laptop");
+    await eventually(async () => !await hasMirror());
+  },
+);
