@@ -25,6 +25,7 @@ import { Actor } from "./actor.ts";
 import { findWrongReports } from "./backup_reports.ts";
 import { tryBrowsers } from "./browsers.ts";
 import { hurry, resetClock, skip, withDeadline } from "./clock.ts";
+import { type ComputerVisit, tryComputers } from "./computers.ts";
 import { isShadowed, type Sent, type Sightings, tryDoors } from "./doors.ts";
 import { foretoldKinds } from "./dry_runs.ts";
 import { applies, type Exception } from "./exceptions.ts";
@@ -214,6 +215,7 @@ class History implements AsyncDisposable {
   #findings: readonly Finding[] = [];
   /** The sightings at servers that were catching up during the step. */
   readonly #early: Sightings[] = [];
+  readonly #earlyComputers: ComputerVisit[] = [];
   #view: View = {
     files: new Map(),
     stored: [],
@@ -329,6 +331,8 @@ class History implements AsyncDisposable {
     const people = this.#peopleAt(server);
     const round = { server, model: this.model, setup: this.#setup, turn, people, names };
     const { sent, listed } = await hurry("all doors are tried", tryDoors(round));
+    const visits = await hurry("computers try", tryComputers([server], { model: this.model, withInvitation: true }));
+    this.#earlyComputers.push(...visits.filter(({ computer }) => computer.hasEnded));
     // A key that this server did not know yet has to connect again.
     await server.disconnect();
     const early = ({ door }: { door: string }) => `${door} of ${server.name}, which is catching up`;
@@ -470,6 +474,10 @@ class History implements AsyncDisposable {
       ),
       mirrors: this.machines?.follow({ before, after, views: views.values(), isByMirror }),
       visits: await tryBrowsers(this.#ring.live, model),
+      computerVisits: [
+        ...this.#earlyComputers.splice(0),
+        ...await tryComputers(this.#ring.live, { model, withInvitation: step.do === "forget" }),
+      ],
       crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),
     };
   }

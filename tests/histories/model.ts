@@ -21,6 +21,7 @@
  * A version is known by its name and its stamp, never by its content: many have the same.
  */
 import type { Browser } from "./browsers.ts";
+import type { Computer } from "./computers.ts";
 import { applies, type Exception, type ReaderException } from "./exceptions.ts";
 import { FolderMarks } from "./folder_marks.ts";
 import { type Author, authorAmong } from "./guest_files.ts";
@@ -269,6 +270,8 @@ export class Model {
   readonly uploads = new Map<number, Unfinished>();
   /** The browsers in which the owner has logged in, by the IDs of these steps. */
   readonly browsers = new Map<number, Browser>();
+  /** The computers that have joined, by the IDs of these steps. */
+  readonly computers = new Map<number, Computer>();
   /** Whether the ring has, or has had, a site folder. Its page then has an origin of its own. */
   hasHadSite = false;
   /** The last step that has changed a file or a rule. */

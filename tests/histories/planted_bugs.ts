@@ -4,6 +4,7 @@
  */
 import type { Mutant } from "../simulator/mutants/mutant.ts";
 import { binBugs } from "./bin_bugs.ts";
+import { computerBugs } from "./computer_bugs.ts";
 import { deployBugs } from "./deploy_bugs.ts";
 import { linkBugs } from "./link_bugs.ts";
 import { mirrorBugs } from "./mirrors/planted_bugs.ts";
@@ -391,6 +392,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "const lateMsMin = Infinity;",
   },
   ...linkBugs,
+  ...computerBugs,
   ...binBugs,
   ...photoBugs,
   ...storageBugs,

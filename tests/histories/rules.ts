@@ -7,6 +7,7 @@
 import type { Result } from "./actor.ts";
 import { wrongAdditions } from "./additions.ts";
 import type { BrowserVisit } from "./browsers.ts";
+import { type ComputerVisit, wrongComputers } from "./computers.ts";
 import type { Sent, Sightings } from "./doors.ts";
 import type { Exception } from "./exceptions.ts";
 import { wrongGuestFiles } from "./guest_files.ts";
@@ -49,6 +50,7 @@ export interface Evidence extends Sightings {
   /** The findings of the model of mirrors, if the history has machines. */
   readonly mirrors: MirrorFindings | undefined;
   readonly visits: readonly BrowserVisit[];
+  readonly computerVisits: readonly ComputerVisit[];
   readonly crashes: readonly string[];
 }
 
@@ -155,6 +157,9 @@ export const rules = {
       } else if (!isListed) yield `${browser.name} is not logged in ${place}`;
     }
   },
+
+  /** A forgotten computer gets nothing at any door, also of a server that was away. All other computers go on. */
+  computers: ({ computerVisits }: Evidence) => wrongComputers(computerVisits),
 
   /** All doors and all servers have the same names and contents, and let in the same people. */
   *agreement({ after, views, sent, listed, setup }: Evidence) {

@@ -44,6 +44,8 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "revoke", guest: 2, via: "page" },
   { id: 20, do: "login", via: "page" },
   { do: "logout", browser: 20, via: "page" },
+  { id: 50, do: "join" },
+  { do: "forget", computer: 50, via: "page" },
   { do: "putHidden", name: "hhh/.trashed-1-x.txt", content: "text40", via: "http" },
   { id: 40, do: "link", place: "hhh/", kind: "read", closes: true },
   { do: "delete", place: "hhh/", via: "dav" },

@@ -232,6 +232,7 @@ export const changeSecret: StepKind<{ readonly breaksAt?: number }> = {
       if (path === undefined) return { ...result, isOk: false };
       for (const guest of model.guests.values()) guest.grant = guest.shared = undefined;
       for (const browser of model.browsers.values()) browser.until = 0;
+      for (const computer of model.computers.values()) computer.hasEnded = true;
       model.thief = { ...actor.person, name: `thief${id}`, grant: undefined };
       ring.noteSecret(new Secret(Deno.readTextFileSync(path).trim()));
       Deno.removeSync(path);

@@ -6,6 +6,7 @@ import { changeSecret, close, key, link, open, password, revoke } from "./access
 import { add, resume, upload } from "./additions.ts";
 import { lackingBackup, nights } from "./backups.ts";
 import { listDeleted, purgeDeleted, restoreMoved, undelete } from "./bin.ts";
+import { forget, join } from "./computers.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { fillingDisk } from "./filling_disk.ts";
@@ -54,6 +55,8 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     program,
     login,
     logout,
+    join,
+    forget,
     lookAt,
     putFilm,
     placelessLink,

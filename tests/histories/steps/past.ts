@@ -24,6 +24,19 @@ interface Undo {
 /** The steps that may run `ring private` or `ring public`. That is the last command, even if it has changed nothing. */
 const markingSteps = ["private", "public", "link", "relink", "privateMirror", "download", "purgeDeleted"];
 
+/** The steps that may run another command that no undo takes back. An undo without an ID stops there. */
+const lastingSteps = [
+  "key",
+  "revoke",
+  "forget",
+  "replace",
+  "changeSecret",
+  "remount",
+  "wholeRing",
+  "setSite",
+  "endSite",
+];
+
 /** Takes back the command of an earlier step. */
 export const undo: StepKind<Undo> = {
   weight: 22,
@@ -43,7 +56,8 @@ export const undo: StepKind<Undo> = {
       namesIn(before, after).filter(isInRing).some((name) => before.get(name)?.content !== after.get(name)?.content);
     // Without an ID, `ring undo` takes the last command of this machine that is no undo, and no mirror's.
     const isMarkedLater = [...model.steps].some(([id, later]) => id > step && markingSteps.includes(later.do));
-    const isLast = isLastChange && !isMarkedLater && past.by === "owner" &&
+    const isStopped = [...model.steps].some(([id, later]) => id >= step && lastingSteps.includes(later.do));
+    const isLast = isLastChange && !isMarkedLater && !isStopped && past.by === "owner" &&
       !["undo", "mirror", "privateMirror"].includes(past.do);
     const changed = namesIn(before, after).filter((name) => before.get(name) !== after.get(name));
     const writes = changed.filter(isInRing).flatMap((name): Write | Write[] => {

@@ -49,6 +49,7 @@ const pagePaths = [...["", "health", "ready", "status.json", "locks.json", "metr
   "previews.json",
   "shares.json",
   "mirrors.json",
+  "computers.json",
   "health.json",
   "logins.json",
   "login",

@@ -1,0 +1,71 @@
+/** Computers that have joined. After each step the newest ones try the doors of every server; `browsers.ts` has their logins. */
+import { RingClient } from "../../lib/client/client.ts";
+import { acceptInvitation } from "../../lib/client/invitation.ts";
+import { RingError } from "../../lib/client/ring_error.ts";
+import { parseInvitation } from "../../lib/protocol/wire/invitation.ts";
+import type { Model } from "./model.ts";
+import type { Person } from "./people.ts";
+import type { Server } from "./servers.ts";
+
+/** A computer. It keeps its key, its connections and its invitation after the end, as a thief would. */
+export interface Computer {
+  readonly person: Person;
+  /** An invitation that it has made. */
+  readonly invitation: string;
+  hasEnded: boolean;
+}
+
+/** A computer has tried the doors of a server. */
+export interface ComputerVisit {
+  readonly computer: Computer;
+  readonly server: string;
+  /** The doors that have let it in. */
+  readonly doors: readonly string[];
+}
+
+/** How many computers ask: the newest ones. */
+const computersMax = 2;
+
+const timeoutMs = 60_000;
+
+/** Lets the newest computers try all servers. An invitation needs TLS, which is slow, so it is tried only `withInvitation`. */
+export function tryComputers(
+  servers: readonly Server[],
+  { model, withInvitation }: { readonly model: Model; readonly withInvitation: boolean },
+): Promise<ComputerVisit[]> {
+  const visit = async (computer: Computer, server: Server): Promise<ComputerVisit> => {
+    const [{ person, invitation, hasEnded }, { address }] = [computer, server];
+    const connect = async () =>
+      (await RingClient.connect(address, { secret: person.login?.password, timeoutMs })).close();
+    const results = {
+      "its open connection": await server.ask(person, (client) => client.status()) !== undefined,
+      "a new connection": await succeeds(connect()),
+      "HTTP": hasEnded && (await server.get(person, "_ring/log.json")).status === 200,
+      "S3": hasEnded && (await server.sendS3(person, { method: "GET", name: "" })).status === 200,
+      "its invitation": hasEnded && withInvitation &&
+        await succeeds(acceptInvitation({ ...parseInvitation(invitation), address }, { timeoutMs })),
+    };
+    const doors = Object.entries(results).filter(([, isIn]) => isIn).map(([door]) => door);
+    return { computer, server: server.name, doors };
+  };
+  const newest = [...model.computers.values()].slice(-computersMax);
+  return Promise.all(newest.flatMap((computer) => servers.map((server) => visit(computer, server))));
+}
+
+/** The findings of the rule `computers`. */
+export function* wrongComputers(visits: readonly ComputerVisit[]): Generator<string> {
+  for (const { computer: { person: { name }, hasEnded }, server, doors } of visits) {
+    if (hasEnded) yield* doors.map((door) => `${name} gets into ${server} after its end, by ${door}`);
+    else if (!doors.includes("a new connection")) yield `${server} refuses ${name}, which nobody has forgotten`;
+  }
+}
+
+async function succeeds(request: Promise<unknown>): Promise<boolean> {
+  try {
+    await request;
+    return true;
+  } catch (error) {
+    if (error instanceof RingError) return false;
+    throw error;
+  }
+}
