@@ -1,5 +1,5 @@
 /** A command costs what it touches, not what the ring holds. */
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { moveFiles } from "../../lib/cli/files/move.ts";
 import { listPrivate } from "../../lib/cli/access/private.ts";
 import { DiskStore } from "../../lib/storage/database_store.ts";
@@ -18,6 +18,14 @@ const commands: Readonly<Record<string, (owner: Owner, round: string) => Promise
   "sync": (owner, round) => {
     saveSite(owner, round);
     return owner.run("sync ~/site/");
+  },
+  "sync with a changed _headers": async (owner, round) => {
+    owner.save({
+      "site/_headers": `/*\n  X-Round: ${round}\n/club/*\n  Basic-Auth: ada:${round}\n`,
+      "site/club/a.txt": "a",
+    });
+    await owner.run("sync ~/site/");
+    owner.save({ "site/_headers": undefined, "site/club": undefined });
   },
   "sync into a folder": (owner, round) => owner.run(`sync ~/site/ --to copy-${round}/`),
   "put among the other files": (owner, round) => owner.run(`put ~/site/0.html --as Documents/${round}.html`),
@@ -74,3 +82,15 @@ for (const [kind, web] of [["with", { site: "www/" }], ["without", {}]] as const
     assertEquals(grown.map(([name, count]) => `${name}: ${few.get(name)}, and then ${count}`), []);
   }, { web, onDisk: true, server: { scrubIntervalMs: 3_600_000 } });
 }
+
+testAsOwner("the first list of what is private gets only the marked records from the database", async (owner) => {
+  await fillFolder(owner, "Documents/", { count: 2500 });
+  await owner.set("private Documents/999.txt");
+  // This waits until the last change is in the table.
+  await owner.run("log --limit 1");
+  const count = await countRead(async () => {
+    const { places } = await owner.context().ask((client) => listPrivate(client, owner.context()));
+    assertEquals(places, [{ name: "Documents/999.txt", isPrivate: true }]);
+  });
+  assert(count < 600, `${count} records`);
+}, { onDisk: true, server: { scrubIntervalMs: 3_600_000 } });
