@@ -30,7 +30,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "storage/database_store.ts": { appliedRecords: "{ first: 2, min: 1, max: 3 }" },
   "storage/batch_writer.ts": { fewRecords: 1 },
   "storage/pending_records.ts": { pageRecordsMax: 2 },
-  "storage/record_table.ts": { bodyRowsMax: 2, searchedNames: 3, foundFiles: 2, searchedHashes: 2 },
+  "storage/record_table.ts": { bodyRowsMax: 2, searchedNames: 3, searchedRows: 3, foundFiles: 2, searchedHashes: 2 },
   "storage/salvage.ts": { batchRows: 2 },
   "storage/sorted_list.ts": { partItemsMax: 4 },
   "storage/version_choice.ts": { censusStep: 3 },
@@ -104,6 +104,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   // The mirror
   "sync/folder/folder_watcher.ts": { burstEvents: 6, foundPathsMax: 4, overflowEvents: 12 },
   "sync/folder/watched_tree.ts": { singleWatchesMax: 3 },
+  "sync/mirror/bookkeeping.ts": { savedNamesMax: 2 },
   "sync/mirror/folder_changes.ts": { copiesAtOnceMax: 2, lanesMax: 2, provenAtOnceMax: 2 },
   "sync/mirror/mirrored_folder.ts": { slicedNames: 4 },
   "sync/mirror/turn_budget.ts": { plannedFilesMax: 3 },

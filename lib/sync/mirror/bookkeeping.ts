@@ -5,6 +5,7 @@ import { databaseOf, filesOfDatabase, isLog } from "../../protocol/records/sqlit
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { nextTurn } from "../../runtime/turn.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import type { WatchFs } from "../folder/folder_events.ts";
 import { localFailure } from "../local_error.ts";
@@ -30,6 +31,9 @@ import { beforeStart } from "./waiting.ts";
  */
 const postponedMsMin = 5000;
 const postponedMsMax = 80_000;
+
+/** How many names are saved without a pause. */
+const savedNamesMax = 2500;
 
 /** The parts of a mirror. `lib/cli/mirror/mirror.ts` creates them. */
 export interface MirrorParts {
@@ -160,7 +164,8 @@ export class Bookkeeping {
   /** Keeps a name from being planned until its transfer ends. */
   hold(name: string): void {
     const { folder, ring } = this.#parts;
-    this.note(name, {
+    this.#pending.set(name, {
+      ...this.of(name),
       progress: { type: "held", changedAt: folder.changed.get(name), record: ring.changed.get(name) },
     });
   }
@@ -237,6 +242,15 @@ export class Bookkeeping {
    * and the mirror would delete that file everywhere.
    */
   async save(): Promise<void> {
+    const { folder } = this.#parts;
+    while (!await this.#saveSome()) {
+      await nextTurn();
+      if (!folder.isThere) return;
+    }
+  }
+
+  /** Returns whether all is saved. */
+  async #saveSome(): Promise<boolean> {
     const { writer, state } = this.#parts;
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#flushing = promise;
@@ -253,7 +267,8 @@ export class Bookkeeping {
     for (const folder of this.#unsavedFolders) writer.syncFolderNow(folder);
     this.#unsavedFolders.clear();
     if (state.hasUnsaved) this.#parts.folder.renewSeal();
-    state.save();
+    state.save({ namesMax: savedNamesMax });
+    return !state.hasUnsaved;
   }
 
   /** Plans a name again, as its file has changed. */

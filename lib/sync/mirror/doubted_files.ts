@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import type { RingClient } from "../../client/client.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { Turns } from "../../runtime/turn.ts";
 import { contentOf } from "../receive_pieces.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import type { Doubt, Entry } from "./plan.ts";
@@ -24,7 +25,9 @@ interface Sources {
 export async function withDoubts(entries: readonly Entry[], sources: Sources): Promise<readonly Entry[]> {
   const { parts } = sources;
   const marked: Entry[] = [];
+  const turns = new Turns();
   for (const entry of entries) {
+    if (turns.isOver) await turns.share();
     const doubt = await findDoubt(entry, sources);
     marked.push(doubt === undefined ? entry : { ...entry, doubt });
   }

@@ -224,9 +224,11 @@ function findNeed(name: string, parts: MirrorParts): Need | undefined {
 /** The nearest folders above some deleted names that are still here, if they are empty and have no marker. */
 function findEmptied(names: readonly string[], parts: MirrorParts): readonly string[] {
   const { tree, state } = parts;
-  const above = [...new Set(names.map(parentOf))].flatMap((parent) =>
-    foldersOf(`${parent}/`).findLast((name) => name !== "" && tree.look(name).type === "folder") ?? []
-  );
+  const above = [...new Set(names.map(parentOf))].flatMap((parent) => {
+    const folders = parent === "" ? [] : foldersOf(`${parent}/`);
+    const gone = folders.findIndex((name) => tree.look(name).type !== "folder");
+    return (gone === -1 ? folders : folders.slice(0, gone)).slice(-1);
+  });
   return [...new Set(above)].filter((name) =>
     takesPart(name, parts) && !state.findFolder(name)?.stamp && isEmpty(name, parts)
   );

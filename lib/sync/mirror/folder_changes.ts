@@ -87,10 +87,11 @@ export class FolderChanges {
 
   /** Renames the folders that the ring has renamed. Returns whether that has outdated the plan. */
   async renameFolders(planned: Planned): Promise<boolean> {
+    if (planned.plan.folder.length === 0) return false;
     const folders = new RenamedFolders(planned, { parts: this.#parts, books: this.#books });
     let hasChanged = false;
     try {
-      for (const { renaming, first } of folders.find()) {
+      for await (const { renaming, first } of folders.find()) {
         hasChanged ||= first.length > 0;
         await this.#carryOut(first, planned.contents);
         if (await folders.rename(renaming, first)) hasChanged = true;

@@ -1,5 +1,6 @@
 /** Keeps the rename of a folder from sending the files that were ignored or withheld under its old name. */
 import { foldersOf } from "../../protocol/records/name.ts";
+import { forEachInTurns } from "../../runtime/turn.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import { withPast } from "./doubted_files.ts";
 import { FolderIdentities } from "./folder_identity.ts";
@@ -18,14 +19,14 @@ export async function withFormerNames(entries: readonly Entry[], parts: MirrorPa
   const corrected = new Map<Entry, Entry>();
   const unknown: { entry: Entry; name: string }[] = [];
   const doubtedAt = Number(state.fact("doubted"));
-  for (const entry of added) {
+  await forEachInTurns(added, (entry) => {
     const mayBeWithheld = (entry.local?.modified ?? 0) <= doubtedAt;
     const above = foldersOf(entry.name).flatMap((folder) => byNewName.get(folder) ?? []);
     for (const name of new Set(above.map(({ from, to }) => from + entry.name.slice(to.length)))) {
       if (selection.reasonForFile(name) === "ignored") corrected.set(entry, { ...entry, past: "ignored" });
       else if (mayBeWithheld && state.find(name) === undefined) unknown.push({ entry, name });
     }
-  }
+  });
   await remote.ask(async (client) => {
     const found = askEach(
       unknown,

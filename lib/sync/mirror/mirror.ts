@@ -13,7 +13,7 @@
  * `empty_folders.ts` does all this for folders without files.
  */
 import { databaseOf, isLog } from "../../protocol/records/sqlite_files.ts";
-import { forEachInTurns } from "../../runtime/turn.ts";
+import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
 import { countText, namesText } from "../words.ts";
@@ -159,6 +159,7 @@ export class Mirror {
   /** Plans the due names. Returns their entries as the planner has seen them. */
   async #plan({ entries: due, waiting, contents }: Due): Promise<Planned> {
     const parts = this.#parts;
+    const turns = new Turns();
     const doubted = await withDoubts(due, { contents, books: this.#books, parts });
     const checked = (await withAncestry(await withFormerNames(doubted, parts), parts)).map((entry) =>
       entry.local && isSpentLog(entry.name, parts) ? { ...entry, isSpent: true } : entry
@@ -167,7 +168,9 @@ export class Mirror {
       copied: parts.state.fact("copied"),
       waiting: waiting.map((name) => ({ name, synced: parts.state.findFile(name) })),
     };
+    await turns.share();
     const plan = planMirror(checked, options);
+    await turns.share();
     const open = await this.#findOpen(plan, contents);
     if (open.size === 0) return { plan, entries: checked, contents };
     const entries = checked.map((entry) => ({ ...entry, isOpen: open.has(databaseOf(entry.name)) }));
@@ -284,7 +287,7 @@ export class Mirror {
   }
 
   async #carryOut({ plan: whole, entries, contents: read }: Planned): Promise<void> {
-    const contents = new Map(read);
+    const [contents, turns] = [new Map(read), new Turns()];
     const { ring, folder, state, alarm } = this.#parts;
     // The next plan has the other changes, under their new names.
     if (await this.#folderChanges.renameFolders({ plan: whole, entries, contents })) return alarm.ring();
@@ -293,6 +296,7 @@ export class Mirror {
     const databases = findDatabaseConflicts(whole, { contents, parts: this.#parts });
     for (const name of databases) await this.#folderChanges.keepDatabase(name);
     if (databases.length > 0) return alarm.ring();
+    await turns.share();
     const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(whole.ring) };
     await noteMissingFiles({ steps: plan.ring, entries }, this.#parts);
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
@@ -320,6 +324,7 @@ export class Mirror {
     }
     this.#evidence.noteWithheld(plan.withheld);
     this.#evidence.noteSteps(plan.folder);
+    await turns.share();
     await tellPublished(plan.ring, this.#parts);
     await tellLinked(plan.ring, this.#parts);
     await prepareFolders(plan.ring, this.#parts);
@@ -328,9 +333,10 @@ export class Mirror {
       const text = findOpenText(name, this.#parts);
       if (text !== undefined) this.#books.postpone(name, new LocalError(text));
     }
+    await turns.share();
     if (!folder.isThere || !ring.isReady) return;
     const allowed = await holdBackLasting(plan.ring, { entries, books: this.#books, parts: this.#parts });
-    this.#ringChanges.begin(allowed, contents);
+    await this.#ringChanges.begin(allowed, contents);
   }
 
   /** Notes that the plan has nothing to do for a name. If only the facts of its file are new, it is not read again. */

@@ -11,6 +11,7 @@
  * | unchanged     | another content, or none       | it is deleted, or moved elsewhere, before the rename     |
  * | changed       | another content, or none       | it moves without a state: it is a conflict or a new file |
  */
+import { basename } from "node:path";
 import { effectOf } from "../../files/place_end.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
@@ -19,7 +20,7 @@ import { originOf } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import { filesOfDatabase, isLog } from "../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import { forEachInTurns } from "../../runtime/turn.ts";
+import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
 import { shellWord } from "../words.ts";
@@ -45,6 +46,7 @@ export class RenamedFolders {
   readonly #planned: Planned;
   readonly #entries: ReadonlyMap<string, Entry>;
   readonly #steps: ReadonlyMap<string, FolderStep | RingStep>;
+  readonly #turns = new Turns();
 
   constructor(planned: Planned, { parts, books }: { parts: MirrorParts; books: Bookkeeping }) {
     this.#parts = parts;
@@ -55,11 +57,15 @@ export class RenamedFolders {
   }
 
   /** Yields the folders that can be renamed after the `first` steps; each when those before it have been renamed. */
-  *find(): Generator<{ renaming: Renaming; first: readonly FolderStep[] }, void, void> {
-    for (const { renaming, move } of findCandidates(this.#findMoves())) {
+  async *find(): AsyncGenerator<{ renaming: Renaming; first: readonly FolderStep[] }, void, void> {
+    const moves = await this.#findMoves();
+    await this.#turns.share();
+    for (const { renaming, move } of findCandidates(moves)) {
+      await this.#turns.share();
       if (!isFree(renaming, this.#parts) || !this.#isRenamedInRing(renaming, move)) continue;
-      const first = this.#findFirstSteps(renaming);
-      if (first !== undefined && this.#sendsNothingNew(renaming)) yield { renaming, first };
+      await this.#turns.share();
+      const first = await this.#findFirstSteps(renaming);
+      if (first !== undefined && await this.#sendsNothingNew(renaming)) yield { renaming, first };
     }
   }
 
@@ -83,15 +89,17 @@ export class RenamedFolders {
   }
 
   /** Pairs the new files of the ring with its deleted ones, whatever has happened to these here. */
-  #findMoves(): readonly Renaming[] {
+  async #findMoves(): Promise<readonly Renaming[]> {
     const { ring, state } = this.#parts;
     const gets = this.#planned.plan.folder.flatMap(({ type, name, sha256, record }): Get | [] =>
       type === "get" && sha256 === undefined ? { type, name, record } : []
     );
     if (gets.length === 0) return [];
     const deletions: { name: string; sha256: string }[] = [];
-    ring.changed.forEach(({ deleted }, name) => {
-      const synced = deleted && state.findFile(name);
+    const names: string[] = [];
+    ring.changed.forEach(({ deleted }, name) => deleted && names.push(name));
+    await forEachInTurns(names, (name) => {
+      const synced = state.findFile(name);
       if (synced) deletions.push({ name, sha256: synced.sha256 });
     });
     return withMoves(gets, deletions).flatMap(({ from, name }) => from === undefined ? [] : { from, to: name });
@@ -115,13 +123,16 @@ export class RenamedFolders {
   }
 
   /** The steps that take the files out of a folder which do not move with it; `undefined` if one can do neither. */
-  #findFirstSteps(renaming: Renaming): readonly FolderStep[] | undefined {
+  async #findFirstSteps(renaming: Renaming): Promise<readonly FolderStep[] | undefined> {
     const { tree, folder, ring, place } = this.#parts;
     const names = this.#namesIn(renaming.from);
     if (names.some((name) => [name, newName(name, renaming)].some((one) => this.#books.is(one, "held")))) {
       return undefined;
     }
-    const others = names.filter((name) => !this.#findMoved(name, renaming) && tree.findFacts(name));
+    const others: string[] = [];
+    await forEachInTurns(names, (name) => {
+      if (!this.#findMoved(name, renaming) && tree.findFacts(name)) others.push(name);
+    });
     const typeOf = (name: string) => this.#steps.get(name)?.type;
     const canLeave = (name: string) =>
       filesOfDatabase(name).every((file) => typeOf(file) === "erase" || !tree.findFacts(file));
@@ -140,13 +151,13 @@ export class RenamedFolders {
   }
 
   /** Whether a folder has nothing that only its old name holds back: a doubted, a withheld or an ignored file. */
-  #sendsNothingNew(renaming: Renaming): boolean {
+  async #sendsNothingNew(renaming: Renaming): Promise<boolean> {
     const { from, to } = renaming;
     const isHeldBack = (name: string) =>
       name.startsWith(`${from}/`) &&
       ((this.#entries.get(name) ?? this.#books.of(name)).doubt !== undefined || this.#books.is(name, "withheld"));
     if (this.#entries.keys().some(isHeldBack) || this.#books.pending.keys().some(isHeldBack)) return false;
-    if (staysLeftOut(renaming, this.#parts)) return true;
+    if (await staysLeftOut(renaming, this.#parts)) return true;
     this.#parts.notes.note(
       `${from}/ was renamed to ${to}/. Its files that are not mirrored stay in ${from}/, ` +
         `as ${ignoreFileName} would not leave out all of them under the new name`,
@@ -188,15 +199,20 @@ export class RenamedFolders {
 
 /** For each folder that files leave, the new name that most of them get, with one of these moves. Outer folders come first. */
 function findCandidates(moves: readonly Renaming[]): readonly { renaming: Renaming; move: Renaming }[] {
-  const all = moves.flatMap((move) =>
+  // The moves between two folders that keep the names of their files all have the same renamings.
+  const kept = moves.filter(({ from, to }) => basename(from) === basename(to));
+  const groups = Map.groupBy(kept, ({ from, to }) => `${parentOf(from)}\n${parentOf(to)}`).values();
+  const samples = groups.flatMap((group) => group.slice(0, 1).map((move) => ({ move, count: group.length })));
+  const all = samples.flatMap(({ move, count }) =>
     foldersOf(move.from).flatMap((from) => {
       const rest = move.from.slice(from.length);
-      return move.to.endsWith(rest) ? { renaming: { from, to: move.to.slice(0, -rest.length) }, move } : [];
+      return move.to.endsWith(rest) ? { renaming: { from, to: move.to.slice(0, -rest.length) }, move, count } : [];
     })
   );
+  const countOf = (group: readonly { count: number }[]) => group.reduce((sum, { count }) => sum + count, 0);
   return [...Map.groupBy(all, ({ renaming }) => renaming.from).values()].flatMap((ofFolder) => {
     const groups = Map.groupBy(ofFolder, ({ renaming }) => renaming.to).values();
-    return groups.reduce((most, group) => group.length > most.length ? group : most).slice(0, 1);
+    return groups.reduce((most, group) => countOf(group) > countOf(most) ? group : most).slice(0, 1);
   }).sort((a, b) => a.renaming.from.length - b.renaming.from.length);
 }
 
@@ -212,16 +228,18 @@ function isFree({ from, to }: Renaming, { tree }: MirrorParts): boolean {
 }
 
 /** Whether no file would be sent under the new name that is left out under the old one, as by a line of `.ringignore`. */
-function staysLeftOut({ from, to }: Renaming, parts: MirrorParts): boolean {
-  const { tree, selection } = parts;
-  return tree.list(from).every(({ name, isDirectory }) => {
-    const inner = { from: name, to: to + name.slice(from.length) };
-    const [before, after] = [inner.from, inner.to].map((name) =>
-      isDirectory ? selection.reasonForFolder(name) : selection.reasonForFile(name)
-    );
-    if (before !== undefined) return after !== undefined;
-    return !isDirectory || staysLeftOut(inner, parts);
-  });
+async function staysLeftOut(renaming: Renaming, { tree, selection }: MirrorParts): Promise<boolean> {
+  const [folders, turns] = [[renaming.from], new Turns()];
+  for (const folder of folders) {
+    for (const { name, isDirectory } of tree.list(folder)) {
+      if (turns.isOver) await turns.share();
+      const reasonFor = (name: string) => isDirectory ? selection.reasonForFolder(name) : selection.reasonForFile(name);
+      const isLeftOut = reasonFor(name) !== undefined;
+      if (isLeftOut && reasonFor(newName(name, renaming)) === undefined) return false;
+      if (!isLeftOut && isDirectory) folders.push(name);
+    }
+  }
+  return true;
 }
 
 /**
@@ -233,6 +251,8 @@ function staysLeftOut({ from, to }: Renaming, parts: MirrorParts): boolean {
 export function assertPlaceExists({ path, place, tree, ring, state, selection, hasKey }: MirrorParts): void {
   const { prefix, isPrivate } = place;
   if (prefix === "" || ring.changed.size === 0) return;
+  const newest = ring.changed.values().reduce((max, { deleted, stamp }) => !deleted && stamp > max ? stamp : max, "");
+  if (!ring.changed.values().some(({ stamp }) => stamp > newest)) return;
   const endsPlace = (record: FileRecord) => {
     if (!record.deleted) return false;
     const { type } = commandKindOf(originOf(record));
@@ -249,8 +269,7 @@ export function assertPlaceExists({ path, place, tree, ring, state, selection, h
       endsPlace(record) && state.findFile(name) !== undefined &&
       selection.reasonForFile(name) === undefined && tree.findFacts(name) !== undefined
     ) ?? [];
-  if (end === undefined) return;
-  if (ring.changed.values().some(({ deleted, stamp }) => !deleted && stamp >= end.stamp)) return;
+  if (end === undefined || end.stamp <= newest) return;
   const { what = "another program", command } = originOf(end);
   const folder = shellWord(path);
   throw new LocalError(

@@ -71,8 +71,9 @@ export class RingChanges {
   }
 
   /** Begins to carry out some steps. Those that fail are planned again. */
-  begin(steps: readonly RingStep[], known: Contents): void {
+  async begin(steps: readonly RingStep[], known: Contents): Promise<void> {
     if (steps.length === 0) return;
+    const turns = new Turns();
     const { state } = this.#parts;
     const rewrites = rewritesOfDatabases(steps, this.#parts);
     const contents = new Map(known);
@@ -94,10 +95,12 @@ export class RingChanges {
         }
       },
     });
-    this.#transfers.add([
+    const batches = [
       ...databases.map((group) => batchOf(group, "whole")),
       ...cutBatches(others).map((group) => batchOf(group, "together")),
-    ]);
+    ];
+    await turns.share();
+    this.#transfers.add(batches);
   }
 
   #commandFor(steps: readonly RingStep[], contents: Contents): Command {

@@ -131,7 +131,7 @@ export class MirrorState {
   readonly #unsavedInodes = new Map<string, string>();
   /** `undefined` stands for a name that was forgotten. */
   readonly #unsaved = new Map<string, SyncedFile | SyncedDeletion | undefined>();
-  /** The unsaved names below each folder. Each event asks for one folder, and thousands of names may be unsaved. */
+  /** The names below each folder that were noted since all were saved. Each event asks for one folder. */
   readonly #unsavedBelow = new Map<string, string[]>();
   #fileCount: number;
 
@@ -205,7 +205,8 @@ export class MirrorState {
     const prefix = folder && `${folder}/`;
     const end = endOf(folder);
     // These come first: a caller that pauses would miss those that are saved meanwhile.
-    const unsaved = new Set(folder === "" ? this.#unsaved.keys() : this.#unsavedBelow.get(folder));
+    const below = this.#unsavedBelow.get(folder)?.filter((name) => this.#unsaved.has(name));
+    const unsaved = new Set(folder === "" ? this.#unsaved.keys() : below);
     yield* [...unsaved].filter((name) => this.#unsaved.get(name)?.sha256 !== undefined);
     for (let after: string | undefined = prefix; after !== undefined;) {
       const page: string[] = this.#page.all(after, end, pageNames).map(({ name }) => String(name));
@@ -331,26 +332,30 @@ export class MirrorState {
     return this.#unsaved.size + this.#unsavedInodes.size > 0;
   }
 
-  /** Writes the changes. If that fails, as on a full disk, they are kept for the next call. */
-  save(): void {
+  /** Writes the changes, or the oldest ones. If that fails, as on a full disk, they are kept for the next call. */
+  save({ namesMax = Infinity } = {}): void {
     if (!this.hasUnsaved) return;
+    const oldest = this.#unsaved.entries().take(namesMax).toArray();
+    const isLast = oldest.length === this.#unsaved.size;
     this.#database.exec("BEGIN");
     try {
-      for (const [name, synced] of this.#unsaved) {
+      for (const [name, synced] of oldest) {
         if (synced === undefined) this.#delete.run(name);
         else this.#put.run(name, ...encodeRow(synced));
         if (synced?.sha256 === undefined || synced.series === undefined) {
           this.#deleteSeries.run(name);
         } else this.#putSeries.run(name, synced.stamp, synced.series.after, synced.series.first);
       }
-      for (const row of this.#unsavedInodes) this.#putInode.run(...row);
+      // The new inode of a folder must not be saved before its files are marked as unread.
+      for (const row of isLast ? this.#unsavedInodes : []) this.#putInode.run(...row);
       // The digest is that of a ring with the files of the old state.
       this.noteFact("digest", "");
       this.#database.exec("COMMIT");
     } finally {
       if (this.#database.isTransaction) this.#database.exec("ROLLBACK");
     }
-    this.#unsaved.clear();
+    for (const [name] of oldest) this.#unsaved.delete(name);
+    if (!isLast) return;
     this.#unsavedBelow.clear();
     this.#unsavedInodes.clear();
   }

@@ -5,7 +5,7 @@
  * 2. Small, medium and large batches have lanes of their own, in each direction. The newest plan gets the next free lane.
  * 3. No other plan has the names of a batch until it ends. A batch that has not begun is dropped if one of its files changes.
  */
-import { foldersOf } from "../../protocol/records/name.ts";
+import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { databaseOf } from "../../protocol/records/sqlite_files.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
@@ -80,19 +80,21 @@ export function groupSteps<Kind extends Step>(
  */
 export function cutBatches<Kind extends Step>(groups: readonly Group<Kind>[]): Group<Kind>[] {
   const rankOf = ({ steps }: Group) => steps.some(({ type }) => type === "remove") ? 0 : steps.every(isNew) ? 2 : 1;
-  const sizeOf = (group: Group) =>
-    groups.length > batchFilesMax / 2 && rankOf(group) === 2 ? Math.max(group.bytes, inlineBytesMax) : group.bytes;
+  const newBytesMin = groups.length > batchFilesMax / 2 ? inlineBytesMax : 0;
+  const ranked = groups.map((group) => {
+    const rank = rankOf(group);
+    return { group, rank, size: rank === 2 ? Math.max(group.bytes, newBytesMin) : group.bytes };
+  });
   const batches: { steps: Kind[]; bytes: number }[] = [];
   const total = groups.reduce((sum, { bytes }) => sum + (bytes > batchBytesMax ? 0 : bytes), 0);
   let bytesMax = total > batchBytesMax ? quickBytesMax : batchBytesMax;
   let open: (typeof batches)[number] | undefined;
-  for (const group of groups.toSorted((a, b) => rankOf(a) - rankOf(b) || sizeOf(a) - sizeOf(b))) {
-    const { steps, bytes } = group;
+  for (const { group: { steps, bytes }, rank } of ranked.sort((a, b) => a.rank - b.rank || a.size - b.size)) {
     if (bytes > batchBytesMax) {
       batches.push({ steps: [...steps], bytes });
       continue;
     }
-    const isFull = open !== undefined && (rankOf(group) > 0 || bytes > 0) &&
+    const isFull = open !== undefined && (rank > 0 || bytes > 0) &&
       (open.bytes + bytes > bytesMax || open.steps.length >= batchFilesMax);
     if (isFull || bytes > bytesMax) bytesMax = batchBytesMax;
     if (open === undefined || isFull) batches.push(open = { steps: [], bytes: 0 });
@@ -245,10 +247,12 @@ function jobOf(batch: Batch): Job {
   const { to, steps, bytes } = batch;
   const weight = Math.max(bytes, Math.min(steps.length * fileBytesMin, batchBytesMax));
   const { bytesMax, count } = lanes.find(({ bytesMax }) => weight <= bytesMax) ?? lanes[2];
-  const entered = steps.flatMap((step) => {
-    const from = step.type === "put" ? step.from : undefined;
-    return from ? foldersOf(step.name).filter((folder) => !from.startsWith(`${folder}/`)) : [];
-  });
+  const moves = steps.filter((step) => step.type === "put").filter(({ from }) => from);
+  // One move stands for all between the same two folders.
+  const samples = new Map(moves.map(({ name, from = "" }) => [`${parentOf(from)}\n${parentOf(name)}`, { name, from }]));
+  const entered = samples.values().flatMap(({ name, from }) =>
+    foldersOf(name).filter((folder) => !from.startsWith(`${folder}/`))
+  );
   return {
     ...batch,
     names: new Set(steps.flatMap(namesOf)),

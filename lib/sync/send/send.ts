@@ -16,6 +16,7 @@ import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { SharedTexts } from "../../protocol/wire/shared_texts.ts";
 import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
+import { Turns } from "../../runtime/turn.ts";
 import type { BucketTags } from "../folder/bucket_tags.ts";
 import { LocalError } from "../local_error.ts";
 import { areInBucket } from "../places.ts";
@@ -270,7 +271,9 @@ class Sender {
 
   /** Sends one list. */
   async #change(steps: readonly Step[], deploy?: Deploy): Promise<readonly Result[]> {
+    const turns = new Turns();
     const lines = this.#linesOf(steps);
+    await turns.share();
     const { copies, stamp, replaced = 0, refused = [] } = await this.#remote.ask((client) =>
       client.change(lines, { deploy })
     );

@@ -27,6 +27,18 @@ testInDirectory("the state lists the same files before and after it is saved", (
   state.close();
 });
 
+testInDirectory("a state that is saved in parts lists all files, and saves the inodes last", (directory) => {
+  const state = new MirrorState(`${directory}/mirror.db`);
+  state.noteInode("a", "7");
+  for (const name of ["a/1", "a/2", "a/3"]) state.noteFile(name, file);
+  state.save({ namesMax: 2 });
+  assertEquals([state.hasUnsaved, [...state.names("a")].sort()], [true, ["a/1", "a/2", "a/3"]]);
+  state.close();
+  const next = new MirrorState(`${directory}/mirror.db`);
+  assertEquals([[...next.names("a")], next.inodesOf("a")], [["a/1", "a/2"], []]);
+  next.close();
+});
+
 testInDirectory("a state from before executable bits keeps its files", (directory) => {
   const path = `${directory}/mirror.db`;
   const old = new DatabaseSync(path);
