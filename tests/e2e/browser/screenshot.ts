@@ -1,29 +1,32 @@
 /**
- * `deno task screenshot`: makes `tests/e2e/browser/page.png`, the picture in the README. It shows a real ring of four
- * servers: one has been killed, and a file is on its way round the others.
+ * `deno task screenshot`: makes `tests/e2e/browser/page.png`, the picture in the README. It shows a real ring of three
+ * servers with albums, while a file is on its way round.
  */
-import { Machine, type ServerProcess, waitForRing } from "../ring_process.ts";
-import { webOrigin } from "../web_front.ts";
+import type { Browser } from "playwright-core";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { Machine } from "../ring_process.ts";
+import { pageOrigin } from "../web_front.ts";
 import { launchBrowser, needsBrowser } from "./browser.ts";
-import { waitForEquality } from "./scene.ts";
+import { paintLandscape } from "./landscapes.ts";
 import { WatchedPage } from "./watched_page.ts";
 
 const output = new URL("page.png", import.meta.url);
-const exampleFiles = new URL("../../../test_files", import.meta.url);
 
-/** Where the servers listen. */
-const ip = "127.0.1.1";
-
-/** Files that are put in addition to the examples. */
-const names = [...["about.html", "blog/the-ice-is-in.html", "blog/a-new-crane.html", "feed.xml"], ...[
-  "photos/1.jpg",
-  "photos/2.jpg",
-  "photos/3.jpg",
-]];
+/** The computer that uploads each album, its month, and its number of photos. */
+const albums = [
+  ["desktop", "Alps", "2024:06", 12],
+  ["desktop", "Lake Garda", "2024:08", 9],
+  ["desktop", "Lapland", "2024:10", 5],
+  ["desktop", "Norway", "2025:01", 8],
+  ["desktop", "Skiing", "2025:02", 6],
+  ["desktop", "Tuscany", "2025:05", 7],
+  ["desktop", "Wales", "2025:07", 4],
+  ["laptop", "Weekend", "2025:09", 6],
+] as const;
 
 /** The pixels of the picture for each CSS pixel: pictures stay sharp on high-resolution screens. */
-const scale = 2;
-const viewport = { width: 1280, height: 800 };
+const scale = 1.5;
+const viewport = { width: 1280, height: 760 };
 
 /**
  * Waits, in the page, until a file is between two servers. Then stops all animations, because taking a picture takes
@@ -41,48 +44,50 @@ const holdBetweenServers = `new Promise((done) => {
   look();
 })`;
 
-async function put(url: string): Promise<void> {
-  await (await fetch(url, { method: "PUT", body: "A note.\n" })).arrayBuffer();
-}
-
-/** Starts four servers at the addresses that the README uses. */
-async function startRing(machine: Machine): Promise<readonly ServerProcess[]> {
-  const servers = [await machine.startServer([], { ip })];
-  while (servers.length < 4) {
-    const previous = ["--prev-ip", ip, "--prev-port", `${servers.at(-1)?.port}`];
-    servers.push(await machine.startServer(previous, { ip }));
+/** Paints the albums into `COMPUTER/Photos/`. */
+async function paintAlbums(browser: Browser, machine: Machine): Promise<void> {
+  await using page = await browser.newPage();
+  for (const [index, [computer, name, month, photos]] of albums.entries()) {
+    const folder = machine.path(computer, "Photos", name);
+    await Deno.mkdir(folder, { recursive: true });
+    const photo = await paintLandscape(page, { number: index, date: `${month}:14 09:00:00` });
+    for (let number = 1; number <= photos; number++) await Deno.writeFile(`${folder}/IMG_${number}.jpg`, photo);
   }
-  await waitForRing(servers);
-  return servers;
 }
 
 async function takePicture(): Promise<void> {
   await using machine = await Machine.create();
-  const servers = await startRing(machine);
-  const origins = servers.map(webOrigin);
-  const [first, second, third] = servers;
-  if (first === undefined || second === undefined || third === undefined) return;
-  const browser = await launchBrowser();
-  try {
-    await using watched = await WatchedPage.open(browser, `${origins[0]}/_ring/`, {
-      viewport,
-      deviceScaleFactor: scale,
-    });
-    await waitForEquality(watched, 4, false);
-    await first.runClient(["--put", `${exampleFiles.pathname}/`]);
-    for (const name of names) await put(`${origins[1]}/${name}`);
-    await first.runClient(["--delete", "photos/"]);
-    await watched.waitForText("#files-summary", "9 files");
-    await third.stop("SIGKILL");
-    await watched.waitForText("#state h1", "does not answer");
-    await watched.waitForText("#lately", "stopped answering");
-    await watched.waitForCount(".traveller.forward", 0);
-    await put(`${origins[3]}/news.html`);
-    await watched.page.evaluate(holdBetweenServers);
-    await watched.page.screenshot({ path: output.pathname });
-  } finally {
-    await browser.close();
+  await using browser = await launchBrowser();
+  await paintAlbums(browser, machine);
+  const secret = Secret.generate();
+  await Deno.writeTextFile(machine.path("secret"), secret, { mode: 0o600 });
+  const flags = ["--secret-file", "secret"];
+  const attic = await machine.startServer([...flags, "--name", "attic", "--site", "www/"]);
+  for (const name of ["office", "cabin"]) {
+    await machine.startServer([...flags, "--name", name, "--prev-port", `${attic.port}`]);
   }
+  const { stdout } = await machine.run(["invite", "--json", ...flags, ...attic.clientFlags]);
+  for (const computer of ["desktop", "laptop"]) {
+    const env = { XDG_CONFIG_HOME: machine.path(computer) };
+    const join = ["join", JSON.parse(stdout).invitation, "--name", computer];
+    await using own = await Machine.create();
+    for (const words of [join, ["put", `${machine.path(computer, "Photos")}/`, "--to", "Photos/"]]) {
+      const { code, stderr } = await own.run(words, { env });
+      if (code !== 0) throw new Error(stderr);
+    }
+  }
+  const origin = pageOrigin(attic);
+  const ask = async (method: string, path: string) =>
+    await (await fetch(`${origin}/${path}`, { method, headers: { authorization: `Bearer ${secret}` } })).text();
+  await ask("POST", "_ring/share?folder=Photos/Norway/&kind=album&name=Grandma");
+  const { link } = JSON.parse(await ask("POST", "_ring/pass"));
+  await using watched = await WatchedPage.open(browser, `${origin}/${link}`, { viewport, deviceScaleFactor: scale });
+  await watched.waitForText("#state h1", "All 3 servers are up to date");
+  await watched.page.evaluate("location.hash = '#/files/Photos/'");
+  await watched.waitForCount(".jacket img[src]", albums.length);
+  await watched.waitForText("#lately", "Grandma");
+  await Promise.all([watched.page.evaluate(holdBetweenServers), ask("PUT", "notes.txt")]);
+  await watched.page.screenshot({ path: output.pathname });
 }
 
 if (import.meta.main) {
