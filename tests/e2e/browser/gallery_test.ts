@@ -117,7 +117,7 @@ Deno.test({
     assertEquals((await album.filesIn("Our trip/")).length, 6);
     await watched.waitForText("#folder-links", "1 link");
     await page.click("#tabs a[href='#/history']");
-    for (const text of ["moved trip/ to Our trip/", "was made for Oma", "The share with Tom was ended"]) {
+    for (const text of ["moved 6 files from trip/ to Our trip/", "was made for Oma", "The share with Tom was ended"]) {
       await watched.waitForText("#history-list", text);
     }
     await album.ask("POST _ring/access?folder=docs/&acl=private");

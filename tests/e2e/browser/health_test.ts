@@ -22,7 +22,10 @@ Deno.test({
       await page.getByRole("heading", { name: ":4045 does not answer" }).waitFor();
       assertEquals(await page.locator("#state details[open]").count(), 2);
       await page.click("#tabs a:text('Servers')");
-      for (const { text } of ring.health.servers) await watched.waitForText("#servers-list", text);
+      for (const { text, has } of ring.health.servers) {
+        await watched.waitForText("#servers-list", has === "unknown" ? "4045silent" : text);
+      }
+      assertEquals((await page.innerText("#servers-list .dead")).match(/silent|unknown|answer/g), ["silent"]);
       for (const [width, height] of [[1440, 900], [390, 844]] as const) {
         await page.setViewportSize({ width, height });
         await watched.assertAccessible();

@@ -344,7 +344,7 @@ Deno.test({
       await watched.page.click("#files-body .name a");
       await watched.waitForText("#panel h2", name);
       await watched.waitForText("#panel pre", "<img src=x>");
-      assertEquals(await watched.page.locator("img").count(), 0);
+      assertEquals(await watched.page.locator("img:not(#album-cover)").count(), 0);
     }),
 });
 

@@ -36,6 +36,7 @@ Deno.test({
     await using site = await openSite({}, files);
     const count = async () => entriesOf((await site.ask("/_ring/folder.json")).text)[0];
     assertEquals(await count(), "many/ 20000 20000 true");
+    assertEquals(JSON.parse((await site.ask("/_ring/taken.json?cover&folder=many/")).text).isMore, true);
     // Several folders share the limit.
     for (let index = 1; index < 10; index++) site.backend.put(`other ${index}/a.txt`, "1");
     assertEquals(await count(), "many/ 2000 2000 true");
