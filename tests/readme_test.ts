@@ -118,6 +118,7 @@ Deno.test({
 /** The pages for contributors, which stand beside the code. */
 const notes = [
   "lib/README.md",
+  "lib/files/access/COMPUTERS.md",
   "lib/files/access/DESIGN.md",
   "lib/protocol/REQUESTS.md",
   "lib/ring/DESIGN.md",

@@ -1,6 +1,7 @@
 /** The events of some years in a ring at home, in a random order, while two mirrors save a file every second. */
 import { assert, assertStringIncludes } from "@std/assert";
 import { Random } from "../../lib/simulator/random.ts";
+import { readPage } from "../manual_pages.ts";
 import { joinByGuide } from "./alarms.ts";
 import type { DebianMachine, Town } from "./machines.ts";
 
@@ -62,7 +63,15 @@ export async function liveThroughYears(t: Deno.TestContext, household: Household
       await untilSaved();
       await home.type("sudo systemctl start ring");
     },
-    "a laptop is stolen": async () => {
+    "a laptop is lost and forgotten, turns up, and is stolen with the secret": async () => {
+      const [forget = ""] = /(?<=## A machine is stolen[^$]*\$ ).*/.exec(readPage("docs/troubleshooting.md")) ?? [];
+      assertStringIncludes(await home.type(forget), "forgot the computer laptop");
+      await laptop.until("(ring list 2>&1 || true) | grep -q 'does not accept this computer'");
+      await home.type("echo 1 >Documents/after-the-loss");
+      await rented.until("sudo ring get Documents/after-the-loss");
+      await laptop.type("test ! -e Documents/after-the-loss");
+      await laptop.type(`ring join ${invitationIn(await home.type("ring invite"))}`);
+      await laptop.until("test -s Documents/after-the-loss");
       await laptop.type("cp -r .config stolen");
       await home.type(`ring join ${invitationIn(await laptop.type("ring secret change --yes"))}`);
       const { code, output } = await laptop.tryTyping("XDG_CONFIG_HOME=~/stolen ring list");

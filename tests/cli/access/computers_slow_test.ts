@@ -383,3 +383,52 @@ testAsOwner(
     await eventually(async () => !await hasMirror());
   },
 );
+
+testAsOwner("after a thousand of each, a computer makes no invitation, and a join saves the secret", async (owner) => {
+  const laptop = await Laptop.join(owner, "laptop");
+  const names = Array.from(
+    { length: 1000 },
+    (_, index) => [ownNames.computers + index, ownNames.invitations + (2 ** 32 + index)],
+  );
+  await owner.context().ask((client) => Promise.all(names.flat().map((name) => put(client, [name, ""]))));
+  await assertRejects(() => laptop.invite(), Error, "1000 invitations");
+  assertMatch(
+    await new Laptop(owner, "ben").type(`join ${invitationOf(owner)}`),
+    /no key of its own, as 1000 computers/,
+  );
+});
+
+testAsOwner("a computer finishes an interrupted change of the secret at two servers", async (owner) => {
+  const second = await addServer(owner);
+  const laptop = await Laptop.join(owner, "laptop");
+  const { rotate } = RingClient.prototype;
+  {
+    using _ = { [Symbol.dispose]: () => void (RingClient.prototype.rotate = rotate) };
+    RingClient.prototype.rotate = async function (step, secret) {
+      await rotate.call(this, step, secret);
+      if (step === "use") throw new Error("Interrupted");
+    };
+    await assertRejects(() => laptop.type("secret change --yes"), Error, "Interrupted");
+  }
+  const next = await redeem(JSON.parse(await laptop.type("secret change --json")).invitation);
+  await untilAlive(second.address, 2, next);
+  assertStringIncludes(await laptop.type("status"), "computer laptop");
+  assert(!laptop.saved.includes(next.reveal()));
+});
+
+testAsOwner("a computer uses a full server that lacks files, until it is forgotten", async (owner) => {
+  await owner.send({ method: "PUT", target: "/a.txt", body: "more than a byte" });
+  const [laptop, { ring, secret }] = [await Laptop.join(owner, "laptop"), owner];
+  const full = await startServer({
+    ip,
+    port: 0,
+    previous: ring.server().address,
+    ...secret && { secret },
+    bytesMax: 1,
+  });
+  ring.servers.push(full);
+  const list = () => laptop.type(`list --ip ${full.address.replace(":", " --port ")}`).catch(String);
+  await eventually(async () => (await list()).includes("a.txt"));
+  await forget(owner, "laptop");
+  assertStringIncludes(await list(), "does not accept this computer");
+});

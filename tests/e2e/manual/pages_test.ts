@@ -133,6 +133,11 @@ const scenes: Readonly<Record<string, Scene>> = {
         reader.save({ "Documents/new.txt": "Saved after the backup" });
         await reader.startRing();
       }],
+      [/forget laptop/, async (reader) => {
+        const invitation = await reader.run("ring invite");
+        reader.person = "ben";
+        await reader.run(`ring join ${invitation} --name desk`);
+      }],
     ],
   },
   "reference/site-folder.md": {

@@ -113,7 +113,7 @@ export class Reader implements AsyncDisposable {
     const invitation = /\S+\/\w{36}/;
     const first = await this.type(`ring server --ip ${this.#freeHosts[0]?.[1]} ${flags}`);
     const text = await eventually(() => invitation.exec(first.lines().join("\n"))?.[0], { withinMs });
-    await this.run(`ring server --join ${text}`, `ring join ${text}`);
+    await this.run(`ring server --join ${text}`, `ring join ${text} --name laptop`);
     await this.until("ring status", /on both servers/);
   }
 
@@ -127,6 +127,7 @@ export class Reader implements AsyncDisposable {
     const [hostName] = Deno.hostname().split(".");
     const text = output.replaceAll(this.machine.directory, "").replaceAll("\r", "")
       .replaceAll(new RegExp(`\\b${hostName}(?=:/)|(?<=conflict )${hostName}`, "g"), "laptop")
+      .replace(/(?<=this computer is called )[^,]+/, "laptop")
       // On a busy machine, any command may reach the second server first.
       .replaceAll(/^ring: \S+ has not answered within \d+ ms, using \S+\n/gm, "")
       .replaceAll(/^\S+Z \[\w+\] .*\n/gm, "").trimEnd();

@@ -20,12 +20,12 @@ testReleases(
     await Deno.writeTextFile(machine.path("secret"), Secret.generate(), { mode: 0o600 });
     await Deno.writeTextFile(machine.path("a.txt"), "text");
     const secret = ["--secret-file", "secret"];
-    const now = await machine.startServer(secret);
+    const now = await machine.startServer([...secret, "--data", "now"]);
     const invitation = await invite("owner", [...now.clientFlags, ...secret]);
     for (const user of ["ada", "ben"]) await type(user, ["join", invitation, "--name", user]);
     await type("ada", ["put", "a.txt"], then);
 
-    const old = await machine.startServer(["--port", "4044", "--join", await invite("ada")], then);
+    const old = await machine.startServer(["--port", "4044", "--data", "old", "--join", await invite("ada")], then);
     await waitForRing([now, old]);
     await eventually(async () => /^old .*:4044\S* refuses these computers/m.test(await type("ada", ["status"])));
     assertStringIncludes((await run("ada", ["list", ...old.clientFlags])).stderr, "older version");
