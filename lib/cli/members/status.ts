@@ -100,10 +100,12 @@ async function showStatus(
 /** The computers that have joined. The status goes on without them if the servers cannot list files. */
 async function readComputers(
   client: RingClient,
-  { knowsComputers, rotates }: StatusAnswer,
+  { knowsComputers, rotates, deployed, readOnly }: StatusAnswer,
 ): Promise<readonly ListedComputer[]> {
+  // A server that is catching up would wait for the others.
+  if (!knowsComputers || !rotates || (deployed === undefined && !readOnly)) return [];
   try {
-    return knowsComputers && rotates ? (await client.askComputers({ act: "list" })).computers ?? [] : [];
+    return (await client.askComputers({ act: "list" })).computers ?? [];
   } catch (error) {
     if (error instanceof RingError) return [];
     throw error;

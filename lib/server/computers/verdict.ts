@@ -79,7 +79,8 @@ export function judgeForgotten(name: string, evidence: Evidence): Forgotten {
       "These computers are on the same machine, and go on:",
       sameMachine.map((one) => `${one}: ${forgetLine(one)}`),
     ),
-    "A thief may have read the address of any link: `ring key list` shows the links, and `ring log` what was changed.",
+    "A thief may have read the address of any link: `ring key list` shows them.",
+    "`ring log` shows which files were changed, and `ring private` who can read them.",
   ];
   return { names: namesOf(own), verdict, sameMachine, lines };
 }

@@ -7,12 +7,12 @@ import { decodeComputer, encodeComputer } from "../../../lib/protocol/own_files/
 import { decodeMount, encodeMount, mountFileOf } from "../../../lib/protocol/own_files/mount.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { parseInvitation } from "../../../lib/protocol/wire/invitation.ts";
-import type { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { readText } from "../../../lib/sync/ring_files.ts";
 import { eventually } from "../../eventually.ts";
-import { ip, untilAlive } from "../../server/ring.ts";
+import { ip, Ring, untilAlive } from "../../server/ring.ts";
 import { Wire } from "../../server/wire.ts";
 import { ask } from "../../web/exchange.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
@@ -168,7 +168,8 @@ testAsOwner("forget is enough only without a valid invitation, and lists what th
     "  the link oma, extended by lost: ring key remove oma",
     "  the link opa, made by lost: ring key remove opa",
     "  the computer second, which joined with an invitation of lost: ring forget second",
-    "A thief may have read the address of any link: `ring key list` shows the links, and `ring log` what was changed.",
+    "A thief may have read the address of any link: `ring key list` shows them.",
+    "`ring log` shows which files were changed, and `ring private` who can read them.",
   ]);
 });
 
@@ -427,8 +428,30 @@ testAsOwner("a computer uses a full server that lacks files, until it is forgott
     bytesMax: 1,
   });
   ring.servers.push(full);
+  laptop.rings.noteServers(laptop.joined, [full.address]);
   const list = () => laptop.type(`list --ip ${full.address.replace(":", " --port ")}`).catch(String);
   await eventually(async () => (await list()).includes("a.txt"));
   await forget(owner, "laptop");
   assertStringIncludes(await list(), "does not accept this computer");
+});
+
+testAsOwner("a computer mounts a bucket, and no undo skips that", async (owner) => {
+  const secret = new Secret(Secret.generate());
+  await using store = await Ring.start({ server: { secret, web: { ip, port: 0 } } });
+  using wire = await store.connect();
+  await wire.put("bucket/a.txt", new Uint8Array(1));
+  using variables = new DisposableStack();
+  for (const [name, value] of Object.entries({ AWS_ACCESS_KEY_ID: "ring", AWS_SECRET_ACCESS_KEY: secret.reveal() })) {
+    variables.adopt(
+      Deno.env.get(name),
+      (before) => before === undefined ? Deno.env.delete(name) : Deno.env.set(name, before),
+    );
+    Deno.env.set(name, value);
+  }
+  const laptop = await Laptop.join(owner, "laptop");
+  await laptop.type(`mount films/ ${store.server().web}bucket`);
+  assertStringIncludes(await laptop.type("list films/"), "films/a.txt");
+  await assertRejects(() => laptop.type("undo"), Error, "ring unmount films/");
+  await laptop.type("unmount films/");
+  await assertRejects(() => laptop.type("undo"), Error, "ring mount films/");
 });

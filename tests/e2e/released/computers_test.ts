@@ -36,7 +36,8 @@ testReleases(
       path,
       JSON.stringify({ ...JSON.parse(await Deno.readTextFile(path)), addresses: [old.address, now.address] }),
     );
-    assertStringIncludes(await type("ada", ["list"]), "a.txt");
+    assertStringIncludes(await type("ada", ["move", "a.txt", "b.txt"]), "b.txt");
+    await eventually(async () => (await type("ada", ["status"])).includes("All is well"));
 
     for (const line of [invitation, await invite("owner", [...old.clientFlags, ...secret])]) {
       assertMatch(await type("ben", ["join", line]), /the ring's secret is saved.*runs an older release/s);
