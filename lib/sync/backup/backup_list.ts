@@ -190,18 +190,19 @@ async function* linesOf(files: readonly BackedFile[], { order, ...facts }: Headi
 
 function lineOf(file: BackedFile): string {
   const { name, path, size, sha256, stamp, contentType, modified, more, text, isPending, isLost } = file;
+  // Undefined fields are left out. One shape for all lines is quicker than spreading them.
   return JSON.stringify({
     name,
-    ...(path !== name && { path }),
+    path: path === name ? undefined : path,
     size,
     sha256,
     stamp,
     type: contentType,
-    modified: new Date(modified),
-    ...(more !== undefined && { facts: JSON.parse(more) }),
-    ...(text !== undefined && !isPending && { text }),
-    ...(isPending && { pending: true }),
-    ...(isLost && { lost: true }),
+    modified: new Date(modified).toJSON(),
+    facts: more === undefined ? undefined : JSON.parse(more),
+    text: isPending ? undefined : text,
+    pending: isPending,
+    lost: isLost,
   });
 }
 
