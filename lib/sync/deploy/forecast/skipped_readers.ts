@@ -15,18 +15,16 @@ import { downloadHeaders } from "./removed_passwords.ts";
 /** Whether these steps may change who reads a skipped file. In doubt, they may. */
 export async function mayChangeSkipped(
   remote: Remote,
-  { steps, skipped, listed, files, status }: Observed & { readonly steps: readonly Step[] },
+  { steps, skipped, listed, files }: Observed & { readonly steps: readonly Step[] },
 ): Promise<boolean> {
   const changed = steps.map(({ name }) => name).filter(isHeadersFile);
   if (skipped.length === 0 || changed.length === 0) return false;
   const tops = skipped.map(topOf);
   if (changed.some((name) => tops.includes(topOf(name)))) return true;
   if (!changed.includes(headersName)) return false;
-  // A password for the whole site opens no private folder. For a private ring, the server is asked.
+  // A password for the whole site opens no private folder.
   const reaches = (start: string) =>
-    start.includes("/")
-      ? tops.includes(topOf(start))
-      : status.isPrivate === true || (start !== "" && tops.some((top) => top.startsWith(start)));
+    start.includes("/") ? tops.includes(topOf(start)) : start !== "" && tops.some((top) => top.startsWith(start));
   const mayReach = (headers: SiteHeaders | undefined) =>
     headers === undefined || headers.flaw !== undefined || headers.protectedPaths.map(fixedStartOf).some(reaches);
   const isAtTop = ({ name }: { readonly name: string }) => name === headersName;
