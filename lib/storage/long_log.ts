@@ -15,7 +15,7 @@ import type { WriteAheadLog } from "./write_ahead_log.ts";
 export const stepBytes = 8 * 1024 * 1024;
 
 /** The most bytes that are added to the log. */
-export const extraBytesMax = 15 * stepBytes;
+export const extraBytesMax = 120 * 1024 * 1024;
 
 /** The part of the room that is left which the log may take. The reserve takes as much. */
 const roomShare = 1 / 20;
