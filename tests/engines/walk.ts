@@ -126,6 +126,7 @@ async function walkAsGuest(
   await tab.waitUntil(`all("tbody img, .cover img").filter((tile) => tile.naturalWidth > 0).length === 8`);
   assertEquals(await tab.value("document.body.innerText.match(/logged in|server|private|all files|json/gi)"), null);
   assertEquals(await tab.value(`all("input[type=checkbox]").some((box) => box.offsetWidth > 0)`), false);
+  assertEquals(await tab.value(misplacedTiles(await (await fetch(link)).text())), 0);
   await tab.shoot("guest");
   await tab.click("tr[data-name$='IMG_1.jpg'] a");
   await tab.click("#viewer-after");
@@ -152,6 +153,19 @@ async function walkAsGuest(
   await eventually(hasAll, { what: "the archive", withinMs });
   await tab.assertNoError();
   return { album: `${await tab.value("location.href")}`, photo };
+}
+
+/** An expression that shows the empty tiles of a link's HTML again, and counts the real tiles that are elsewhere. */
+function misplacedTiles(html: string): string {
+  const [opening] = /<div id="opening".*?(?=<table)/.exec(html) ?? [];
+  return `(() => {
+    const placesOf = (selector) => all(selector).map((tile) => tile.getBoundingClientRect());
+    const real = placesOf(".tiles tbody tr");
+    all(".tiles")[0].insertAdjacentHTML("beforebegin", ${JSON.stringify(opening)});
+    const empty = placesOf("#opening i");
+    all("#opening")[0].remove();
+    return real.filter(({ x, y }, index) => Math.hypot(x - empty[index].x, y - empty[index].y) > 1).length;
+  })()`;
 }
 
 /** Opens the addresses of a guest in another browser, which has never had the link. */
