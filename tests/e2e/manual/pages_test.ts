@@ -102,7 +102,7 @@ const scenes: Readonly<Record<string, Scene>> = {
     start: ringWith(site, "ring sync site/"),
     before: [[/status/, async (reader) => {
       // `tests/service/` types the command for the service.
-      await reader.run(`ring server --join ${await reader.run("ring invite")}`);
+      await reader.run(`ring server --join ${await reader.run("ring invite --quiet")}`);
       await reader.until("ring status", /on all 3 servers/);
     }], [
       /forget/,
@@ -124,7 +124,7 @@ const scenes: Readonly<Record<string, Scene>> = {
       }],
       [/status/, async (reader) => {
         await reader.stop(/--join/, "SIGKILL");
-        await reader.run(`ring server --join ${await reader.run("ring invite")}`);
+        await reader.run(`ring server --join ${await reader.run("ring invite --quiet")}`);
         await reader.until("ring status", /gone for good/);
       }],
       [/restore/, async (reader) => {
@@ -134,7 +134,7 @@ const scenes: Readonly<Record<string, Scene>> = {
         await reader.startRing();
       }],
       [/forget laptop/, async (reader) => {
-        const invitation = await reader.run("ring invite");
+        const invitation = await reader.run("ring invite --quiet");
         reader.person = "ben";
         await reader.run(`ring join ${invitation} --name desk`);
       }],
