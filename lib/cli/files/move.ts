@@ -104,11 +104,12 @@ export async function moveFiles(
     await assertProtected(client, { ...route, records, status });
     return { status, records, marked };
   });
+  const more = removalFacts(from);
   const steps = records.map((record): Move => ({
     type: "move",
     name: to + record.name.slice(from.length),
     from: record,
-    more: removalFacts(from),
+    more,
   }));
   if (dryRun) {
     const planned = steps.map(({ name, from }): PlannedStep => ({

@@ -9,6 +9,7 @@ import { assert } from "../../ring/assert.ts";
 import { moreBytesMax } from "../../ring/file_record.ts";
 import type { Series } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
+import { BoundedMap } from "../../runtime/bounded_map.ts";
 import {
   emptyOr,
   listOf,
@@ -201,8 +202,13 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
   } satisfies { readonly [Key in keyof Facts]-?: Reader<Facts[Key]> },
 ));
 
+/** The facts that were decoded last. Most records of a command have the same, and each write asks for many. */
+const knownFacts = new BoundedMap<string | undefined, Facts>(64);
+
 /** Decodes the facts about a file. Leaves out what this release cannot read: later releases may write other values. */
 export function factsOf({ more }: { readonly more?: string | undefined }): Facts {
+  const known = knownFacts.get(more);
+  if (known !== undefined) return known;
   const values = parseFields(more);
   const facts: Record<string, unknown> = {};
   for (const key of Object.keys(values)) {
@@ -213,6 +219,7 @@ export function factsOf({ more }: { readonly more?: string | undefined }): Facts
       if (!(error instanceof ProtocolError)) throw error;
     }
   }
+  knownFacts.set(more, facts);
   return facts;
 }
 
