@@ -53,7 +53,7 @@ type MountedFiles = Parameters<typeof findRecord>[0] & Partial<Pick<Backend, "pr
 export type HistoryStore = Pick<
   Store,
   | ("look" | "scan" | "versions" | "recordsOf" | "history" | "endOf" | "mayLack")
-  | ("versionsFrom" | "versionGaps" | "versionsExpired" | "keepsVersions" | "droppedStamp" | "openBody")
+  | ("versionsFrom" | "versionGaps" | "versionsExpired" | "keepsVersions" | "keepMs" | "droppedStamp" | "openBody")
 >;
 
 /** How many records are read at a time, before other requests may run: each may have 100 versions. */

@@ -437,6 +437,10 @@ export class MemoryStore implements Store {
     return this.#versions.areKept ? versionRoom(this.#room, this.#versions.bytes) : 0;
   }
 
+  get keepMs(): number {
+    return this.#versions.keepMs;
+  }
+
   get keepsVersions(): boolean {
     return this.#versions.areKept;
   }

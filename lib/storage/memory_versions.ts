@@ -33,7 +33,7 @@ interface NumberedVersion extends EndedVersion {
 /** All versions of a store. */
 export class MemoryVersions {
   readonly removals = new Removals(() => this.#date());
-  readonly #keepMs: number;
+  readonly keepMs: number;
   readonly #date: () => number;
   readonly #expiry: ExpiryClock;
   /** In the order of their ends. */
@@ -57,7 +57,7 @@ export class MemoryVersions {
   readonly #missing: MissingVersions;
 
   constructor(options: VersionOptions = {}) {
-    this.#keepMs = options.keepMs ?? keepMsDefault;
+    this.keepMs = options.keepMs ?? keepMsDefault;
     this.#date = options.date ?? Date.now;
     this.#expiry = new ExpiryClock(options);
     this.#missing = new MissingVersions(new Gaps({ until: this.#date() }));
@@ -90,7 +90,7 @@ export class MemoryVersions {
 
   /** Whether versions are kept at all. */
   get areKept(): boolean {
-    return this.#keepMs > 0;
+    return this.keepMs > 0;
   }
 
   /** The end of the oldest versions that are kept, in milliseconds since 1970. */
@@ -117,7 +117,7 @@ export class MemoryVersions {
   add({ record, ended }: EndedVersion, max = versionsMax): boolean {
     const { name, stamp } = record;
     const others = this.#byName.get(name) ?? [];
-    if (this.#keepMs === 0 || !hasVersions(name) || ended <= this.oldest) return false;
+    if (this.keepMs === 0 || !hasVersions(name) || ended <= this.oldest) return false;
     const older = others.findIndex((other) => other.record.stamp <= stamp);
     if (others[older]?.record.stamp === stamp) return false;
     const version = { record, ended, id: ++this.#count };

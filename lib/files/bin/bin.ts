@@ -93,9 +93,9 @@ export class Bin {
     // Of several forms of Unicode, only the last one is listed.
     if (record.name !== name && records.some((other) => other.name === name)) return undefined;
     return this.#read((store) => {
-      const leftMs = (store.endOf(record) ?? 0) - store.versionsExpired;
-      const isKept = leftMs > 0 && hasReplaced(store, deletion, record);
-      return isKept ? { record, deletion, until: Math.floor(Date.now() + leftMs) } : undefined;
+      const end = store.endOf(record) ?? 0;
+      const isKept = end > store.versionsExpired && hasReplaced(store, deletion, record);
+      return isKept ? { record, deletion, until: Math.floor(end + store.keepMs) } : undefined;
     });
   }
 

@@ -31,6 +31,8 @@ for (const onDisk of [false, true]) {
     assertEquals(await bin(owner), ["d/a", "d/é/c", "e/x"]);
     assertEquals(await bin(owner, "d/é/".normalize("NFD")), ["d/é/c"]);
     assertMatch((await owner.run("list --deleted d")).output, /^2 B {2}deleted \d.* by 127\S+ {2}until \d.* d\/a\n/);
+    const [{ deleted, until }] = JSON.parse((await askPage(owner, "GET deleted.json")).text).files;
+    assertEquals(Math.round((Date.parse(until) - Date.parse(deleted)) / 86_400_000), 30);
     const before = await contents(owner);
     assertStringIncludes((await owner.run("restore d/ --deleted --dry-run")).output, "2 files to restore");
     await owner.run("restore d/ --deleted");

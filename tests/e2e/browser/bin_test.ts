@@ -1,0 +1,50 @@
+/** "Deleted files" on the page, and the versions of a moved file. */
+import { assert, assertEquals } from "@std/assert";
+import { needsBrowser } from "./browser.ts";
+import { takePhoto } from "./camera.ts";
+import { waitForFile, withRealScene } from "./real_scene.ts";
+
+Deno.test({
+  name: "the page restores and purges deleted files, and follows a moved file to its earlier name",
+  ...needsBrowser(),
+  fn: () =>
+    withRealScene(async ({ origins: [origin = ""], watched }) => {
+      const { page } = watched;
+      const send = async (name: string, request: RequestInit) => {
+        const answer = await fetch(`${origin}/${name}`, request);
+        assert(answer.ok, await answer.text());
+      };
+      for (const body of ["one", "two"]) await send("docs/draft.txt", { method: "PUT", body });
+      await send("docs/draft.txt", { method: "MOVE", headers: { Destination: "/docs/final.txt" } });
+      await send("docs/a.txt", { method: "PUT", body: "a" });
+      await send("docs/trip/beach.jpg", { method: "PUT", body: new Uint8Array(await takePhoto(page, 1)) });
+      for (const name of ["docs/a.txt", "docs/trip/beach.jpg"]) await send(name, { method: "DELETE" });
+      await watched.waitForText("#state h1", "All 3 servers");
+      await page.click("#files-body a[title='docs']");
+      await page.waitForSelector("#files-body a[title='final.txt']");
+
+      await page.click("#bin-open");
+      await watched.waitForCount(".deleted-file", 2);
+      await page.waitForSelector(".deleted-picture img[src]");
+      assertEquals(await page.locator(".bin h3").allTextContents(), ["trip/", "This folder"]);
+      await watched.assertAccessible();
+      await page.click("[aria-label='Restore docs/a.txt']");
+      await watched.waitForText("#question-text", "Everybody can then read 1 file");
+      await page.click("#question-confirm");
+      await waitForFile(`${origin}/docs/a.txt`, "a");
+      await watched.waitForCount(".deleted-file", 1);
+      await page.click(".bin button:text-is('Empty')");
+      await watched.waitForText("#question-title", "Delete 1 file for good?");
+      await page.click("#question-confirm");
+      await watched.waitForCount(".deleted-file", 0);
+      await page.click(".bin button:text-is('Close')");
+
+      await page.evaluate("location.hash = '#/files/docs/draft.txt'");
+      await page.click("#panel a:text-is('docs/final.txt')");
+      await watched.waitForText(".versions li:last-child", "as docs/draft.txt");
+      await page.click(".versions li:last-child button");
+      await page.click("#panel .primary");
+      await waitForFile(`${origin}/docs/final.txt`, "one");
+      watched.assertNoComplaint();
+    }),
+});
