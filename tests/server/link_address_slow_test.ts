@@ -175,7 +175,7 @@ testWithNet("with --domain, the whole address of a link has that name, wherever 
   const web = { ip, port: 0, plainPort: 0, domains: [{ name: "photos.example", folder: "" }] };
   await using ring = await Ring.start({ size: 1, server: { secret, web } });
   const { port } = new URL(ring.server().web ?? "");
-  const { link, url } = await new Promise((resolve, reject) =>
+  const { link, url } = await new Promise<unknown>((resolve, reject) =>
     request(`https://${ip}:${port}/_ring/share?name=Oma&folder=Trip/&kind=add&page=http://nas/`, {
       method: "POST",
       headers: { authorization: `Bearer ${secret.reveal()}` },
