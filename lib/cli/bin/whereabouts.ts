@@ -13,10 +13,12 @@ export async function withWhereabouts<Failure>(
 ): Promise<Failure | RingError> {
   if (!(error instanceof RingError && error.kind === "notFound")) return error;
   try {
+    // An older server closes the connection after a request that it does not know.
+    if (!(await client.status()).bin) return error;
     const hint = await (isFolderName(name) ? describeFolder : describeFile)(client, name);
     return hint === undefined ? error : new RingError("notFound", `${error.message}. ${hint}`, { cause: error });
   } catch (cause) {
-    // The server is older, or shows this client no versions.
+    // The server shows this client no versions, or cannot list them now.
     if (cause instanceof RingError) return error;
     throw cause;
   }

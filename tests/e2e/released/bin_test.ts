@@ -20,6 +20,7 @@ testReleases(
       assertStringIncludes((await run(server, "purge d/ --deleted --yes")).stderr, "runs an older version");
     }
     assertEquals((await run(now, "list")).stdout, "d/b\n");
+    for (const line of ["get d/a", "get none/ -o none"]) assertEquals((await run(old, line)).code, 3);
   },
   { only: ["bc8057f2"] },
 );
