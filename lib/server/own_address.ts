@@ -109,3 +109,8 @@ export function assertCertified(address: Address, credentials: Credentials | und
       "make one that is for it, or name the host that this one is for with --advertise",
   );
 }
+
+/** The address of a client's machine for other servers. A client on the machine of `server` may have used loopback. */
+export function machineOf(client: string, server: Address): string {
+  return isLoopback(client) ? parseAddress(localAddressOf(server))?.host ?? client : client;
+}

@@ -45,7 +45,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "server/port/answer_queue.ts": { pipelineMax: 3 },
   "server/write_queue.ts": { batchWritesMax: 2 },
   "server/file_versions.ts": { changedNamesMax: 2, recentBytesMax: 1000, listedBytesMax: 1000 },
-  "server/backend.ts": { countedRecords: 2 },
+  "server/answers/status_answers.ts": { countedRecords: 2 },
   "server/sites/change_lists.ts": { fetchesMax: 2, rememberedBytesMax: 500 },
   "server/sites/site_changes.ts": { shortListBytesMax: 500 },
   "server/sites/stored_previews.ts": { lookedAtOnce: 2 },

@@ -364,7 +364,7 @@ export class Session {
         );
       case "LIST":
         return await this.#answers.add(
-          this.#shown(backend.listPage(message, files).then((page) => scrub.lost.addTo(page))),
+          this.#shown(backend.listAnswers.answer(message, files).then((page) => scrub.lost.addTo(page))),
         );
       case "WATCH":
         this.#noteMirror(message);
@@ -408,7 +408,7 @@ export class Session {
       case "EMPTY":
       case "ENDED":
         return await this.#answers.add(
-          this.#shown(this.#handle(message, () => backend.history(message, this.#client))),
+          this.#shown(this.#handle(message, () => backend.historyAnswers.answer(message, this.#client))),
         );
       case "BODY":
         return await this.#receiveBody(message);
