@@ -84,7 +84,7 @@ export const storageBugs: readonly PlantedBug[] = [
   {
     name: "a read that finds damage starts no repair",
     rule: "kept",
-    file: "lib/server/server.ts",
+    file: "lib/server/parts.ts",
     find: "store.onDamage = (sha256) => lost.report(sha256);",
     replace: "",
   },

@@ -1,0 +1,73 @@
+/** The certificates that a server presents at the ring's port and over HTTPS. They can be replaced while it runs. */
+import { makeSelfSignedCertificate } from "../certificates/certificate.ts";
+import { Credentials } from "../protocol/wire/credentials.ts";
+import type { ServerBackend } from "./backend.ts";
+import type { Driver } from "./driver.ts";
+import type { Opened } from "./open_server.ts";
+import { assertCertified } from "./own_address.ts";
+import type { TlsOptions } from "./port/tls_acceptor.ts";
+import { SiteCertificate } from "./sites/site_certificate.ts";
+
+/** The current certificates of one server. */
+export class ServerCertificates {
+  readonly #opened: Opened;
+  /** Encrypts the ring's port if there is no authority. */
+  readonly #selfSigned: Credentials | undefined;
+  #ring: Credentials | undefined;
+  #web: Credentials | undefined;
+
+  constructor(opened: Opened) {
+    this.#opened = opened;
+    this.#selfSigned = opened.secrets && new Credentials(makeSelfSignedCertificate());
+    this.#ring = opened.options.credentials;
+    this.#web = opened.options.credentials;
+  }
+
+  /** The certificate for the ring's port, if there is an authority. */
+  get ring(): Credentials | undefined {
+    return this.#ring;
+  }
+
+  /** The certificate for HTTPS, if an authority has issued it. */
+  get web(): Credentials | undefined {
+    return this.#web;
+  }
+
+  /** How to encrypt the connections that others open from now on. */
+  get tls(): TlsOptions | undefined {
+    const credentials = this.#ring ?? this.#selfSigned;
+    return credentials && { credentials, isOptional: this.#ring === undefined };
+  }
+
+  /**
+   * Replaces the certificate of both ports.
+   * @throws {ServerError} If it is not for the server's address.
+   */
+  renew(credentials: Credentials): void {
+    assertCertified(this.#opened.address, credentials);
+    this.#ring = credentials;
+    this.#web = credentials;
+    this.#opened.web?.renew(credentials);
+  }
+
+  /** Makes the part that orders certificates for the domains of the web front, if the options name an authority. */
+  createOrder(backend: ServerBackend, driver: Driver): SiteCertificate | undefined {
+    const { options, secrets, store, web, listener } = this.#opened;
+    const secret = secrets?.admitted;
+    const { authority, web: { domains = [] } = {} } = options;
+    if (authority === undefined || secret === undefined || domains.length === 0) return undefined;
+    return new SiteCertificate({
+      ...authority,
+      names: domains.map(({ name }) => name),
+      secret,
+      folder: options.dataDirectory?.(listener.addr.port),
+      self: store.id,
+      backend,
+      driver,
+      onCertificate: (credentials) => {
+        web?.renew(credentials);
+        this.#web = credentials;
+      },
+    });
+  }
+}

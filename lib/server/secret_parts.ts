@@ -1,0 +1,108 @@
+/**
+ * The change of the secret in a running server. `ring_secrets.ts` decides when a new secret is in use. Then this file
+ * replaces the parts that remember keys, logins and replies, so that nothing stays valid that the former secret admitted.
+ */
+import { standInsOf } from "../protocol/wire/stand_ins.ts";
+import type { RotateAnswer, RotateRequest } from "../ring/request.ts";
+import { Keys } from "../web/auth/keys.ts";
+import { Site } from "../web/site.ts";
+import type { ServerBackend } from "./backend.ts";
+import type { Fetcher } from "./bodies/fetcher.ts";
+import type { ServerCertificates } from "./certificates.ts";
+import type { Driver } from "./driver.ts";
+import type { Opened } from "./open_server.ts";
+import type { Dialler } from "./peers/dialler.ts";
+import { RemoteStandIn } from "./peers/stand_in.ts";
+import type { RingPort } from "./port/ring_port.ts";
+import type { Session } from "./port/session.ts";
+import type { SiteCertificate } from "./sites/site_certificate.ts";
+
+/** Dependencies of {@linkcode SecretParts}. */
+interface SecretPartsOptions {
+  readonly backend: ServerBackend;
+  readonly driver: Driver;
+  readonly dialler: Dialler;
+  readonly fetcher: Fetcher;
+  readonly certificates: ServerCertificates;
+}
+
+/** The parts that are made again when the secret changes. */
+export class SecretParts {
+  readonly #opened: Opened;
+  readonly #options: SecretPartsOptions;
+  #site: Site | undefined;
+  #keys: Keys | undefined;
+  #order: SiteCertificate | undefined;
+  /** Resolves when the parts of former secrets are closed. */
+  #formerClosed: Promise<unknown> = Promise.resolve();
+
+  constructor(opened: Opened, options: SecretPartsOptions) {
+    this.#opened = opened;
+    this.#options = options;
+  }
+
+  /** Answers HTTP; absent without a web front. */
+  get site(): Site | undefined {
+    return this.#site;
+  }
+
+  /** Checks keys at the ring's port; absent without a secret. */
+  get keys(): Keys | undefined {
+    return this.#keys;
+  }
+
+  /** Orders the certificate of HTTPS; absent without an authority. */
+  get order(): SiteCertificate | undefined {
+    return this.#order;
+  }
+
+  /** Makes and starts the parts for the current secret, and closes those of the former one. */
+  start(): void {
+    const { options, secrets, store, web } = this.#opened;
+    const { backend, driver, dialler, fetcher, certificates } = this.#options;
+    const secret = secrets?.admitted;
+    this.#formerClosed = Promise.all([this.#formerClosed, this.#site?.close(), this.#order?.close()]);
+    this.#keys = secret && new Keys(backend, secret);
+    this.#order = certificates.createOrder(backend, driver);
+    if (web !== undefined) {
+      const site = this.#site = new Site(backend, {
+        ...options.web,
+        ...(secret === undefined ? {} : { secret }),
+        pictures: store.pictures,
+        findStandIn: () => {
+          const [address] = standInsOf(backend.status());
+          if (address === undefined) return undefined;
+          return new RemoteStandIn(address, { dialler, fetcher });
+        },
+        takesInvitations: secret !== undefined && options.credentials === undefined,
+        // If all clients come from one address, as through a proxy, they may use all listeners.
+        ...(options.connectionsPerAddressMax === 0 ? { listenersPerAddressMax: 0 } : {}),
+      });
+      const answerPlain = (url: string) => this.#order?.answerChallenge(url);
+      web.serve({ site, traffic: backend.activity.traffic, answerPlain, accessLog: options.accessLog });
+    }
+    this.#order?.start();
+  }
+
+  /** Takes a step towards a new secret. Once that is in use, everybody but the client of `session` has to prove it. */
+  rotate(
+    request: RotateRequest,
+    { session, port }: { readonly session: Session; readonly port: RingPort },
+  ): RotateAnswer {
+    const { secrets, options } = this.#opened;
+    if (secrets === undefined) return { type: "ROTATE", status: 409, error: "This ring has no secret" };
+    const { admitted } = secrets;
+    const answer = secrets.handle(request, { isByComputer: session.isComputer });
+    if (secrets.admitted === admitted) return answer;
+    this.#options.backend.activity.secretChanges++;
+    this.start();
+    port.closeOthers(session);
+    options.onSecret?.(secrets.admitted);
+    return answer;
+  }
+
+  /** Closes the site, and waits for the parts of former secrets. The caller closes `order`, which has to end earlier. */
+  async closeSite(): Promise<void> {
+    await Promise.all([this.#site?.close(), this.#formerClosed]);
+  }
+}
