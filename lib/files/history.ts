@@ -30,7 +30,7 @@ import { type Stamp, stampMillis } from "../ring/stamp.ts";
 import { utcText } from "../ring/utc_text.ts";
 import type { BodyReader, LogPage, ScanOptions, Store } from "../storage/store.ts";
 import { compareName } from "../storage/store_rules.ts";
-import { compareStamps, formatLogCursor, hasVersions, readLogCursor } from "../storage/version_rules.ts";
+import { compareStamps, formatLogCursor, hasVersions, readLogCursor } from "../storage/versions/version_rules.ts";
 import { Turns } from "../runtime/turn.ts";
 import { findRecord } from "./backend.ts";
 import { Bin } from "./bin/bin.ts";

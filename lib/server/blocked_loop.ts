@@ -6,7 +6,7 @@
  */
 import process from "node:process";
 import { logger } from "../runtime/log.ts";
-import { takeActionTimes } from "../storage/action_times.ts";
+import { takeActionTimes } from "../storage/disk/action_times.ts";
 import { type Job, lookMsDefault } from "./jobs.ts";
 
 /** The shortest delay of the timer that is logged, in milliseconds. */

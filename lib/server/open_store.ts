@@ -3,9 +3,9 @@ import { logger } from "../runtime/log.ts";
 import { emptySha256 } from "../ring/file_record.ts";
 import type { ListedFile } from "../ring/request.ts";
 import { StampClock } from "../ring/stamp.ts";
-import { openDiskStore } from "../storage/disk_store.ts";
-import { MemoryStore } from "../storage/memory_store.ts";
-import type { Salvage } from "../storage/salvage.ts";
+import { openDiskStore } from "../storage/disk/open_disk_store.ts";
+import { MemoryStore } from "../storage/memory/memory_store.ts";
+import type { Salvage } from "../storage/damage/salvage.ts";
 import { randomId, type Store, StoreOpenError } from "../storage/store.ts";
 import { ServerError, type ServerOptions } from "./options.ts";
 

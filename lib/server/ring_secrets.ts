@@ -23,7 +23,7 @@ import { logger } from "../runtime/log.ts";
 import type { FrameConnection } from "../protocol/wire/connection.ts";
 import { Secret } from "../protocol/wire/secret.ts";
 import type { RotateAnswer, RotateRequest } from "../ring/request.ts";
-import { ifFound, replaceFile } from "../storage/data_directory.ts";
+import { ifFound, replaceFile } from "../storage/disk/data_directory.ts";
 
 const log = logger("server");
 

@@ -7,7 +7,7 @@ import { setImmediate } from "node:timers";
 import type { EffectOf, ResultOf } from "../ring/effects.ts";
 import { changeName, isChangeList, purgedFolder } from "../ring/file_record.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
-import { isStaged } from "../storage/version_rules.ts";
+import { isStaged } from "../storage/versions/version_rules.ts";
 import type { Driver, DriverOptions } from "./driver.ts";
 import type { FileVersions } from "./file_versions.ts";
 import type { ChangeLists, PreparedChange } from "./sites/change_lists.ts";

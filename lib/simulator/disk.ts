@@ -17,8 +17,8 @@ import type { MemberId } from "../ring/membership/member.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import type { RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../ring/step.ts";
 import { BodyCleaner } from "../storage/body.ts";
-import { MemoryRecords } from "../storage/memory_records.ts";
-import { MemoryVersions } from "../storage/memory_versions.ts";
+import { MemoryRecords } from "../storage/memory/memory_records.ts";
+import { MemoryVersions } from "../storage/memory/memory_versions.ts";
 import type { EndedVersion } from "../storage/store.ts";
 import { compareName, higherStamp, keptBody } from "../storage/store_rules.ts";
 

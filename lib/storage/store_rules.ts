@@ -25,7 +25,7 @@ import {
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
 import type { CompareOptions, StoreSummary } from "./store.ts";
-import { bytesOfVersion, fileNameOf, hasVersions, isStaged } from "./version_rules.ts";
+import { bytesOfVersion, fileNameOf, hasVersions, isStaged } from "./versions/version_rules.ts";
 
 /** The state of a store that {@linkcode decideWrite} needs. */
 export interface WriteContext {

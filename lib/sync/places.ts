@@ -3,7 +3,7 @@ import { isPublished } from "../protocol/own_files/privacy.ts";
 import { encodeReference } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { Privacy, SiteAddress, StatusAnswer } from "../ring/request.ts";
-import { bytesOfVersion } from "../storage/version_rules.ts";
+import { bytesOfVersion } from "../storage/versions/version_rules.ts";
 
 /**
  * Whether deleted files can come back. They cannot in a bucket, or if the server keeps no versions. Only older releases

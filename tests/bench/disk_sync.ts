@@ -8,7 +8,8 @@
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { StampClock, stampZero } from "../../lib/ring/stamp.ts";
-import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
+import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { median } from "./statistics.ts";
 
 const bodyBytes = 1024;

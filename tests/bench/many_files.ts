@@ -8,7 +8,7 @@ import { RingClient } from "../../lib/client/client.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { encodeMore } from "../../lib/protocol/records/origin.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
-import { openDiskStore } from "../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { freePort } from "../free_port.ts";
 
 /** Files in one folder, as many folders with a file each, and files with 100 versions each. */

@@ -3,7 +3,8 @@
  * temporary directory, which has to be on a disk, not in memory.
  */
 import { createHash } from "node:crypto";
-import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
+import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import { stampAt } from "../storage/sample.ts";
 

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { moveFiles } from "../../lib/cli/files/move.ts";
 import { listPrivate } from "../../lib/cli/access/private.ts";
-import { DiskStore } from "../../lib/storage/database_store.ts";
+import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { replaceMethod } from "../server/double.ts";
 import { fillFolder } from "./many_files.ts";
 import { type Owner, testAsOwner } from "./owner.ts";

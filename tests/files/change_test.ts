@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { type ChangeOptions, type FileChange, findConflicts } from "../../lib/files/change.ts";
 import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
-import { MemoryStore } from "../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { bytesOf, recordOf } from "../storage/sample.ts";
 import { FakeBackend } from "../web/fake_backend.ts";
 

@@ -5,7 +5,7 @@ import { encodeMore, type Origin } from "../../lib/protocol/records/origin.ts";
 import { purgedFolder } from "../../lib/ring/file_record.ts";
 import type { LoggedCommand, PlanAnswer, PlannedStep } from "../../lib/ring/request.ts";
 import { stampLast, stampMillis } from "../../lib/ring/stamp.ts";
-import { MemoryStore, type MemoryStoreOptions } from "../../lib/storage/memory_store.ts";
+import { MemoryStore, type MemoryStoreOptions } from "../../lib/storage/memory/memory_store.ts";
 import fc from "../property.ts";
 import { inline, stampAt, tombstone } from "../storage/sample.ts";
 

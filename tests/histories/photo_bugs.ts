@@ -20,7 +20,7 @@ export const photoBugs: readonly PlantedBug[] = [
   {
     name: "a small picture stays on the disk when its photo is purged",
     rule: "pictures",
-    file: "lib/storage/picture_files.ts",
+    file: "lib/storage/bodies/picture_files.ts",
     find: "this.#mayHaveAny ? pictureSizes : []",
     replace: "[]",
   },

@@ -26,7 +26,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a row is dropped as if it did not hold the body that an earlier drop has moved into it",
     rule: "bodies",
-    file: "lib/storage/record_table.ts",
+    file: "lib/storage/database/record_table.ts",
     find: "return this.#holdsBody.get(id) !== undefined;",
     replace: "return this.#holdsBody.get(id) !== undefined && !this.heirs?.has(`${id}`);",
     also: [{
@@ -345,14 +345,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a purge leaves the older versions",
     rule: "purge",
-    file: "lib/storage/version_rules.ts",
+    file: "lib/storage/versions/version_rules.ts",
     find: "return isMark ? name.slice(purgedFolder.length) : undefined;",
     replace: "return undefined;",
   },
   {
     name: "versions end after a week",
     rule: "kept",
-    file: "lib/storage/version_rules.ts",
+    file: "lib/storage/versions/version_rules.ts",
     find: "export const keepMsDefault = 30 * dayMs;",
     replace: "export const keepMsDefault = 7 * dayMs;",
   },

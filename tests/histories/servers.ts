@@ -13,7 +13,7 @@ import { isLive } from "../../lib/ring/membership/member.ts";
 import type { Privacy, StatusAnswer } from "../../lib/ring/status_answer.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { DiskStore } from "../../lib/storage/disk_store.ts";
+import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { hurry, skip, waitUntil } from "./clock.ts";
 import { noteRequest } from "./coverage.ts";

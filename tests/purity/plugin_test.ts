@@ -154,7 +154,7 @@ const cases: readonly Case[] = [
   },
   {
     rule: "import-direction",
-    file: "lib/storage/disk_store.ts",
+    file: "lib/storage/store.ts",
     refused: ['import { x } from "../files/x.ts";', 'import { x } from "../client/x.ts";'],
     allowed: ['import { x } from "../ring/member.ts";'],
   },

@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
 import process from "node:process";
 import { BlockedLoop } from "../../lib/server/blocked_loop.ts";
-import { attempt } from "../../lib/storage/disk_error.ts";
-import { RecordTable } from "../../lib/storage/record_table.ts";
+import { attempt } from "../../lib/storage/disk/disk_error.ts";
+import { RecordTable } from "../../lib/storage/database/record_table.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
 import { replaceMethod } from "./double.ts";

@@ -5,7 +5,7 @@ import { ChangedError, RingError } from "../../lib/client/ring_error.ts";
 import { encodeList, recordOfListed } from "../../lib/protocol/change_list.ts";
 import { changeName, inlineBytesMax, packedFilesMax } from "../../lib/ring/file_record.ts";
 import type { ListedFile } from "../../lib/ring/request.ts";
-import { openDiskStore } from "../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
 import { putStaged } from "../storage/change_suite.ts";

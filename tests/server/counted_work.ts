@@ -1,6 +1,6 @@
 /** Counts the work of the stores in this process, so that a test does not depend on the speed of its machine. */
 import { StatementSync } from "node:sqlite";
-import { LargeBodies } from "../../lib/storage/large_bodies.ts";
+import { LargeBodies } from "../../lib/storage/bodies/large_bodies.ts";
 import { replaceMethod } from "./double.ts";
 
 /** The work of a task. */

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ServerError } from "../../lib/server/options.ts";
 import type { RunningServer } from "../../lib/server/options.ts";
-import { MemoryStore } from "../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { StoreFailedError, StoreFullError } from "../../lib/storage/store.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";

@@ -12,7 +12,7 @@ import { Driver } from "../../lib/server/driver.ts";
 import { Dialler } from "../../lib/server/peers/dialler.ts";
 import { Peers } from "../../lib/server/peers/peers.ts";
 import { batchWritesMax } from "../../lib/server/write_queue.ts";
-import { MemoryStore } from "../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { StoreFailedError } from "../../lib/storage/store.ts";
 import { nextTurn } from "../../lib/runtime/turn.ts";
 import { eventually } from "../eventually.ts";

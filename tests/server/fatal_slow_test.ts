@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { type RunningServer, ServerError } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { MemoryStore } from "../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { type Store, StoreFailedError } from "../../lib/storage/store.ts";
 import { testWithNet } from "../permission.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";

@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { History } from "../../lib/files/history.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
-import { MemoryStore } from "../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { testWithNet } from "../permission.ts";
 import { replaceMethod } from "./double.ts";
 import { Ring } from "./ring.ts";

@@ -7,7 +7,7 @@ import { membersMax } from "../../lib/ring/membership/member.ts";
 import { visitsMax } from "../../lib/ring/message.ts";
 import { writesMax } from "../../lib/ring/replication/writes.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { openDiskStore } from "../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { needs } from "../permission.ts";
 import { circle, digests, member } from "../protocol/sample.ts";
 import { inline } from "../storage/sample.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
-import { DiskStore } from "../../lib/storage/disk_store.ts";
+import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";

@@ -8,10 +8,10 @@ import {
   stagingFolder,
 } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
-import { MemoryStore } from "../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { compareName } from "../../lib/storage/store_rules.ts";
-import { formatLogCursor, stagedMs } from "../../lib/storage/version_rules.ts";
+import { formatLogCursor, stagedMs } from "../../lib/storage/versions/version_rules.ts";
 import { replaceMethod } from "../server/double.ts";
 import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 import type { StoreTest } from "./store_suite.ts";

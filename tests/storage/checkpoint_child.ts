@@ -3,7 +3,7 @@
  * `disk_error_slow_test.ts` runs this program so that every sync of the database file fails.
  */
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
-import { openDiskStore } from "../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { bytesOf, inline } from "./sample.ts";
 
 /** Enough to fill the log several times. */

@@ -1,7 +1,7 @@
 /** Damages a database file at random. */
 import { Buffer } from "node:buffer";
 import type { Random } from "../../lib/simulator/random.ts";
-import { pageBytes } from "../../lib/storage/schema.ts";
+import { pageBytes } from "../../lib/storage/database/schema.ts";
 import { bytesOf } from "./sample.ts";
 
 /** Ways to damage a file. */

@@ -1,8 +1,8 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
-import { openDiskStore } from "../../lib/storage/disk_store.ts";
-import { tryData } from "../../lib/storage/data_trial.ts";
-import { differencesFormat, formatVersion } from "../../lib/storage/schema.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
+import { tryData } from "../../lib/storage/disk/data_trial.ts";
+import { differencesFormat, formatVersion } from "../../lib/storage/database/schema.ts";
 import { StoreOpenError } from "../../lib/storage/store.ts";
 import { contentsOf, inline } from "./sample.ts";
 import { testInDirectory, visit } from "./in_directory.ts";

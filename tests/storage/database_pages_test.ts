@@ -1,8 +1,8 @@
 /** Reads databases that SQLite refuses to read. `salvage_slow_test.ts` tests more kinds of damage with whole stores. */
 import { assert, assertEquals } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
-import { DatabasePages, type Value } from "../../lib/storage/database_pages.ts";
-import { pageBytes } from "../../lib/storage/schema.ts";
+import { DatabasePages, type Value } from "../../lib/storage/damage/database_pages.ts";
+import { pageBytes } from "../../lib/storage/database/schema.ts";
 import { testInDirectory } from "./in_directory.ts";
 
 /** A row: the length of its header, four types (text of 1 byte, 2 integers of 1 byte, null), and the values. */

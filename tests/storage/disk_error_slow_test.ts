@@ -1,8 +1,8 @@
 /** Disk errors: how they are classified, and how a store handles them. */
 import { constants } from "node:os";
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { attempt, isTooManyOpenFiles, openError } from "../../lib/storage/disk_error.ts";
-import { openDiskStore } from "../../lib/storage/disk_store.ts";
+import { attempt, isTooManyOpenFiles, openError } from "../../lib/storage/disk/disk_error.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { BodyDamagedError, StoreFailedError } from "../../lib/storage/store.ts";
 import { needs } from "../permission.ts";
 import { replaceMethod } from "../server/double.ts";

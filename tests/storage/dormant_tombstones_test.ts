@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
-import { MemoryRecords } from "../../lib/storage/memory_records.ts";
-import { DormantTable } from "../../lib/storage/record_table.ts";
-import { openDatabase } from "../../lib/storage/schema.ts";
+import { MemoryRecords } from "../../lib/storage/memory/memory_records.ts";
+import { DormantTable } from "../../lib/storage/database/record_table.ts";
+import { openDatabase } from "../../lib/storage/database/schema.ts";
 import { testInDirectory } from "./in_directory.ts";
 import { bytesOf, recordOf, stampAt, tombstone } from "./sample.ts";
 

@@ -1,6 +1,6 @@
 /** The time by which versions expire, after the clock has jumped. */
 import { assertEquals } from "@std/assert";
-import { evenMsDefault, ExpiryClock } from "../../lib/storage/expiry_clock.ts";
+import { evenMsDefault, ExpiryClock } from "../../lib/storage/versions/expiry_clock.ts";
 
 const dayMs = 86_400_000;
 

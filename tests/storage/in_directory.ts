@@ -1,8 +1,9 @@
 /** Runs tests of a store in a temporary directory. */
 import { setTimeout as delay } from "node:timers/promises";
-import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
+import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { StoreOpenError } from "../../lib/storage/store.ts";
-import type { VersionOptions } from "../../lib/storage/version_rules.ts";
+import type { VersionOptions } from "../../lib/storage/versions/version_rules.ts";
 import { needs } from "../permission.ts";
 
 /** Defines a test that gets an empty directory. The directory is removed after the test. */

@@ -4,7 +4,7 @@
  */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
-import { openDiskStore } from "../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { FileTooLargeError } from "../../lib/storage/store.ts";
 import { bytesOf, inline, stampAt, tombstone, upload } from "./sample.ts";
 

@@ -6,14 +6,15 @@ import { ImpliedCommands } from "../../lib/files/client_changes.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { encodeMore } from "../../lib/protocol/records/origin.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
-import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
+import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import {
   bytesOfVersion,
   logEntriesMax,
   logRoom,
   type VersionOptions,
   versionsMax,
-} from "../../lib/storage/version_rules.ts";
+} from "../../lib/storage/versions/version_rules.ts";
 import { countCalls } from "../longest_turn.ts";
 import { changeOf } from "./change_suite.ts";
 import { testInDirectory } from "./in_directory.ts";

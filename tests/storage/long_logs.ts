@@ -2,7 +2,7 @@
 import { assert } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
-import { reserveBytes } from "../../lib/storage/disk_space.ts";
+import { reserveBytes } from "../../lib/storage/space/disk_space.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { inline } from "./sample.ts";
 

@@ -2,7 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { stampLast } from "../../lib/ring/stamp.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
-import { MemoryStore } from "../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { flipBit, tombstone } from "./sample.ts";
 import { testStore } from "./store_suite.ts";
 

@@ -1,7 +1,7 @@
 /** Opens a store on disk that a test can damage. */
 import type { DatabaseSync } from "node:sqlite";
-import { DiskStore } from "../../lib/storage/disk_store.ts";
-import { openDatabase } from "../../lib/storage/schema.ts";
+import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
+import { openDatabase } from "../../lib/storage/database/schema.ts";
 import { flipBit } from "./sample.ts";
 import type { OpenedStore, OpenOptions } from "./store_suite.ts";
 

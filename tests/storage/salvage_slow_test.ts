@@ -1,9 +1,10 @@
 /** Tests the recovery of damaged databases. */
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import type { Member } from "../../lib/ring/membership/member.ts";
-import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
-import type { Salvage } from "../../lib/storage/salvage.ts";
-import { pageBytes } from "../../lib/storage/schema.ts";
+import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
+import type { Salvage } from "../../lib/storage/damage/salvage.ts";
+import { pageBytes } from "../../lib/storage/database/schema.ts";
 import { Random } from "../../lib/simulator/random.ts";
 import { StoreDamagedError, StoreOpenError } from "../../lib/storage/store.ts";
 import { damageFile } from "./damage_file.ts";

@@ -2,8 +2,8 @@
 import { assertEquals } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { stampAt, stampZero } from "../../lib/ring/stamp.ts";
-import { openDiskStore } from "../../lib/storage/disk_store.ts";
-import { formatVersion } from "../../lib/storage/schema.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
+import { formatVersion } from "../../lib/storage/database/schema.ts";
 import { testInDirectory } from "./in_directory.ts";
 
 const ring = { incarnation: 1, members: [], stampCeiling: stampZero };

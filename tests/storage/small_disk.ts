@@ -1,6 +1,6 @@
 /** Lets the disk of a store seem to be almost full, in this process. Only large bodies take its room. */
-import { namesIn } from "../../lib/storage/data_directory.ts";
-import { DiskSpace } from "../../lib/storage/disk_space.ts";
+import { namesIn } from "../../lib/storage/disk/data_directory.ts";
+import { DiskSpace } from "../../lib/storage/space/disk_space.ts";
 import { replaceMethod } from "../server/double.ts";
 
 /** Options of {@linkcode SmallDisk}. */

@@ -8,7 +8,7 @@ import { stampZero } from "../../lib/ring/stamp.ts";
 import { chunkBytesMax } from "../../lib/storage/body.ts";
 import type { QuotaOptions } from "../../lib/storage/store_rules.ts";
 import type { Store } from "../../lib/storage/store.ts";
-import type { VersionOptions } from "../../lib/storage/version_rules.ts";
+import type { VersionOptions } from "../../lib/storage/versions/version_rules.ts";
 import { testBuckets } from "./bucket_suite.ts";
 import { testChanges } from "./change_suite.ts";
 import { testDamage } from "./damage_suite.ts";

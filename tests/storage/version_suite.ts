@@ -5,8 +5,8 @@ import { type FileRecord, inlineBytesMax, purgedFolder, stagingFolder } from "..
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { EndedVersion, Store } from "../../lib/storage/store.ts";
 import { RecordTotals } from "../../lib/storage/store_rules.ts";
-import { evenMsDefault } from "../../lib/storage/expiry_clock.ts";
-import { versionsMax } from "../../lib/storage/version_rules.ts";
+import { evenMsDefault } from "../../lib/storage/versions/expiry_clock.ts";
+import { versionsMax } from "../../lib/storage/versions/version_rules.ts";
 import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 import type { StoreTest } from "./store_suite.ts";
 

@@ -1,8 +1,8 @@
 import { assert, assertEquals } from "@std/assert";
-import { loggedBytesMax } from "../../lib/storage/batch_writer.ts";
-import { DiskStore } from "../../lib/storage/database_store.ts";
-import { openDatabase } from "../../lib/storage/schema.ts";
-import { SyncPace } from "../../lib/storage/write_ahead_log.ts";
+import { loggedBytesMax } from "../../lib/storage/space/batch_writer.ts";
+import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
+import { openDatabase } from "../../lib/storage/database/schema.ts";
+import { SyncPace } from "../../lib/storage/database/write_ahead_log.ts";
 import { needs } from "../permission.ts";
 import { bytesOf, inline } from "./sample.ts";
 

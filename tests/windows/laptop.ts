@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { ifFound } from "../../lib/storage/data_directory.ts";
+import { ifFound } from "../../lib/storage/disk/data_directory.ts";
 import { userFolder } from "../../lib/runtime/system/files.ts";
 
 const script = fileURLToPath(new URL("wine.sh", import.meta.url));

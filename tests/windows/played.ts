@@ -8,7 +8,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { fileURLToPath } from "node:url";
 import { makeRelease } from "../../lib/build/release.ts";
 import { windowsRuntime } from "../../lib/build/windows_package.ts";
-import { ifFound } from "../../lib/storage/data_directory.ts";
+import { ifFound } from "../../lib/storage/disk/data_directory.ts";
 import metadata from "../../package.json" with { type: "json" };
 import { type Machine, waitForRing } from "../e2e/ring_process.ts";
 import { testOnMachine } from "../e2e/test_on_machine.ts";

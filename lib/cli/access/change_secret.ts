@@ -20,7 +20,7 @@ import { isLive } from "../../ring/membership/member.ts";
 import type { ListedMember, RotateRequest } from "../../ring/request.ts";
 import { userFolder } from "../../runtime/system/files.ts";
 import { isMeant } from "../../server/peers/gone_member.ts";
-import { ifFound } from "../../storage/data_directory.ts";
+import { ifFound } from "../../storage/disk/data_directory.ts";
 import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { readText } from "../../sync/ring_files.ts";

@@ -16,7 +16,7 @@ import { computerPassword } from "../../protocol/own_files/computer.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, formatAddress, isLoopback, localAddressOf, portDefault } from "../../ring/address.ts";
 import { isReplaced } from "../../server/ring_secrets.ts";
-import { isInUse } from "../../storage/data_directory.ts";
+import { isInUse } from "../../storage/disk/data_directory.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import {
   folderOf,

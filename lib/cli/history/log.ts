@@ -8,7 +8,7 @@ import { originOf } from "../../protocol/records/origin.ts";
 import { logRecordsMax } from "../../protocol/wire/history_messages.ts";
 import type { LoggedCommand } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { compareStamps } from "../../storage/version_rules.ts";
+import { compareStamps } from "../../storage/versions/version_rules.ts";
 import { formatAgo } from "../../sync/past_time.ts";
 import { dateText, numberText, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";

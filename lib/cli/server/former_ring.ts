@@ -22,7 +22,7 @@ import { openStore } from "../../server/open_store.ts";
 import { ServerError, type ServerOptions } from "../../server/options.ts";
 import { Dialler } from "../../server/peers/dialler.ts";
 import { findMember } from "../../server/peers/previous.ts";
-import { lockDirectory, makeDirectory, syncDirectory } from "../../storage/data_directory.ts";
+import { lockDirectory, makeDirectory, syncDirectory } from "../../storage/disk/data_directory.ts";
 import { randomId } from "../../storage/store.ts";
 import { exists } from "../../sync/folder/write_file.ts";
 import { localFailure } from "../../sync/local_error.ts";

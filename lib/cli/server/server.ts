@@ -9,7 +9,7 @@ import { configureLog, jsonLine, logger, logsJson, logsToJournal } from "../../r
 import { type RunningServer, ServerError, type ServerOptions } from "../../server/options.ts";
 import { startServer } from "../../server/server.ts";
 import type { AuthorityOptions } from "../../server/sites/site_certificate.ts";
-import { assertSystemStores } from "../../storage/data_directory.ts";
+import { assertSystemStores } from "../../storage/disk/data_directory.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { AccessLog, isStandardOutput } from "../../web/http/access_log.ts";

@@ -23,7 +23,7 @@ import { isServerName } from "../../protocol/wire/server_name.ts";
 import { type Address, parseAddress, portDefault } from "../../ring/address.ts";
 import { runningFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { isReplaced } from "../../server/ring_secrets.ts";
-import { isDataDirectory } from "../../storage/data_directory.ts";
+import { isDataDirectory } from "../../storage/disk/data_directory.ts";
 import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { parseSecret, type TlsFiles } from "../connection/credential_files.ts";

@@ -10,7 +10,7 @@ import { dirname } from "node:path";
 import { printable, quoteText } from "../../protocol/records/name.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { describeFlags, findMissingFlags, flagsPathIn } from "../../server/health/lasting_flags.ts";
-import { ifFound } from "../../storage/data_directory.ts";
+import { ifFound } from "../../storage/disk/data_directory.ts";
 import { assertDiskMounted } from "../../sync/folder/known_disks.ts";
 import { exists, readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";

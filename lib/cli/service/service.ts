@@ -11,7 +11,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { escapeXml } from "../../protocol/xml.ts";
 import { userFolder } from "../../runtime/system/files.ts";
 import { systemOf } from "../../runtime/system/system.ts";
-import { assertSystemStores } from "../../storage/data_directory.ts";
+import { assertSystemStores } from "../../storage/disk/data_directory.ts";
 import { writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { type Command, parseCall } from "../command.ts";

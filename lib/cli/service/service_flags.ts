@@ -1,7 +1,7 @@
 /** The flags of a command as a service needs them: it runs in another folder, and as another user. */
 import { dirname, resolve } from "node:path";
 import { quoteText } from "../../protocol/records/name.ts";
-import { ifFound, isDataDirectory } from "../../storage/data_directory.ts";
+import { ifFound, isDataDirectory } from "../../storage/disk/data_directory.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Report } from "../../sync/report.ts";
 import { isStandardOutput } from "../../web/http/access_log.ts";

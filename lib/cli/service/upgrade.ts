@@ -17,7 +17,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { quoteText } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { system } from "../../runtime/system/system.ts";
-import { isInUse, readLock } from "../../storage/data_directory.ts";
+import { isInUse, readLock } from "../../storage/disk/data_directory.ts";
 import {
   copyDatabase,
   expandData,
@@ -25,7 +25,7 @@ import {
   PrivateFolder,
   restoreDatabase,
   tryData,
-} from "../../storage/data_trial.ts";
+} from "../../storage/disk/data_trial.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { countText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";

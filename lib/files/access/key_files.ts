@@ -12,7 +12,7 @@ import { changeName, emptySha256, type FileRecord } from "../../ring/file_record
 import type { StatusAnswer } from "../../ring/request.ts";
 import type { FileRequest } from "../../ring/step.ts";
 import { compareName } from "../../storage/store_rules.ts";
-import { isStaged } from "../../storage/version_rules.ts";
+import { isStaged } from "../../storage/versions/version_rules.ts";
 import { nextTurn } from "../../runtime/turn.ts";
 import { type ClientFile, StatusError } from "../backend.ts";
 import { changeAllowed } from "../change.ts";

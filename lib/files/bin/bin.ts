@@ -13,7 +13,7 @@ import { type FileRecord, ownFolder, pageOf, pageRecordsMax } from "../../ring/f
 import { stampMillis } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { compareName } from "../../storage/store_rules.ts";
-import { hasVersions } from "../../storage/version_rules.ts";
+import { hasVersions } from "../../storage/versions/version_rules.ts";
 import { nameForms, searchedForms } from "../file_request.ts";
 import { endOf } from "../folder.ts";
 import type { History, HistoryStore } from "../history.ts";

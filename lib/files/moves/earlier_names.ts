@@ -8,7 +8,7 @@ import { movedFrom, movedTo } from "../../protocol/records/move.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { compareStamps } from "../../storage/version_rules.ts";
+import { compareStamps } from "../../storage/versions/version_rules.ts";
 import type { History } from "../history.ts";
 import type { PastFile } from "../past_steps.ts";
 

@@ -2,7 +2,7 @@
  * Small pictures of photos, in two sizes: for a tile, and for a screen.
  *
  * A server makes a picture when somebody first asks for it, or while it is idle (`lib/server/new_photos.ts`). It keeps it
- * beside its photo (`lib/storage/picture_files.ts`).
+ * beside its photo (`lib/storage/bodies/picture_files.ts`).
  * Browsers do not make them: photos also come from mirrors, the first who looks may be a guest, and a guest could send
  * any picture. Three promises follow from this:
  *

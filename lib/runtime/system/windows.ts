@@ -54,7 +54,7 @@ export const windows: System = {
     full: [39, 112, 1295],
   },
   fileRoots: Array.from("ABCDEFGHIJKLMNOPQRSTUVWXYZ", (drive) => `${drive}:/`),
-  // After a failed sync, `lib/storage/write_ahead_log.ts` has to rename the open log. SQLite does not allow that here.
+  // After a failed sync, `lib/storage/database/write_ahead_log.ts` has to rename the open log. SQLite does not allow that here.
   whyNoStore: "on Windows, a server could lose confirmed files after an error of the disk. " +
     "Run it on Linux or in WSL; for a trial, add --memory",
   // Deno 2.9 uses notify 8.2, which does not watch again after its buffer has overflowed.

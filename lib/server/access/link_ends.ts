@@ -39,7 +39,7 @@ import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { FileAnswer, ListedFile } from "../../ring/request.ts";
 import { type Stamp, stampAt, stampMillis } from "../../ring/stamp.ts";
 import { higherStamp } from "../../storage/store_rules.ts";
-import { keepMsDefault } from "../../storage/version_rules.ts";
+import { keepMsDefault } from "../../storage/versions/version_rules.ts";
 import { nextTurn } from "../../runtime/turn.ts";
 import type { Driver } from "../driver.ts";
 import type { Job } from "../jobs.ts";

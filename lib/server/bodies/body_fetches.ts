@@ -10,7 +10,7 @@ import type { Address } from "../../ring/address.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { type Store, StoreFailedError, StoreFullError } from "../../storage/store.ts";
 import { isContent, isPart } from "../../storage/store_rules.ts";
-import { isStaged } from "../../storage/version_rules.ts";
+import { isStaged } from "../../storage/versions/version_rules.ts";
 import type { BodyConnection, BodyConnections } from "./body_connections.ts";
 import { fetchPieces, mayHaveBase } from "./fetch_pieces.ts";
 import { GrowingBody } from "./growing_body.ts";

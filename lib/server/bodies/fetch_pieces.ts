@@ -16,7 +16,7 @@ import { decodeAnswer, encodeRequest } from "../../protocol/wire/messages.ts";
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import type { ClientRequest, PiecesAnswer } from "../../ring/request.ts";
 import { BodyDamagedError, type Store } from "../../storage/store.ts";
-import { isStaged } from "../../storage/version_rules.ts";
+import { isStaged } from "../../storage/versions/version_rules.ts";
 import type { BodyConnection } from "./body_connections.ts";
 import type { PieceLists } from "./piece_lists.ts";
 

@@ -20,7 +20,7 @@ import { type FileRecord, inlineBytesMax, modifiedAt, ownFolder } from "../../ri
 import type { ClientAnswer, StoreHabits } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { FileRequest } from "../../ring/step.ts";
-import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
+import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
 import {
   type Answered,
   type BodyReader,

@@ -13,7 +13,7 @@ import { type ComputerAnswer, type Disclosure, disclosuresMax } from "../../ring
 import { isLive } from "../../ring/membership/member.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
 import { logger } from "../../runtime/log.ts";
-import { ifFound, replaceFile } from "../../storage/data_directory.ts";
+import { ifFound, replaceFile } from "../../storage/disk/data_directory.ts";
 import type { Job } from "../jobs.ts";
 import { askOn, type Dialler } from "../peers/dialler.ts";
 import type { RingSecrets } from "../ring_secrets.ts";

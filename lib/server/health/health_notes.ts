@@ -18,7 +18,7 @@ import {
 import { readNamedFiles } from "../../protocol/wire/health_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type DroppedFiles, lostFilesMax } from "../../ring/health_answer.ts";
-import { ifFound, replaceFile } from "../../storage/data_directory.ts";
+import { ifFound, replaceFile } from "../../storage/disk/data_directory.ts";
 import type { Job } from "../jobs.ts";
 
 /** The most dates, and the most ports: a list has 512 members. */

@@ -12,8 +12,8 @@ import { listOf, objectOf, optional, readCount, readDate, readLabel, textUpTo } 
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type Condition, flagsMax, type MissingFlag, watchedFlags } from "../../ring/health_answer.ts";
 import { logger } from "../../runtime/log.ts";
-import { replaceFile } from "../../storage/data_directory.ts";
-import { keepMsDefault } from "../../storage/version_rules.ts";
+import { replaceFile } from "../../storage/disk/data_directory.ts";
+import { keepMsDefault } from "../../storage/versions/version_rules.ts";
 import type { Job } from "../jobs.ts";
 
 /** A flag without its dashes, and its values. A switch has none. */

@@ -7,7 +7,7 @@
 import { logger } from "../../runtime/log.ts";
 import { type Address, parseAddress } from "../../ring/address.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
-import { ifFound, replaceFile } from "../../storage/data_directory.ts";
+import { ifFound, replaceFile } from "../../storage/disk/data_directory.ts";
 
 const log = logger("server");
 

@@ -15,7 +15,7 @@ import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
 import { type Incoming, isBetweenServers } from "../../protocol/wire/messages.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import type { ClientAnswer } from "../../ring/request.ts";
-import { isStaged } from "../../storage/version_rules.ts";
+import { isStaged } from "../../storage/versions/version_rules.ts";
 
 /** Returns why a client may not change a file; `undefined` if it may. */
 export type RefusalToWrite = (name: string) => Refused | undefined;

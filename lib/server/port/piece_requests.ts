@@ -11,7 +11,7 @@ import { optional } from "../../protocol/field.ts";
 import { ConnectionError, type FrameConnection } from "../../protocol/wire/connection.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
 import type { ClientAnswer, ClientRequest, Content, OfferAnswer } from "../../ring/request.ts";
-import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
+import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
 import { BodyDamagedError, type BodyReader } from "../../storage/store.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { BodyTransfers } from "../bodies/body_transfers.ts";

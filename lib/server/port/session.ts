@@ -55,9 +55,9 @@ import type {
 } from "../../ring/request.ts";
 import type { Link } from "../../ring/step.ts";
 import { sha256Of } from "../../storage/body.ts";
-import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
+import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
 import { type Answered, BodyDamagedError, type BodyReader, type Store } from "../../storage/store.ts";
-import { isStaged } from "../../storage/version_rules.ts";
+import { isStaged } from "../../storage/versions/version_rules.ts";
 import type { Keys } from "../../web/auth/keys.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { BodyTransfers } from "../bodies/body_transfers.ts";

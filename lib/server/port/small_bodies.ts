@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import { packedBytesMax } from "../../ring/file_record.ts";
 import { BytesReader } from "../../storage/body.ts";
-import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
+import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
 import type { Store } from "../../storage/store.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import type { Driver } from "../driver.ts";

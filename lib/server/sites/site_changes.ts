@@ -56,7 +56,7 @@ import type {
 import type { BodyName } from "../../ring/step.ts";
 import { BytesReader, sha256Of } from "../../storage/body.ts";
 import { randomId } from "../../storage/store.ts";
-import { stagedMs } from "../../storage/version_rules.ts";
+import { stagedMs } from "../../storage/versions/version_rules.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import type { LinkEnds } from "../access/link_ends.ts";
 import type { PrivacyKeeper } from "../access/privacy_keeper.ts";

@@ -28,7 +28,7 @@ import { stampLast, stampMillis, stampZero } from "../../ring/stamp.ts";
 import type { BodyName } from "../../ring/step.ts";
 import { sha256Of } from "../../storage/body.ts";
 import type { Answered } from "../../storage/store.ts";
-import { stagedMs } from "../../storage/version_rules.ts";
+import { stagedMs } from "../../storage/versions/version_rules.ts";
 import { forEachInTurns, nextTurn, Turns } from "../../runtime/turn.ts";
 import type { Driver } from "../driver.ts";
 import type { Dialler } from "../peers/dialler.ts";

@@ -10,7 +10,7 @@ import { changeName, type FileRecord } from "../../ring/file_record.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
-import { isStaged } from "../../storage/version_rules.ts";
+import { isStaged } from "../../storage/versions/version_rules.ts";
 import { isListed } from "../changing_clients.ts";
 import { assertCheck } from "../failure.ts";
 import type { Process } from "../process.ts";

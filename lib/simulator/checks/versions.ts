@@ -16,7 +16,7 @@ import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import { type Stamp, stampZero } from "../../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import { higherStamp, keptBody, RecordTotals } from "../../storage/store_rules.ts";
-import { hasVersions, purgedBy, thinnedTo } from "../../storage/version_rules.ts";
+import { hasVersions, purgedBy, thinnedTo } from "../../storage/versions/version_rules.ts";
 import type { Disk } from "../disk.ts";
 import { assertCheck } from "../failure.ts";
 import type { Server } from "../server.ts";

@@ -3,7 +3,7 @@
  * and drop tombstones.
  */
 import { expectGone, expectKept } from "../checks/deadline.ts";
-import { hasVersions } from "../../storage/version_rules.ts";
+import { hasVersions } from "../../storage/versions/version_rules.ts";
 import { isLockItem } from "../conditional_clients.ts";
 import type { Process } from "../process.ts";
 import { join, type Server } from "../server.ts";

@@ -1,5 +1,5 @@
 /**
- * The large bodies of a store: each is a whole file (`../large_bodies.ts`), or a difference.
+ * The large bodies of a store: each is a whole file (`../bodies/large_bodies.ts`), or a difference.
  *
  * An older version of a large file keeps only the bytes that a newer version, its **base**, lacks. This **difference** is a
  * file in `bodies/differences/`, named by the hash of the body. The base may be a difference, too. Every **chain** of bases
@@ -11,16 +11,16 @@
  * 2. A base is not removed while a difference needs it, even if no record refers to it.
  * 3. If a body has both files, the whole one counts, and the difference is removed.
  *
- * A read that fails its check (`../checked_reader.ts`) only makes the body **suspect**: it counts as missing, so that
+ * A read that fails its check (`../bodies/checked_reader.ts`) only makes the body **suspect**: it counts as missing, so that
  * requests go to other servers. A file is removed only by `check`, which has the SHA-256 as its proof.
  */
 import { Turns } from "../../runtime/turn.ts";
-import { BlockSummer, ChecksumFiles } from "../block_checksums.ts";
+import { BlockSummer, ChecksumFiles } from "../bodies/block_checksums.ts";
 import { chunkBytesMax, isSha256 } from "../body.ts";
-import { CheckedReader, isDamaged, type UncheckedBody } from "../checked_reader.ts";
-import { changeMark, ifFound, makeDirectory, namesIn, syncDirectory } from "../data_directory.ts";
-import type { FileWriter } from "../file_writer.ts";
-import { type CreateOptions, LargeBodies } from "../large_bodies.ts";
+import { CheckedReader, isDamaged, type UncheckedBody } from "../bodies/checked_reader.ts";
+import { changeMark, ifFound, makeDirectory, namesIn, syncDirectory } from "../disk/data_directory.ts";
+import type { FileWriter } from "../bodies/file_writer.ts";
+import { type CreateOptions, LargeBodies } from "../bodies/large_bodies.ts";
 import { BodyDamagedError, type BodyReader, type BodyWriter, randomId } from "../store.ts";
 import { readTable } from "./difference_file.ts";
 import { chainMax, type Difference, JoinedBody } from "./joined_body.ts";

@@ -11,7 +11,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
-import { thinnedTo } from "../../storage/version_rules.ts";
+import { thinnedTo } from "../../storage/versions/version_rules.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import { type Entry, isOverlooked, seriesOf } from "./plan.ts";
 import { askEach, findPurge, listVersions } from "./ring_versions.ts";

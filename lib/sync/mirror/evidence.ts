@@ -13,7 +13,7 @@
  * The state keeps the evidence until the doubted files were dealt with, so a restart finds the same doubts.
  */
 import { quoteText } from "../../protocol/records/name.ts";
-import { ifFound } from "../../storage/data_directory.ts";
+import { ifFound } from "../../storage/disk/data_directory.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";

@@ -8,7 +8,7 @@ import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { filesOfDatabase, isLog } from "../../protocol/records/sqlite_files.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
-import { ifFound } from "../../storage/data_directory.ts";
+import { ifFound } from "../../storage/disk/data_directory.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { exists } from "../folder/write_file.ts";

@@ -3,7 +3,7 @@
  * connection. btrfs and XFS copy a file by sharing its blocks (a reflink), so there it needs its room only once. Unlike
  * with a hard link, a program that writes into one file does not change the other.
  *
- * - A file from the ring is a copy of the server's body (`lib/storage/large_bodies.ts`).
+ * - A file from the ring is a copy of the server's body (`lib/storage/bodies/large_bodies.ts`).
  * - After a file was put on such a disk, the server's body is replaced by a copy of the file. The other way round would be simpler, but a
  *   program that has the file open would go on writing into a deleted one.
  *
@@ -12,7 +12,7 @@
 import process from "node:process";
 import { dirname } from "node:path";
 import type { FileRecord } from "../../ring/file_record.ts";
-import { syncDirectory } from "../../storage/data_directory.ts";
+import { syncDirectory } from "../../storage/disk/data_directory.ts";
 import { randomId } from "../../storage/store.ts";
 import { syncPath } from "../../runtime/system/files.ts";
 import { system } from "../../runtime/system/system.ts";

@@ -7,7 +7,7 @@
  *    Without the old one, all files are doubted (`evidence.ts`).
  */
 import { DatabaseSync } from "node:sqlite";
-import { ifFound } from "../../storage/data_directory.ts";
+import { ifFound } from "../../storage/disk/data_directory.ts";
 import { realPath } from "../../runtime/system/files.ts";
 import { WatchedTree } from "../folder/watched_tree.ts";
 import { exists } from "../folder/write_file.ts";

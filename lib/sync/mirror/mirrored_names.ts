@@ -6,7 +6,7 @@ import { basename, dirname } from "node:path";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { foldersAbove, foldersOf, isWithin, parentOf } from "../../protocol/records/name.ts";
 import { databaseOf, isLog } from "../../protocol/records/sqlite_files.ts";
-import { ifFound } from "../../storage/data_directory.ts";
+import { ifFound } from "../../storage/disk/data_directory.ts";
 import { confidentialIn, ignoreFileName, readConfidential } from "../folder/excluded_files.ts";
 import { ListedPlaces, privateListName } from "../folder/private_list.ts";
 import { readIgnoreFile, type Reason, Selection, type SelectionOptions } from "../folder/selection.ts";

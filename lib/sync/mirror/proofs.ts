@@ -7,7 +7,7 @@
 import type { RingClient } from "../../client/client.ts";
 import { PatchError } from "../../protocol/pieces.ts";
 import type { ByteRange, Content } from "../../ring/request.ts";
-import { blockBytes } from "../../storage/block_checksums.ts";
+import { blockBytes } from "../../storage/bodies/block_checksums.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
 import { askEach, findVersion } from "./ring_versions.ts";
 

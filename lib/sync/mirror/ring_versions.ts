@@ -4,7 +4,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import { stampZero } from "../../ring/stamp.ts";
-import { purgedBefore } from "../../storage/version_rules.ts";
+import { purgedBefore } from "../../storage/versions/version_rules.ts";
 
 /** How many requests for versions are sent before their answers are read. */
 const askedAtOnceMax = 64;

@@ -7,7 +7,7 @@
  */
 import { existsSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { ifFound } from "../../storage/data_directory.ts";
+import { ifFound } from "../../storage/disk/data_directory.ts";
 import { type DiskTraits, factsOf, type LocalTree, ownFolder, withExecutableBits } from "./local_tree.ts";
 import type { FileFacts } from "./state.ts";
 

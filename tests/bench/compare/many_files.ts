@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { StampClock, stampZero } from "../../../lib/ring/stamp.ts";
 import type { RecordWrite } from "../../../lib/ring/step.ts";
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { Machine } from "../../e2e/ring_process.ts";
 import { webUrl } from "../../e2e/web_front.ts";
 import { type Comparison, inTurn, type Pair, type Row } from "../comparison.ts";

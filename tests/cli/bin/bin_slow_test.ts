@@ -6,7 +6,7 @@ import { Bin } from "../../../lib/files/bin/bin.ts";
 import { purgedFolder } from "../../../lib/ring/file_record.ts";
 import { ServerBackend } from "../../../lib/server/backend.ts";
 import { startServer } from "../../../lib/server/server.ts";
-import { RecordQuery } from "../../../lib/storage/record_row.ts";
+import { RecordQuery } from "../../../lib/storage/database/record_row.ts";
 import { eventually } from "../../eventually.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ip, untilAlive } from "../../server/ring.ts";

@@ -4,7 +4,7 @@ import { type JoinedRing, JoinedRings } from "../../../lib/library/joined_rings.
 import { readServiceSettings, saveFlags, saveSettings } from "../../../lib/cli/server/server_folder.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { RingSecrets } from "../../../lib/server/ring_secrets.ts";
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { needs } from "../../permission.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 

@@ -4,7 +4,7 @@ import { startAtHome, withSavedFlags } from "../../../lib/cli/server/server_home
 import { parseServerCommand, type ServeCommand } from "../../../lib/cli/server/server_flags.ts";
 import { saveFlags, savePort } from "../../../lib/cli/server/server_folder.ts";
 import { type RunningServer, ServerError } from "../../../lib/server/options.ts";
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
 const running: RunningServer = {

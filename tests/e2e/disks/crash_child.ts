@@ -2,7 +2,7 @@
  * Writes batches into the store in the given directory until `crash_test.ts` kills this process. Prints the number of
  * each batch when the store has acknowledged it.
  */
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { batchAt, largeBodyAt } from "./crash_batch.ts";
 import { upload } from "../../storage/sample.ts";
 

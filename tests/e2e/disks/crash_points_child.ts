@@ -3,7 +3,7 @@
  * is acknowledged; first 0 and the store's id when the store is open. `crash_points_test.ts` records the system calls
  * of this process.
  */
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { operationsOf, versions } from "./crash_trace.ts";
 import { upload } from "../../storage/sample.ts";
 

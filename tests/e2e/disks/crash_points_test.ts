@@ -8,7 +8,8 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { keptBody } from "../../../lib/storage/store_rules.ts";
-import { type DiskStore, openDiskStore } from "../../../lib/storage/disk_store.ts";
+import type { DiskStore } from "../../../lib/storage/disk/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { type FileRecord, inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { needs } from "../../permission.ts";
 import { CrashDisk, type Loss } from "./crash_disk.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { StoreOpenError } from "../../../lib/storage/store.ts";
 import { needs } from "../../permission.ts";
 import { batchAt } from "./crash_batch.ts";

@@ -4,7 +4,7 @@ import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import type { Member } from "../../../lib/ring/membership/member.ts";
 import { type Stamp, stampZero } from "../../../lib/ring/stamp.ts";
 import type { RecordWrite, SavedRing, StoredRing } from "../../../lib/ring/step.ts";
-import type { VersionOptions } from "../../../lib/storage/version_rules.ts";
+import type { VersionOptions } from "../../../lib/storage/versions/version_rules.ts";
 import { bytesOf, inline, recordOf, stampAt, tombstone } from "../../storage/sample.ts";
 
 /** An operation, which is acknowledged when it returns. */

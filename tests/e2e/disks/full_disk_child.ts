@@ -5,8 +5,8 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { existsSync } from "node:fs";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
-import { checkIntervalMs, reserveBytes } from "../../../lib/storage/disk_space.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
+import { checkIntervalMs, reserveBytes } from "../../../lib/storage/space/disk_space.ts";
 import { StoreFullError } from "../../../lib/storage/store.ts";
 import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "../../storage/sample.ts";
 

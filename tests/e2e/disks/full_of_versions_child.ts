@@ -4,7 +4,7 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { bytesOf, readAll, recordOf, sha256Of, upload } from "../../storage/sample.ts";
 
 const [directory = ""] = Deno.args;

@@ -3,8 +3,8 @@
  * cannot be deleted. `full_disk_test.ts` runs this program if it may mount file systems.
  */
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import { reserveBytes } from "../../../lib/storage/disk_space.ts";
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { reserveBytes } from "../../../lib/storage/space/disk_space.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { assertHasAll, copyAsAfterCrash, fillLongLog } from "../../storage/long_logs.ts";
 import { tombstone } from "../../storage/sample.ts";
 

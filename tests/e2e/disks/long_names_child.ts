@@ -3,7 +3,7 @@
  * and throws if a write is refused. `full_disk_test.ts` runs this program if it may mount file systems.
  */
 import { assertEquals } from "@std/assert";
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { bytesOf, inline } from "../../storage/sample.ts";
 
 const [directory = ""] = Deno.args;

@@ -1,7 +1,7 @@
 /** Older versions that keep only what differs, together with a released program. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { eventually } from "../../eventually.ts";
-import { hasDifferences } from "../../../lib/storage/data_trial.ts";
+import { hasDifferences } from "../../../lib/storage/disk/data_trial.ts";
 import { bodyFilesIn, first, second, whole } from "../../storage/differences/large_versions.ts";
 import { sha256 } from "../sample.ts";
 import { putOverWeb } from "../web_front.ts";

@@ -5,7 +5,7 @@ import { findNewest } from "../../../lib/files/access/newest_records.ts";
 import { markerNameOf } from "../../../lib/protocol/own_files/marker.ts";
 import { factOf, withFacts } from "../../../lib/protocol/records/facts.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
-import { MemoryStore } from "../../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { bytesOf, inline, tombstone } from "../../storage/sample.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 

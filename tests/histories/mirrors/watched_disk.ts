@@ -3,7 +3,7 @@
  * those of Linux. But the history decides when they arrive.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { ifFound } from "../../../lib/storage/data_directory.ts";
+import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
 import type { FolderEvent, FolderEvents, WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 
 /** The fate of the events of a change. Without one, they arrive at once. With `open`, the program does not close its files. */

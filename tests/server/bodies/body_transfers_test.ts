@@ -3,7 +3,7 @@ import { Refusals } from "../../../lib/status/traffic/activity.ts";
 import type { Member } from "../../../lib/ring/membership/member.ts";
 import { BodyTransfers } from "../../../lib/server/bodies/body_transfers.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
-import { MemoryStore } from "../../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
 import { bytesOf, sha256Of } from "../../storage/sample.ts";

@@ -8,7 +8,7 @@ import { BodyTransfers } from "../../../lib/server/bodies/body_transfers.ts";
 import { type Fetched, Fetcher } from "../../../lib/server/bodies/fetcher.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
 import { peerIdleMs } from "../../../lib/server/peers/peers.ts";
-import { MemoryStore } from "../../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
 import { memberMessages } from "../../protocol/sample.ts";

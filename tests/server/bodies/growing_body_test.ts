@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers";
 import { assertEquals, assertRejects } from "@std/assert";
 import { GrowingBody } from "../../../lib/server/bodies/growing_body.ts";
-import { MemoryStore } from "../../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { BodyDamagedError, StoreFullError } from "../../../lib/storage/store.ts";
 import fc from "../../property.ts";
 import { bytesOf, sha256Of } from "../../storage/sample.ts";

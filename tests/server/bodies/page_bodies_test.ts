@@ -8,7 +8,7 @@ import type { Compare, Page } from "../../../lib/ring/message.ts";
 import { Fetcher } from "../../../lib/server/bodies/fetcher.ts";
 import { ArrivedBodies, PageBodies } from "../../../lib/server/bodies/page_bodies.ts";
 import { startServer } from "../../../lib/server/server.ts";
-import { MemoryStore } from "../../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { needs } from "../../permission.ts";
 import { bucketOfName } from "../../storage/bucket_suite.ts";
 import { bytesOf, inline, recordOf, tombstone } from "../../storage/sample.ts";

@@ -8,7 +8,7 @@ import {
   partialBodyMs,
   resumableMs,
 } from "../../../lib/server/bodies/partial_bodies.ts";
-import { MemoryStore } from "../../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { bytesOf } from "../../storage/sample.ts";
 import { replaceMethod } from "../double.ts";
 

@@ -4,7 +4,7 @@ import type { EndedVersion } from "../../../lib/ring/request.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
 import { MissedVersions } from "../../../lib/server/peers/missed_versions.ts";
 import { startServer } from "../../../lib/server/server.ts";
-import { MemoryStore } from "../../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { randomId } from "../../../lib/storage/store.ts";
 import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";

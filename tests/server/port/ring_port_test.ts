@@ -5,7 +5,7 @@ import { stampZero } from "../../../lib/ring/stamp.ts";
 import { ServerError } from "../../../lib/server/options.ts";
 import { listen } from "../../../lib/server/port/ring_port.ts";
 import { startServer } from "../../../lib/server/server.ts";
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { needsOneAddress, withOneAddress } from "../../one_address.ts";
 import { needs } from "../../permission.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";

@@ -5,7 +5,7 @@ import { changeName } from "../../../lib/ring/file_record.ts";
 import { FileVersions } from "../../../lib/server/file_versions.ts";
 import { ChangeLists } from "../../../lib/server/sites/change_lists.ts";
 import { BytesReader, sha256Of } from "../../../lib/storage/body.ts";
-import { MemoryStore } from "../../../lib/storage/memory_store.ts";
+import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { countCalls, longestTurn } from "../../longest_turn.ts";
 
 Deno.test("a change is written without another look at files that were compared", async () => {

@@ -2,9 +2,10 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { pieceBytesMax } from "../../../lib/protocol/pieces.ts";
-import { expandData, tryData } from "../../../lib/storage/data_trial.ts";
-import { DiskSpace } from "../../../lib/storage/disk_space.ts";
-import { type DiskStore, openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { expandData, tryData } from "../../../lib/storage/disk/data_trial.ts";
+import { DiskSpace } from "../../../lib/storage/space/disk_space.ts";
+import type { DiskStore } from "../../../lib/storage/disk/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { BodyDamagedError, StoreOpenError } from "../../../lib/storage/store.ts";
 import { testInDirectory, visit } from "../in_directory.ts";
 import { flipBit, readAll, sha256Of, upload } from "../sample.ts";

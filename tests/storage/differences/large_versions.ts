@@ -6,7 +6,7 @@ import { DatabaseSync } from "node:sqlite";
 import { piecedBytesMin } from "../../../lib/protocol/pieces.ts";
 import { purgedFolder } from "../../../lib/ring/file_record.ts";
 import { isSha256 } from "../../../lib/storage/body.ts";
-import type { DiskStore } from "../../../lib/storage/disk_store.ts";
+import type { DiskStore } from "../../../lib/storage/disk/disk_store.ts";
 import { sampleBytes } from "../../e2e/sample.ts";
 import { inline, readAll, recordOf, sha256Of, stampAt, upload } from "../sample.ts";
 

@@ -3,7 +3,7 @@ import { generateKeyPairSync, hash } from "node:crypto";
 import { dirname } from "node:path";
 import { describeFailure } from "../../../lib/cli/failure.ts";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
-import { openDiskStore } from "../../../lib/storage/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { KnownHashes } from "../../../lib/sync/folder/known_hashes.ts";
 import { findLocalFiles } from "../../../lib/sync/folder/local_files.ts";
 import { openFile } from "../../../lib/sync/folder/read_file.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { cpSync } from "node:fs";
 import { basename } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { ifFound } from "../../../lib/storage/data_directory.ts";
+import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";

@@ -1,7 +1,8 @@
 /** Large replies share the memory of their chunks. No client may get the bytes of another one. */
 import { assertEquals } from "@std/assert";
 import { hash, randomBytes } from "node:crypto";
-import { type DiskStore, openDiskStore } from "../../../lib/storage/disk_store.ts";
+import type { DiskStore } from "../../../lib/storage/disk/disk_store.ts";
+import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import type { Handler } from "../../../lib/web/http/reply.ts";
 import { put } from "../../storage/differences/large_versions.ts";
 import { TempDirectory } from "../../temp_directory.ts";

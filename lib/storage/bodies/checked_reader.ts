@@ -1,0 +1,96 @@
+/** Reads a large body, whole or joined from a difference, and checks its bytes before it returns them. */
+import { createHash } from "node:crypto";
+import { blockBytes, type Checksums } from "./block_checksums.ts";
+import { chunkBytesMax, rangeWithin, type SpareChunks } from "../body.ts";
+import { BodyDamagedError, type BodyRange, type BodyReader, type ChunkOptions } from "../store.ts";
+
+/** The bytes of a body as the disk has them. */
+export interface UncheckedBody {
+  readonly size: number;
+  /**
+   * Fills `buffer` with the bytes from `position` on. Only one call may be under way.
+   * @throws {BodyDamagedError} If some are missing, or the disk cannot read them.
+   */
+  read(buffer: Uint8Array, position: number): Promise<void>;
+  close(): void;
+}
+
+/** A body cannot be read now, and that says nothing about its file: it was removed, or too many files are open. */
+export class BodyUnavailableError extends BodyDamagedError {}
+
+/** Options of {@linkcode CheckedReader}. */
+export interface CheckedReaderOptions {
+  readonly sha256: string;
+  /** Without them, only a read of the whole body is checked: by its hash, before the last chunk. */
+  readonly checksums: Checksums | undefined;
+  /** About how many bytes the next chunk may have. */
+  readonly chunkBytes: () => number;
+  readonly spareChunks: SpareChunks;
+  /** Called before a read fails because of damage. */
+  readonly onDamage: () => void;
+  readonly onClose: () => void;
+}
+
+/** An open large body. */
+export class CheckedReader implements BodyReader {
+  readonly size: number;
+  readonly #body: UncheckedBody;
+  readonly #options: CheckedReaderOptions;
+  #isOpen = true;
+
+  constructor(body: UncheckedBody, options: CheckedReaderOptions) {
+    this.size = body.size;
+    this.#body = body;
+    this.#options = options;
+  }
+
+  get hasChecksums(): boolean {
+    return this.#options.checksums !== undefined;
+  }
+
+  /** Reads whole blocks, also at the ends of the range, as only these can be checked. */
+  async *chunks(range?: BodyRange, { isLent }: ChunkOptions = {}): AsyncGenerator<Uint8Array> {
+    const { start, end } = rangeWithin(this.size, range);
+    if (start === end) return;
+    const { sha256, checksums, chunkBytes, spareChunks, onDamage } = this.#options;
+    const isHashed = checksums === undefined && start === 0 && end === this.size;
+    const hash = isHashed ? createHash("sha256") : undefined;
+    const last = Math.min(this.size, blockStartOf(end + blockBytes - 1));
+    for (let position = blockStartOf(start); position < last;) {
+      const length = Math.min(last - position, Math.max(blockBytes, blockStartOf(chunkBytes())));
+      const isSpare = isLent && length === chunkBytesMax;
+      const chunk = isSpare ? spareChunks.take() : new Uint8Array(length);
+      try {
+        await this.#body.read(chunk, position);
+        hash?.update(chunk);
+        const isRight = checksums?.match(chunk, position) ??
+          (hash === undefined || position + length < last || hash.digest("hex") === sha256);
+        if (!isRight) throw new BodyDamagedError("Cannot read a body: it is damaged on this disk");
+      } catch (error) {
+        if (isDamaged(error) && this.#isOpen) onDamage();
+        throw error;
+      }
+      yield chunk.subarray(Math.max(0, start - position), Math.min(length, end - position));
+      position += length;
+      // A caller that stops early does not get here: its socket may still have the chunk.
+      if (isSpare) spareChunks.giveBack(chunk);
+    }
+  }
+
+  close(): void {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    this.#body.close();
+    this.#options.checksums?.close();
+    this.#options.onClose();
+  }
+}
+
+/** Whether an error of a read shows that a file on the disk is damaged. */
+export function isDamaged(error: unknown): boolean {
+  return error instanceof BodyDamagedError && !(error instanceof BodyUnavailableError);
+}
+
+function blockStartOf(position: number): number {
+  return position - position % blockBytes;
+}

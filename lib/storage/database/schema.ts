@@ -1,0 +1,421 @@
+/**
+ * The database of a store: its settings, its tables, and what a server saves about itself and its ring.
+ *
+ * The lock on the data directory keeps other processes out. So SQLite needs neither locks nor shared memory for
+ * the index of its log (`locking_mode=EXCLUSIVE`). Shared memory would also crash the process on a full disk with
+ * copy-on-write (btrfs). `write_ahead_log.ts` explains why `synchronous` is `NORMAL`.
+ *
+ * Source: SQLite, "Write-Ahead Logging" and "Pragma statements".
+ */
+import { DatabaseSync, type StatementSync } from "node:sqlite";
+import { listOf, objectOf, readCount, readId, readStamp } from "../../protocol/field.ts";
+import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import { type Member, type MemberId, membersMax, memberStatuses } from "../../ring/membership/member.ts";
+import { type Stamp, stampZero } from "../../ring/stamp.ts";
+import type { SavedRing } from "../../ring/step.ts";
+import { renameOldTables } from "../older_releases/format_4.ts";
+import { integerOf, type Row, textOf } from "./record_table.ts";
+import { randomId, StoreDamagedError, StoreOpenError } from "../store.ts";
+import { RecordTotals } from "../store_rules.ts";
+import { Transactions } from "./write_ahead_log.ts";
+
+/** The version of `schema`. Every change of `schema` raises it. */
+export const formatVersion = 7;
+
+/** The format of a store while some of its bodies are differences ({@linkcode FormatMark}). */
+export const differencesFormat = 8;
+
+/** The older formats that were released. */
+const oldFormatVersions = [4, 6];
+
+/** The columns that format 7 added to the table `server`. */
+const versionColumns = [
+  "version_bytes INTEGER NOT NULL DEFAULT 0",
+  "versions_from INTEGER NOT NULL DEFAULT 0",
+  "changing TEXT NOT NULL DEFAULT ''",
+];
+
+/** Hashes of names, and stamps. A damaged row has no effect, so it needs no checksum. */
+const dormantTable = `
+  CREATE TABLE dormant (
+    name BLOB PRIMARY KEY,
+    stamp BLOB NOT NULL
+  ) STRICT, WITHOUT ROWID`;
+
+/** The records and versions of the time for which versions are kept, in the order of their stamps. */
+const logTable = `
+  CREATE TABLE log (
+    stamp TEXT NOT NULL,
+    name TEXT NOT NULL,
+    PRIMARY KEY (stamp, name)
+  ) STRICT, WITHOUT ROWID`;
+
+/** Settings of a database. */
+export interface DatabaseOptions {
+  /** The most pages, of `pageBytes`, in the database file. Tests use it to simulate a full disk. */
+  readonly pagesMax?: number | undefined;
+  /**
+   * Whether the database may be empty, because no server has used it yet; true if absent. Otherwise an empty database
+   * counts as damaged.
+   */
+  readonly isNew?: boolean;
+}
+
+/**
+ * The size of a page in a new database, in bytes. With pages of 8 KiB, a write of a small file would write twice as
+ * many bytes to the disk, and a write of 10 KiB a third more.
+ */
+export const pageBytes = 4 * 1024;
+
+/** The smallest database of SQLite, in bytes: one page. */
+const databaseBytesMin = 512;
+
+/** The most memory for cached pages, in KiB. */
+const cacheKiBMax = 8 * 1024;
+
+/** The most bytes of the log while the disk has room. SQLite truncates a longer log when it restarts it. */
+export const logBytesMax = 8 * 1024 * 1024;
+
+const synchronousNormal = 1;
+
+/**
+ * Every changed page is written twice, to the log and to the database file. To change few pages, the rows are in the
+ * order in which they were written, each with its small body, and the indexes are small. `records_by_hash` has only the
+ * first 6 bytes of each hash; of the records with the same body, the one that holds it comes first.
+ *
+ * - `name` is in the order of its bytes as UTF-8 (BINARY collation). The index is not UNIQUE: it could not be rebuilt
+ *   after a name was damaged. `RecordTable` keeps names unique.
+ * - `place` is the sort key: the order in which two stores are compared (`store_rules.ts`).
+ * - `checksum` covers all other columns except `body` (`record_row.ts`).
+ * - `deleted` is 1 in a tombstone. It is 2 in a version of a tombstone, which keeps the version out of the last two
+ *   indexes.
+ * - `more` has the text of that field as a BLOB.
+ *
+ * Versions (`version_table.ts`) are rows of this table, too.
+ */
+const recordsTable = `
+  CREATE TABLE records (
+    id INTEGER PRIMARY KEY,
+    name TEXT NOT NULL,
+    place INTEGER NOT NULL,
+    stamp TEXT NOT NULL,
+    sha256 BLOB NOT NULL,
+    size INTEGER NOT NULL,
+    content_type TEXT NOT NULL,
+    deleted INTEGER NOT NULL,
+    modified INTEGER,
+    checksum INTEGER NOT NULL,
+    more BLOB,
+    body BLOB
+  ) STRICT;
+
+  CREATE INDEX records_by_name ON records (name);
+  CREATE INDEX records_by_place ON records (place);
+  CREATE INDEX records_by_hash ON records (substr(sha256, 1, 6), body IS NULL) WHERE deleted = 0;
+  CREATE INDEX deleted_by_stamp ON records (stamp) WHERE deleted = 1;
+`;
+
+/**
+ * `server` has one row. It includes the totals of all records, as hashing 100,000 records at every start would take
+ * about a second. With the digests of the buckets the row still fits into one page.
+ */
+const schema = `
+  CREATE TABLE server (
+    one INTEGER PRIMARY KEY CHECK (one = 1),
+    id TEXT NOT NULL,
+    incarnation INTEGER NOT NULL,
+    files INTEGER NOT NULL,
+    bytes INTEGER NOT NULL,
+    digest TEXT NOT NULL,
+    buckets BLOB NOT NULL,
+    highest_stamp TEXT NOT NULL,
+    stamp_ceiling TEXT NOT NULL,
+    ${versionColumns.join(",\n    ")}
+  ) STRICT;
+
+  CREATE TABLE members (
+    place INTEGER PRIMARY KEY,
+    id TEXT NOT NULL UNIQUE,
+    incarnation INTEGER NOT NULL,
+    status TEXT NOT NULL,
+    address TEXT NOT NULL,
+    position TEXT NOT NULL,
+    web TEXT NOT NULL
+  ) STRICT;
+
+  ${recordsTable};
+  ${dormantTable};
+  ${logTable};
+`;
+
+/**
+ * Opens the database at `path`, and creates it if necessary.
+ * @throws {StoreOpenError} If it has an unknown format, belongs to another program, or cannot be made durable.
+ * @throws {StoreDamagedError} If it is empty although a server has used it.
+ */
+export function openDatabase(path: string, { pagesMax, isNew = true }: DatabaseOptions = {}): DatabaseSync {
+  using held = new DisposableStack();
+  // Creates the files here, because SQLite would not report why it cannot create a file.
+  for (const file of [path, `${path}-wal`]) {
+    Deno.openSync(file, { create: true, append: true }).close();
+  }
+  const { size } = Deno.statSync(path);
+  if (size < databaseBytesMin && Deno.statSync(`${path}-wal`).size > 0) {
+    // SQLite would delete the log if it opened this database, and with it the newest files.
+    throw new StoreDamagedError(`The database "${path}" is damaged: it ends after ${size} bytes`);
+  }
+  const database = new DatabaseSync(path);
+  held.defer(() => database.close());
+  configure(database, path);
+  if (pagesMax !== undefined) database.exec(`PRAGMA max_page_count = ${pagesMax}`);
+
+  const version = pragmaInteger(database, "user_version");
+  const isCurrent = version === formatVersion || version === differencesFormat;
+  if (!isCurrent && hasTables(database)) {
+    // The tables are those of the current format, so the wrong number means that the header is damaged.
+    throw new StoreDamagedError(`The database "${path}" is damaged: its format cannot be ${version}`);
+  }
+  if (version === 0) create(database, path, isNew);
+  else if (oldFormatVersions.includes(version)) convert(database, version);
+  else if (!isCurrent) {
+    throw new StoreOpenError(
+      `Cannot open "${path}": another version of ring wrote it (format ${version}); ` +
+        "use that version, or another data folder",
+    );
+  }
+  held.move();
+  return database;
+}
+
+const settings = [
+  "journal_mode = WAL",
+  "synchronous = NORMAL",
+  // macOS: fsync alone does not reach the disk there.
+  "fullfsync = ON",
+  "checkpoint_fullfsync = ON",
+  `journal_size_limit = ${logBytesMax}`,
+  // SQLite would not report a failed checkpoint (`disk_space.ts`).
+  "wal_autocheckpoint = 0",
+  `cache_size = ${-cacheKiBMax}`,
+  // Overwrites deleted rows in their pages. When a file is purged, `DiskStore` also erases unused pages and the log.
+  "secure_delete = FAST",
+  "temp_store = MEMORY",
+];
+
+/** Applies the settings, and checks those that durability needs: SQLite ignores a pragma that it cannot apply. */
+function configure(database: DatabaseSync, path: string): void {
+  // This setting comes first, as it has no effect after the log was opened.
+  database.prepare("PRAGMA locking_mode = EXCLUSIVE").get();
+  // These settings are only possible in an empty database. Incremental vacuuming gives the space of deleted files back
+  // to the disk.
+  if (pragmaInteger(database, "page_count") === 0) {
+    database.prepare(`PRAGMA page_size = ${pageBytes}`).get();
+    database.prepare("PRAGMA auto_vacuum = INCREMENTAL").get();
+  }
+  for (const setting of settings) database.prepare(`PRAGMA ${setting}`).get();
+  const journal = textOf(database.prepare("PRAGMA journal_mode").get(), "journal_mode");
+  if (journal !== "wal") {
+    throw new StoreOpenError(`Cannot open "${path}": its journal is "${journal}", not "wal"`);
+  }
+  const synchronous = pragmaInteger(database, "synchronous");
+  if (synchronous !== synchronousNormal) {
+    throw new StoreOpenError(
+      `Cannot open "${path}": its synchronous setting is ${synchronous}, not ${synchronousNormal}`,
+    );
+  }
+}
+
+/** The names of all tables and indexes, and of the columns of tables. Leaves out the tables that a store may lack. */
+const namesQuery = `
+  SELECT group_concat(item.name || '.' || ifnull(part.name, ''), ' ' ORDER BY item.name, cid) AS names
+  FROM sqlite_schema AS item LEFT JOIN pragma_table_info(item.name) AS part
+  WHERE item.name NOT IN ('has_differences', 'completeness', 'gaps')`;
+
+/** Whether a database has exactly the tables, columns and indexes of `schema`. */
+function hasTables(database: DatabaseSync): boolean {
+  const own = database.prepare(namesQuery).get()?.names;
+  if (own === null) return false;
+  using model = new DatabaseSync(":memory:");
+  model.exec(schema);
+  return own === model.prepare(namesQuery).get()?.names;
+}
+
+function create(database: DatabaseSync, path: string, isNew: boolean): void {
+  const tables = integerOf(database.prepare("SELECT count(*) AS n FROM sqlite_schema").get(), "n");
+  if (tables > 0) {
+    throw new StoreOpenError(`Cannot open "${path}": it is a database of another program`);
+  }
+  if (!isNew) throw new StoreDamagedError(`"${path}" is empty, although a server has used it`);
+  // It becomes durable when the log is opened.
+  new Transactions(database).run(() => {
+    database.exec(schema);
+    const { buckets, summary: { digest } } = new RecordTotals();
+    database.prepare("INSERT INTO server VALUES (1, ?, 0, 0, 0, ?, ?, ?, ?, 0, ?, '')").run(
+      randomId(),
+      digest,
+      buckets,
+      stampZero,
+      stampZero,
+      Date.now(),
+    );
+    database.exec(`PRAGMA user_version = ${formatVersion}`);
+  });
+}
+
+/** Changes an older format to 7, in one transaction. The records of format 4 are moved later (`format_4.ts`). */
+function convert(database: DatabaseSync, version: number): void {
+  // It becomes durable when the log is opened.
+  new Transactions(database).run(() => {
+    if (version === 4) {
+      database.prepare(dormantTable).run();
+      renameOldTables(database);
+      database.exec(recordsTable);
+    }
+    for (const column of versionColumns) {
+      database.prepare(`ALTER TABLE server ADD COLUMN ${column}`).run();
+    }
+    database.prepare("UPDATE server SET versions_from = ?").run(Date.now());
+    database.prepare(logTable).run();
+    database.prepare(`PRAGMA user_version = ${formatVersion}`).run();
+  });
+}
+
+function pragmaInteger(database: DatabaseSync, pragma: string): number {
+  return integerOf(database.prepare(`PRAGMA ${pragma}`).get(), pragma);
+}
+
+/**
+ * Marks a store whose bodies include differences (`differences/body_files.ts`). A program that knows none would remove these
+ * versions as lost, so it has to refuse the data. The mark is the number of the format and an empty table: with only
+ * another number, that program would take the database for damaged.
+ */
+export class FormatMark {
+  readonly #database: DatabaseSync;
+  readonly #transactions: Transactions;
+
+  constructor(database: DatabaseSync, transactions: Transactions) {
+    this.#database = database;
+    this.#transactions = transactions;
+  }
+
+  /** Sets or removes the mark, durably. */
+  set({ hasDifferences }: { readonly hasDifferences: boolean }): void {
+    const database = this.#database;
+    const version = hasDifferences ? differencesFormat : formatVersion;
+    if (pragmaInteger(database, "user_version") === version) return;
+    this.#transactions.run(() => {
+      database.prepare("DROP TABLE IF EXISTS has_differences").run();
+      if (hasDifferences) database.prepare("CREATE TABLE has_differences (none ANY) STRICT").run();
+      database.prepare(`PRAGMA user_version = ${version}`).run();
+    });
+  }
+}
+
+const readCompleteness = objectOf({}, {
+  lacks: listOf(objectOf({ id: readId, files: readCount }), membersMax),
+  collectedUpTo: readStamp,
+});
+
+/** The state of a server and its list of members. Every write needs a transaction of the caller. */
+export class ServerTable {
+  readonly #database: DatabaseSync;
+  readonly #read: StatementSync;
+  readonly #readMembers: StatementSync;
+  readonly #saveId: StatementSync;
+  readonly #saveServer: StatementSync;
+  readonly #saveChange: StatementSync;
+  readonly #clearMembers: StatementSync;
+  readonly #addMember: StatementSync;
+
+  constructor(database: DatabaseSync) {
+    this.#database = database;
+    this.#read = database.prepare("SELECT * FROM server");
+    this.#readMembers = database.prepare("SELECT * FROM members ORDER BY place");
+    this.#saveId = database.prepare("UPDATE server SET id = ?");
+    this.#saveServer = database.prepare("UPDATE server SET incarnation = ?, stamp_ceiling = ?");
+    this.#saveChange = database.prepare("UPDATE server SET changing = ?");
+    this.#clearMembers = database.prepare("DELETE FROM members");
+    this.#addMember = database.prepare("INSERT INTO members VALUES (NULL, ?, ?, ?, ?, ?, ?)");
+  }
+
+  id(): MemberId {
+    return textOf(this.#read.get(), "id");
+  }
+
+  saveId(id: MemberId): void {
+    this.#saveId.run(id);
+  }
+
+  incarnation(): number {
+    return integerOf(this.#read.get(), "incarnation");
+  }
+
+  stampCeiling(): Stamp {
+    return textOf(this.#read.get(), "stamp_ceiling");
+  }
+
+  /** The list of members, in the order in which it was saved. */
+  members(): Member[] {
+    return this.#readMembers.all().map(memberOf);
+  }
+
+  /** The saved facts about the files that the server lacks. Damaged ones are left out, as if there were none. */
+  completeness(): Pick<SavedRing, "completeness"> {
+    try {
+      const facts = readCompleteness(JSON.parse(this.#completenessText()), "completeness");
+      return Object.keys(facts).length === 0 ? {} : { completeness: facts };
+    } catch (error) {
+      if (error instanceof SyntaxError || error instanceof ProtocolError) return {};
+      throw error;
+    }
+  }
+
+  #completenessText(): string {
+    const database = this.#database;
+    const hasTable = database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'completeness'").get() !== undefined;
+    return String((hasTable ? database.prepare("SELECT facts FROM completeness").get()?.facts : undefined) ?? "{}");
+  }
+
+  /** The table is made when it is first needed. It is no part of the format: older programs ignore it. */
+  #saveCompleteness(text: string): void {
+    if (text === this.#completenessText()) return;
+    this.#database.prepare("CREATE TABLE IF NOT EXISTS completeness (facts TEXT NOT NULL) STRICT").run();
+    this.#database.prepare("REPLACE INTO completeness (rowid, facts) VALUES (1, ?)").run(text);
+  }
+
+  /** The last text that {@linkcode saveChange} has saved. */
+  change(): string {
+    return textOf(this.#read.get(), "changing");
+  }
+
+  saveChange(text: string): void {
+    this.#saveChange.run(text);
+  }
+
+  save({ incarnation, members, stampCeiling, completeness = {} }: SavedRing): void {
+    this.#saveCompleteness(JSON.stringify(completeness));
+    this.#saveServer.run(incarnation, stampCeiling);
+    this.#clearMembers.run();
+    for (const member of members) {
+      const { id, status, address, position, web = "" } = member;
+      this.#addMember.run(id, member.incarnation, status, address, position, web);
+    }
+  }
+}
+
+function memberOf(row: Row): Member {
+  const text = textOf(row, "status");
+  const status = memberStatuses.find((status) => status === text);
+  if (status === undefined) {
+    throw new StoreDamagedError(`The database is damaged: a member has the status "${text}"`);
+  }
+  const web = textOf(row, "web");
+  return {
+    id: textOf(row, "id"),
+    incarnation: integerOf(row, "incarnation"),
+    status,
+    address: textOf(row, "address"),
+    position: textOf(row, "position"),
+    ...(web === "" ? {} : { web }),
+  };
+}

@@ -1,0 +1,141 @@
+/**
+ * Drops the older versions of a store on disk, and entries of its log: runs the transactions, and frees the space.
+ * `version_table.ts` and `version_choice.ts` decide which ones go.
+ */
+import { Turns } from "../../runtime/turn.ts";
+import { pageRecordsMax } from "../../ring/file_record.ts";
+import type { BodyCleaner } from "../body.ts";
+import { attempt, ifRoom } from "../disk/disk_error.ts";
+import type { DiskSpace } from "../space/disk_space.ts";
+import { sizeWith } from "./log_table.ts";
+import type { RecordWriter } from "./record_writer.ts";
+import type { Droppable } from "../versions/version_choice.ts";
+import { dropStep, type LogSize } from "../versions/version_rules.ts";
+import type { Changes, VersionTable } from "./version_table.ts";
+import type { Transactions, WriteAheadLog } from "./write_ahead_log.ts";
+
+/** How many entries of the log are checked in one step, which takes some milliseconds. */
+const checkedEntries = 100;
+
+/** The parts of a store that {@linkcode VersionDropper} uses. */
+export interface VersionDropperParts {
+  readonly log: WriteAheadLog;
+  readonly transactions: Transactions;
+  readonly versions: VersionTable;
+  readonly writer: RecordWriter;
+  readonly cleaner: BodyCleaner;
+  readonly space: DiskSpace;
+  /** Makes all commits durable. */
+  readonly sync: () => void;
+}
+
+/** Drops the versions of one store. */
+export class VersionDropper {
+  readonly #log: WriteAheadLog;
+  readonly #transactions: Transactions;
+  readonly #versions: VersionTable;
+  readonly #writer: RecordWriter;
+  readonly #cleaner: BodyCleaner;
+  readonly #space: DiskSpace;
+  readonly #sync: () => void;
+  /** Whether the entries were removed that older releases of the server have left in the log. */
+  #isLogClean = false;
+
+  constructor(parts: VersionDropperParts) {
+    this.#log = parts.log;
+    this.#transactions = parts.transactions;
+    this.#versions = parts.versions;
+    this.#writer = parts.writer;
+    this.#cleaner = parts.cleaner;
+    this.#space = parts.space;
+    this.#sync = parts.sync;
+  }
+
+  /** Drops versions that were chosen to make room. Their large bodies go with the next sync. */
+  drop(chosen: readonly Droppable[]): void {
+    // Small transactions fit into the reserve.
+    for (let first = 0; first < chosen.length; first += dropStep) {
+      const dropped = this.changeVersions(
+        "drop versions",
+        (changes) => chosen.slice(first, first + dropStep).filter((one) => this.#versions.dropChosen(one, changes)),
+      );
+      for (const { record, isDeletedFile } of dropped) {
+        if (isDeletedFile) this.#writer.removals.noteDeletedFile(record.name);
+      }
+      this.#space.noteTransaction();
+    }
+  }
+
+  /** Drops versions on a full disk, or else entries of the log that have no room. Returns whether there were any. */
+  dropForRoom(chosen: readonly Droppable[]): boolean {
+    if (chosen.length === 0) return this.#cutLog();
+    this.drop(chosen);
+    this.#freeDropped();
+    return true;
+  }
+
+  /** Drops some versions that are too old, and entries of the log. Returns whether the log still takes too much room. */
+  expire(): boolean {
+    const versions = this.#versions;
+    const drop = (changes: Changes) => (versions.expire(pageRecordsMax, changes), changes.released);
+    const released = ifRoom(
+      "drop versions",
+      () => versions.hasExpired || versions.isLogOver ? this.#writer.update(drop) : undefined,
+    );
+    this.#cleaner.release(released ?? []);
+    return released !== undefined && versions.isLogOver;
+  }
+
+  /** Drops versions in one transaction, and then releases their bodies. If the disk is full, it uses the reserve. */
+  changeVersions<Result>(action: string, change: (changes: Changes) => Result): Result {
+    const [result, released] = this.#space.withReserve(
+      action,
+      () => this.#writer.update((changes) => [change(changes), changes.released] as const),
+    );
+    this.#cleaner.release(released);
+    return result;
+  }
+
+  /**
+   * Removes purged bytes from unused pages and from the log. If there are many such pages, or the disk is full, the next
+   * syncs and scrubs remove the rest. Pages in use have no such bytes: `secure_delete` overwrites them.
+   */
+  erasePurged(): void {
+    this.#space.shrinkSome();
+    if (this.#space.unusedBytes === 0 && this.#log.truncate()) this.#versions.hasPurged = false;
+  }
+
+  /** Reads the whole log in small steps, to find damage and to measure it. The first time, also cleans it. */
+  async checkLog(signal: AbortSignal): Promise<void> {
+    const [versions, turns] = [this.#versions, new Turns()];
+    let size: LogSize = { entries: 0, bytes: 0 };
+    for (let after: string | undefined = ""; after !== undefined; await turns.share()) {
+      if (signal.aborted) return;
+      const start: string = after;
+      const { entries, next } = attempt("check the log of changes", () => versions.log.after(start, checkedEntries));
+      const kept = this.#isLogClean ? entries : this.#space.withReserve(
+        "clean the log of changes",
+        () => this.#transactions.commit(() => versions.cleanLog(entries)),
+      );
+      for (const entry of kept) size = sizeWith(size, entry);
+      if (next === undefined) versions.log.setSize(size);
+      after = next;
+    }
+    this.#isLogClean = true;
+  }
+
+  /** Drops some entries of the log if it has outgrown its share of the disk. Returns whether it has. */
+  #cutLog(): boolean {
+    const { entries } = this.#versions.log.size;
+    this.changeVersions("cut the log", () => this.#versions.trimLog(pageRecordsMax));
+    if (this.#versions.log.size.entries === entries) return false;
+    this.#freeDropped();
+    return true;
+  }
+
+  /** Gives the space of dropped rows and bodies back to the disk. */
+  #freeDropped(): void {
+    this.#sync();
+    this.#space.shrinkDatabase();
+  }
+}

@@ -1,0 +1,189 @@
+/**
+ * Opens a copy of a server's data, to find out whether this release can use them. The server may be running: this only
+ * reads its data.
+ *
+ * A running server keeps its database locked, so the files are copied. The copy is consistent if, during the copy, no
+ * page was written to the database file, and SQLite did not restart the log.
+ */
+import { DatabaseSync } from "node:sqlite";
+import { ifFound, isDataDirectory } from "./data_directory.ts";
+import { freeBytes, reserveBytes } from "../space/disk_space.ts";
+import { openDiskStore } from "./open_disk_store.ts";
+import { integerOf } from "../database/record_table.ts";
+import { formatVersion } from "../database/schema.ts";
+import { StoreFullError, StoreOpenError } from "../store.ts";
+
+/** The result of opening a copy of the data of a server. */
+export interface DataTrial {
+  /** The format of the data. */
+  readonly format: number;
+  /** The format that this release writes. At its first start it converts data of an older format. */
+  readonly ownFormat: number;
+  readonly files: number;
+  /** The address of the server for browsers. */
+  readonly web?: string;
+}
+
+/** The files of the database. Large bodies are not copied: no conversion changes them. */
+const databaseFiles = ["ring.db", "ring.db-wal", "ring.db-kept"];
+
+/** The folder for the copy, inside the data directory. */
+const trialName = "trial";
+
+/** How many copies to try. A busy server may change its data during each of them. */
+const copiesMax = 5;
+
+/** The length of the header of the log. SQLite writes a new header whenever it restarts the log. */
+const logHeaderBytes = 32;
+
+/**
+ * Opens a copy of the data in `directory`, converts the copy if needed, and removes it.
+ *
+ * @throws {StoreOpenError} if this release cannot use the data, or no good copy can be made.
+ */
+export function tryData(directory: string): DataTrial {
+  const names = [...Deno.readDirSync(directory)].map(({ name }) => name);
+  if (!isDataDirectory(names)) {
+    throw new StoreOpenError(`There are no data of a ring server in "${directory}"`);
+  }
+  using trial = new PrivateFolder(`${directory}/${trialName}`);
+  copyRunning(directory, trial);
+  const format = formatIn(trial.path);
+  let isDamaged = false;
+  const store = openDiskStore(trial.path, { onSalvage: () => isDamaged = true });
+  try {
+    if (isDamaged) {
+      throw new StoreOpenError(`The data in "${directory}" are damaged: restart the server, which repairs them`);
+    }
+    const web = store.load().members.find(({ id }) => id === store.id)?.web;
+    return {
+      format,
+      ownFormat: Math.max(format, formatVersion),
+      files: store.summary().files,
+      ...(web === undefined ? {} : { web }),
+    };
+  } finally {
+    store.close();
+  }
+}
+
+/** Whether some older versions in `directory` are differences, which older programs cannot read. */
+export function hasDifferences(directory: string): boolean {
+  return ifFound(() => [...Deno.readDirSync(`${directory}/bodies/differences`)].length > 0) ?? false;
+}
+
+/**
+ * Stores all older versions of a stopped server whole, so that a program without differences can use its data. Returns
+ * the format that they have then.
+ *
+ * @throws {StoreOpenError} if the data cannot be opened, or the disk has no room.
+ */
+export async function expandData(directory: string): Promise<number> {
+  const owner = Deno.statSync(`${directory}/ring.db`);
+  const store = openDiskStore(directory);
+  try {
+    await store.compaction.expandAll();
+    return formatVersion;
+  } catch (error) {
+    if (!(error instanceof StoreFullError)) throw error;
+    const megabytes = Math.ceil(store.compaction.savedBytes / 1e6);
+    throw new StoreOpenError(
+      `Cannot store the older versions in "${directory}" whole: this needs up to ${megabytes} MB more of free disk space`,
+      { cause: error },
+    );
+  } finally {
+    store.close();
+    giveTo(owner, directory);
+  }
+}
+
+/** Gives the files in a folder to the user of the server: this process may run as root. */
+function giveTo(owner: Deno.FileInfo, folder: string): void {
+  for (const { name, isDirectory, isSymlink } of Deno.readDirSync(folder)) {
+    const path = `${folder}/${name}`;
+    if (isSymlink) continue;
+    if (Deno.lstatSync(path).uid !== owner.uid) Deno.chownSync(path, owner.uid, owner.gid);
+    if (isDirectory) giveTo(owner, path);
+  }
+}
+
+/** A temporary folder that only its owner can read. Disposing it removes the folder. */
+export class PrivateFolder implements Disposable {
+  constructor(readonly path: string) {
+    this.clear();
+  }
+
+  clear(): void {
+    this[Symbol.dispose]();
+    Deno.mkdirSync(this.path, { mode: 0o700 });
+  }
+
+  [Symbol.dispose](): void {
+    ifFound(() => Deno.removeSync(this.path, { recursive: true }));
+  }
+}
+
+/**
+ * Copies the database. If its server is running, the caller must check whether the database has changed during the
+ * copy. The copies belong to the same user as the database.
+ */
+export function copyDatabase(directory: string, to: string): void {
+  const { uid, gid } = Deno.statSync(`${directory}/ring.db`);
+  for (const name of databaseFiles) {
+    ifFound(() => {
+      Deno.copyFileSync(`${directory}/${name}`, `${to}/${name}`);
+      if (uid !== null && gid !== null) Deno.chownSync(`${to}/${name}`, uid, gid);
+    });
+  }
+}
+
+/** Replaces the database by the copy that {@linkcode copyDatabase} has made in the folder `from`. */
+export function restoreDatabase(directory: string, from: string): void {
+  for (const name of databaseFiles) {
+    ifFound(() => Deno.removeSync(`${directory}/${name}`));
+    ifFound(() => Deno.renameSync(`${from}/${name}`, `${directory}/${name}`));
+  }
+}
+
+/** Throws if a copy would fill the disk, as the running server could then not write any more. */
+function assertRoom(directory: string): void {
+  const sizes = databaseFiles.map((name) => ifFound(() => Deno.statSync(`${directory}/${name}`).size));
+  const bytes = sizes.reduce<number>((sum, size = 0) => sum + size, 0);
+  const needed = 2 * bytes + reserveBytes;
+  if ((freeBytes(directory) ?? Infinity) > needed) return;
+  const megabytes = Math.ceil(needed / 1e6);
+  throw new StoreOpenError(`Cannot copy the data in "${directory}": this needs ${megabytes} MB of free disk space`);
+}
+
+function copyRunning(directory: string, to: PrivateFolder): void {
+  assertRoom(directory);
+  for (let count = 0; count < copiesMax; count++) {
+    to.clear();
+    const before = stateOf(directory);
+    copyDatabase(directory, to.path);
+    if (stateOf(directory) === before) return;
+  }
+  throw new StoreOpenError(
+    `Cannot copy the data in "${directory}", as they change all the time: stop the server first`,
+  );
+}
+
+/** Returns a text that changes when a page is written to the database file, or when SQLite restarts the log. */
+function stateOf(directory: string): string {
+  const { mtime, size } = Deno.statSync(`${directory}/ring.db`);
+  const header = new Uint8Array(logHeaderBytes);
+  ifFound(() => {
+    using log = Deno.openSync(`${directory}/ring.db-wal`);
+    log.readSync(header);
+  });
+  return [mtime?.getTime(), size, ...header].join();
+}
+
+function formatIn(directory: string): number {
+  const database = new DatabaseSync(`${directory}/ring.db`, { readOnly: true });
+  try {
+    return integerOf(database.prepare("PRAGMA user_version").get(), "user_version");
+  } finally {
+    database.close();
+  }
+}

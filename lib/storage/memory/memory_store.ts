@@ -1,0 +1,559 @@
+/** A {@linkcode Store} in memory, for tests and for `ring server --memory`. */
+import { createHash } from "node:crypto";
+import { nextTurn } from "../../runtime/turn.ts";
+import { emptySha256, type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
+import type { ListedGaps } from "../../ring/history_request.ts";
+import type { MemberId } from "../../ring/membership/member.ts";
+import { type Stamp, stampZero } from "../../ring/stamp.ts";
+import type { RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../../ring/step.ts";
+import { BodyCleaner, BytesReader, chunkBytesMax, sha256Of } from "../body.ts";
+import { MemoryRecords } from "./memory_records.ts";
+import { MemoryVersions } from "./memory_versions.ts";
+import type { Removals } from "../versions/removals.ts";
+import {
+  type BodyReader,
+  type BodyWriter,
+  type CompareOptions,
+  type EndedVersion,
+  type HistoryOptions,
+  type LogPage,
+  type LostBody,
+  type LostPage,
+  type NewBody,
+  randomId,
+  type ScanOptions,
+  type ScrubResult,
+  type Store,
+  StoreFullError,
+  type StoreSummary,
+  type VersionsOptions,
+  type WrittenBody,
+} from "../store.ts";
+import {
+  type Amount,
+  growthOf,
+  higherStamp,
+  isContent,
+  isOutsideQuota,
+  isPart,
+  keptBody,
+  Quota,
+  type QuotaOptions,
+} from "../store_rules.ts";
+import {
+  bytesOf,
+  chooseForFullDisk,
+  type Droppable,
+  type Group,
+  type KeptVersions,
+  lastGroupFor,
+  takeCensusNow,
+} from "../versions/version_choice.ts";
+import { Gaps } from "../versions/version_gaps.ts";
+import { VersionGauge } from "../versions/version_gauge.ts";
+import { bytesOfVersion, type StoreRoom, type VersionOptions, versionRoom } from "../versions/version_rules.ts";
+import { VersionTrimmer } from "../versions/version_trimmer.ts";
+
+/** Without any limit, versions have the room that a quota of so many bytes more than the files would give them. */
+const versionBytesDefault = 64 * 1024 * 1024;
+
+/** Settings of a {@linkcode MemoryStore}. */
+export interface MemoryStoreOptions {
+  /** The most bytes of memory for all bodies; unlimited by default. */
+  readonly bytesMax?: number;
+  /** How many files the store may hold, and how many bytes. */
+  readonly quota?: QuotaOptions;
+  readonly versions?: VersionOptions;
+  /** A monotonic clock, in milliseconds. */
+  readonly now?: () => number;
+  /** An empty map, in which the store keeps the bodies by their SHA-256. Tests use it to damage bodies. */
+  readonly bodies?: Map<string, Uint8Array>;
+}
+
+/** Keeps everything in memory. `close` does nothing. */
+export class MemoryStore implements Store {
+  readonly failed = new Promise<never>(() => {});
+  onDamage: Store["onDamage"] = () => {};
+  readonly #versions: MemoryVersions;
+  readonly #records: MemoryRecords;
+  readonly #bodies: Map<string, Uint8Array>;
+  readonly #cleaner: BodyCleaner;
+  readonly #bytesMax: number;
+  readonly #quota: Quota;
+  readonly #kept: KeptVersions;
+  readonly #trimmer: VersionTrimmer;
+  readonly #gauge: VersionGauge;
+  /** Whether the memory for bodies was used up when this was checked last. */
+  #isFull = false;
+  #saved: SavedRing = { incarnation: 0, members: [], stampCeiling: stampZero };
+
+  constructor(readonly id: MemberId = randomId(), options: MemoryStoreOptions = {}) {
+    const now = options.now ?? (() => performance.now());
+    this.#versions = new MemoryVersions({ now, ...options.versions });
+    this.#records = new MemoryRecords(undefined, this.#versions);
+    this.#bytesMax = options.bytesMax ?? Infinity;
+    this.#quota = new Quota(options.quota);
+    this.#bodies = options.bodies ?? new Map();
+    this.#cleaner = new BodyCleaner({
+      isNeeded: (sha256) => this.#records.needsBody(sha256),
+      remove: (sha256) => this.#bodies.delete(sha256),
+      now,
+    });
+    this.#kept = {
+      page: (options) => this.#versions.page(options),
+      has: (version) => this.endOf(version) !== undefined,
+      look: (name) => this.look(name),
+      useOf: (version) =>
+        this.#records.hasFileWith(version.sha256)
+          ? { user: "file", versions: 0, bytes: version.size }
+          : this.#versions.useOf(version),
+      isHeld: () => false,
+      dependentsOf: () => [],
+    };
+    this.#gauge = new VersionGauge({ kept: this.#kept, versionBytes: () => this.#versions.bytes, now });
+    this.#trimmer = new VersionTrimmer({
+      kept: this.#kept,
+      measure: () => this.#room,
+      versionBytes: () => this.#versions.bytes,
+      drop: (chosen) => this.#drop(chosen),
+    });
+  }
+
+  get isFull(): boolean {
+    return this.#isMemoryFull() || this.#quota.isReached(this.#records.totals);
+  }
+
+  get removals(): Removals {
+    return this.#versions.removals;
+  }
+
+  lacksRoomFor(name: string, size: number): "disk" | "quota" | undefined {
+    if (isOutsideQuota({ name })) return undefined;
+    if (isContent({ name }) && this.#isMemoryFull()) return "disk";
+    if (isPart({ name }) && !this.canHold({ size, isInParts: true })) return "disk";
+    const growth = growthOf({ size }, this.look(name));
+    return this.#quota.accepts(this.#records.totals, growth) ? undefined : "quota";
+  }
+
+  hasRoomFor(growth: Amount): boolean {
+    return this.#quota.accepts(this.#records.totals, growth);
+  }
+
+  get bytesInAll(): number {
+    return Math.min(this.#bytesMax, this.#quota.bytesMax);
+  }
+
+  get bytesLeft(): number | undefined {
+    const left = this.#memoryLeft() + this.#versions.bytes;
+    const bytes = Math.min(left, this.#quota.bytesLeft(this.#records.totals));
+    return bytes === Infinity ? undefined : Math.max(0, bytes);
+  }
+
+  load(): StoredRing {
+    const { incarnation, members, stampCeiling, completeness } = this.#saved;
+    const highestStamp = higherStamp(this.#records.totals.highestStamp, stampCeiling);
+    return { incarnation, members, highestStamp, ...(completeness && { completeness }) };
+  }
+
+  save(ring: SavedRing): void {
+    this.#saved = { ...ring, members: [...ring.members] };
+  }
+
+  look(name: string): FileRecord | undefined {
+    return this.#records.get(name);
+  }
+
+  scan(options: ScanOptions): FileRecord[] {
+    return this.#records.scan(options);
+  }
+
+  search(): undefined {
+    return undefined;
+  }
+
+  count(): undefined {
+    return undefined;
+  }
+
+  filesWith(sha256: string): FileRecord[] {
+    return this.#records.namesWith(sha256).toArray().flatMap((name) => this.#records.get(name) ?? []);
+  }
+
+  digests(): string {
+    return this.#records.totals.bucketDigests;
+  }
+
+  compare(options: CompareOptions): FileRecord[] {
+    return this.#records.compare(options);
+  }
+
+  collect(options: { upTo: Stamp; limit: number }): number {
+    return this.#records.collect(options).length;
+  }
+
+  sync(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  write(batch: readonly RecordWrite[]): WriteOutcome[] {
+    const contents = batch.filter(({ record }) => this.#bringsContent(record));
+    const bytes = contents.reduce((bytes, { body }) => bytes + (body?.length ?? 0), 0);
+    const upTo = lastGroupFor({ size: bytes, isInParts: contents.every(({ record }) => isPart(record)) });
+    if (contents.length > 0) this.#isFull = this.#isMemoryFull() || !this.#makeRoom(bytes, upTo);
+    const replaced = new Set<string>();
+    const outcomes = batch.map((write) => this.#writeOne(write, replaced));
+    this.#cleaner.noteWritten(batch, { outcomes, replaced });
+    this.#trimVersions();
+    return outcomes;
+  }
+
+  /** Does nothing: `write` has already stored all records of a change. */
+  applyChange(): boolean {
+    return false;
+  }
+
+  get keepsAllReplaced(): boolean {
+    return true;
+  }
+
+  get unfinishedChange(): undefined {
+    return undefined;
+  }
+
+  versions(options: VersionsOptions): FileRecord[] {
+    return this.#versions.list(options);
+  }
+
+  recordsOf(names: readonly string[]): ReadonlyMap<string, readonly FileRecord[]> {
+    return new Map(names.map((name) => {
+      const current = this.look(name);
+      const versions = this.versions({ name, limit: 1 });
+      return [name, current === undefined ? versions : [current, ...versions]];
+    }));
+  }
+
+  history({ moreWith = "", ...options }: HistoryOptions): LogPage {
+    const { records, ...page } = this.#records.history(options);
+    return { records: records.filter(({ more = "" }) => more.includes(moreWith)), ...page };
+  }
+
+  endedAfter(options: { after: string; limit: number }) {
+    return this.#versions.endedAfter(options);
+  }
+
+  /** Does nothing: memory has no other users that could fill it. */
+  holdVersions(): () => void {
+    return () => {};
+  }
+
+  mayLack(ended: number, name: string): boolean {
+    return this.#versions.mayLack(ended, name);
+  }
+
+  droppedStamp(name: string): Stamp | undefined {
+    return this.#records.droppedStamp(name);
+  }
+
+  endOf({ name, stamp }: Pick<FileRecord, "name" | "stamp">): number | undefined {
+    return this.#versions.of(name).find(({ record }) => record.stamp === stamp)?.ended;
+  }
+
+  keepVersions(versions: readonly (EndedVersion & { body?: Uint8Array })[], gaps?: ListedGaps): void {
+    for (const { body, ...ended } of versions) {
+      const { sha256, size } = ended.record;
+      const hasBody = () => body !== undefined || this.#bodies.get(sha256)?.length === size;
+      const isNew = this.#records.isNewContent(ended.record);
+      this.#records.keep(ended, { hasBody });
+      if (body !== undefined) this.#keepBodyOfVersion(sha256, body);
+      if (isNew && this.#versions.isUsed(sha256)) this.#trimmer.noteStored(bytesOfVersion(ended.record));
+    }
+    if (gaps !== undefined) this.#versions.setUnreceived(new Gaps(gaps));
+    this.#cleaner.noteVersions(versions.map(({ record }) => record));
+    this.#trimVersions();
+  }
+
+  get versionGaps(): Gaps {
+    return this.#versions.gaps;
+  }
+
+  get versionsFrom(): number {
+    return this.#versions.from;
+  }
+
+  hasBody(sha256: string): boolean {
+    return sha256 === emptySha256 || this.#bodies.has(sha256);
+  }
+
+  openBody(sha256: string): BodyReader | undefined {
+    const body = sha256 === emptySha256 ? new Uint8Array(0) : this.#bodies.get(sha256);
+    return body === undefined ? undefined : new BytesReader(body);
+  }
+
+  checkBody(sha256: string): Promise<readonly LostBody[]> {
+    if (this.#checkBody(sha256)) return Promise.resolve([]);
+    const names = this.filesWith(sha256).map(({ name }) => name);
+    const versions = this.#versions.withBody(sha256);
+    return Promise.resolve(names.length + versions.length === 0 ? [] : [{ sha256, names, versions }]);
+  }
+
+  /** No body is a difference here. */
+  mayRecover(): boolean {
+    return false;
+  }
+
+  dropLost(sha256: string): readonly EndedVersion[] {
+    return this.hasBody(sha256) ? [] : this.#versions.dropLost(sha256);
+  }
+
+  compact(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  canHold(body: NewBody): boolean {
+    return body.isList === true || this.#chooseFor(body.size ?? 0, lastGroupFor(body)) !== undefined;
+  }
+
+  createBody(body: NewBody = {}): BodyWriter {
+    this.#cleaner.expire();
+    if ((!body.isList && this.#isMemoryFull()) || !this.canHold(body)) throw fullError();
+    return new MemoryBodyWriter({
+      keep: (sha256, body) => {
+        if (sha256 === emptySha256) return;
+        this.#bodies.set(sha256, body);
+        this.#cleaner.noteArrival(sha256);
+      },
+      hasRoomFor: (bytes) => body.isList === true || this.#makeRoom(bytes, lastGroupFor(body)),
+    });
+  }
+
+  summary(): StoreSummary {
+    return this.#records.totals.summary;
+  }
+
+  whenWritable(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  convert(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** Finds nothing: the store is empty at every start. */
+  findLost(): LostPage {
+    return { bodies: [] };
+  }
+
+  async scrub(after: string, limit: number): Promise<ScrubResult> {
+    this.#cleaner.expire();
+    this.#trimVersions();
+    const records = this.scan({ after, limit, tombstones: true });
+    const damaged: string[] = [];
+    for (const record of records) {
+      if (this.#isBodyDamaged(record)) damaged.push(record.name);
+      await nextTurn();
+    }
+    const last = records.length < limit ? undefined : records.at(-1);
+    return { damaged, totalsRepaired: false, ...(last === undefined ? {} : { next: last.name }) };
+  }
+
+  close(): void {}
+
+  /** Writes one record. Adds the body of the record that it replaces to `replaced`. */
+  #writeOne(write: RecordWrite, replaced: Set<string>, isDecided = false): WriteOutcome {
+    const { record, body, listed } = write;
+    if (listed !== undefined) {
+      for (const record of listed) this.#writeOne({ record }, replaced, true);
+      return { outcome: "stored" };
+    }
+    const isRefused = this.#isFull && this.#bringsContent(record);
+    const isNew = this.#records.isNewContent(record);
+    const outcome = this.#records.write(write, {
+      hasBody: ({ sha256, size }) => isDecided || this.#bodies.get(sha256)?.length === size,
+      hasRoomFor: (growth) =>
+        isDecided || (!isRefused && (isOutsideQuota(record) || this.#quota.accepts(this.#records.totals, growth))),
+    });
+    if (outcome.outcome === "stored") {
+      // Stores a copy, because `body` may be a view that keeps the whole receive buffer in memory.
+      if (body !== undefined && body.length > 0) this.#bodies.set(record.sha256, body.slice());
+      const previous = keptBody(outcome.previous);
+      if (previous !== undefined) replaced.add(previous);
+    } else if (body !== undefined) this.#keepBodyOfVersion(record.sha256, body);
+    if (isNew && !this.#records.isNewContent(record)) this.#trimmer.noteStored(bytesOfVersion(record));
+    return outcome;
+  }
+
+  /** Whether a write needs memory for a user's content. */
+  #bringsContent(record: FileRecord): boolean {
+    const isKnown = record.size === 0 ? this.look(record.name) !== undefined : this.#records.needsBody(record.sha256);
+    return !record.deleted && isContent(record) && !isKnown;
+  }
+
+  /** Once full, the memory stays full until a small file could fit. */
+  #isMemoryFull(): boolean {
+    if (this.#isFull) this.#isFull = this.#chooseFor(inlineBytesMax, "rows") === undefined;
+    return this.#isFull;
+  }
+
+  /** Drops versions until there is memory for `bytes` more bytes of bodies. Returns whether there is enough. */
+  #makeRoom(bytes: number, upTo: Group): boolean {
+    for (let chosen = this.#chooseFor(bytes, upTo); chosen !== undefined; chosen = this.#chooseFor(bytes, upTo)) {
+      if (chosen.length === 0) return true;
+      this.#trimmer.noteDropped(bytesOf(chosen));
+      this.#drop(chosen);
+    }
+    return false;
+  }
+
+  /** The versions that have to go for `bytes` more bytes of bodies; `undefined` if these cannot fit. */
+  #chooseFor(bytes: number, upTo: Group): readonly Droppable[] | undefined {
+    const missing = bytes - this.#memoryLeft();
+    if (missing <= 0) return [];
+    const census = takeCensusNow(this.#kept, { wantedBytes: missing });
+    const chosen = chooseForFullDisk(missing, { census, kept: this.#kept, upTo });
+    return chosen.length > 0 ? chosen : undefined;
+  }
+
+  get versionsExpired(): number {
+    return Math.max(0, this.#versions.oldest);
+  }
+
+  get versionBytes(): number {
+    return this.#versions.bytes;
+  }
+
+  get storedVersionBytes(): number {
+    return this.#gauge.bytes;
+  }
+
+  get deletedBytes(): number {
+    return takeCensusNow(this.#kept, { wantedBytes: 0 }).lastCopies.deletedBytes;
+  }
+
+  get logBytes(): number {
+    return 0;
+  }
+
+  get versionBytesMax(): number {
+    return this.#versions.areKept ? versionRoom(this.#room, this.#versions.bytes) : 0;
+  }
+
+  get keepMs(): number {
+    return this.#versions.keepMs;
+  }
+
+  get keepsVersions(): boolean {
+    return this.#versions.areKept;
+  }
+
+  /** The room for files and versions together. */
+  get #room(): StoreRoom {
+    const { bytes: fileBytes } = this.#records.totals;
+    const isLimited = Math.min(this.#quota.bytesMax, this.#bytesMax) < Infinity;
+    const quota = isLimited ? this.#quota.bytesMax : fileBytes + versionBytesDefault;
+    return { quota, diskBytes: this.#bytesMax, freeBytes: this.#memoryLeft(), fileBytes };
+  }
+
+  /** Drops the versions that are too old, and those for which the last writes have left no room. */
+  #trimVersions(): void {
+    this.#versions.expire();
+    while (this.#trimmer.step());
+    this.#cleaner.release(this.#versions.takeDropped());
+  }
+
+  #drop(chosen: readonly Droppable[]): void {
+    for (const one of chosen) this.#versions.dropChosen(one);
+    this.#cleaner.release(this.#versions.takeDropped());
+  }
+
+  /** Stores the body that came with a version, if the version was kept. */
+  #keepBodyOfVersion(sha256: string, body: Uint8Array): void {
+    if (this.#versions.needsBody(sha256)) this.#bodies.set(sha256, body.slice());
+  }
+
+  /** How many more bytes the bodies may take. */
+  #memoryLeft(): number {
+    if (this.#bytesMax === Infinity) return Infinity;
+    return [...this.#bodies.values()].reduce((left, { length }) => left - length, this.#bytesMax);
+  }
+
+  /** Checks the body of a record, and removes it if it is damaged. */
+  #isBodyDamaged(record: FileRecord): boolean {
+    const sha256 = keptBody(record);
+    if (sha256 === undefined || this.look(record.name) !== record) return false;
+    return !this.#checkBody(sha256);
+  }
+
+  /** Returns whether a body is here and sound. Removes a damaged one. */
+  #checkBody(sha256: string): boolean {
+    const body = this.#bodies.get(sha256);
+    if (body !== undefined && sha256Of(body) === sha256) return true;
+    this.#bodies.delete(sha256);
+    return false;
+  }
+}
+
+function fullError(): StoreFullError {
+  return new StoreFullError("Cannot write a body: the memory for files is full");
+}
+
+interface MemoryBodyWriterOptions {
+  readonly keep: (sha256: string, body: Uint8Array) => void;
+  readonly hasRoomFor: (bytes: number) => boolean;
+}
+
+class MemoryBodyWriter implements BodyWriter {
+  isInterrupted = false;
+  isClosed = false;
+  readonly #options: MemoryBodyWriterOptions;
+  readonly #hash = createHash("sha256");
+  #chunks: Uint8Array[] = [];
+  #size = 0;
+
+  constructor(options: MemoryBodyWriterOptions) {
+    this.#options = options;
+  }
+
+  write(chunk: Uint8Array): Promise<void> {
+    if (!this.#options.hasRoomFor(this.#size + chunk.length)) return Promise.reject(fullError());
+    this.#hash.update(chunk);
+    this.#chunks.push(chunk.slice());
+    this.#size += chunk.length;
+    return Promise.resolve();
+  }
+
+  openWritten(): WrittenBody {
+    const chunks = this.#chunks;
+    return { read: (offset) => Promise.resolve(readFrom(chunks, offset)), close: () => {} };
+  }
+
+  commit(): Promise<{ sha256: string; size: number }> {
+    this.isClosed = true;
+    const body = new Uint8Array(this.#size);
+    let offset = 0;
+    for (const chunk of this.#chunks) {
+      body.set(chunk, offset);
+      offset += chunk.length;
+    }
+    const sha256 = this.#hash.digest("hex");
+    this.#options.keep(sha256, body);
+    return Promise.resolve({ sha256, size: this.#size });
+  }
+
+  abort(): Promise<void> {
+    this.isClosed = true;
+    this.#chunks = [];
+    return Promise.resolve();
+  }
+}
+
+/** Returns the bytes from `offset` to the end of the chunk that has them, but at most `chunkBytesMax`. */
+function readFrom(chunks: readonly Uint8Array[], offset: number): Uint8Array {
+  let start = 0;
+  for (const chunk of chunks) {
+    if (start + chunk.length > offset) {
+      return chunk.slice(offset - start, offset - start + chunkBytesMax);
+    }
+    start += chunk.length;
+  }
+  return new Uint8Array(0);
+}

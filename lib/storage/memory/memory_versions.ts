@@ -1,0 +1,295 @@
+/** The versions of a store in memory (`version_rules.ts`). */
+import { type FileRecord, stagingFolder } from "../../ring/file_record.ts";
+import type { Stamp } from "../../ring/stamp.ts";
+import { BodyReferences } from "../body.ts";
+import { ExpiryClock } from "../versions/expiry_clock.ts";
+import { type RemovalReason, Removals } from "../versions/removals.ts";
+import { SortedList, SortedNames } from "../sorted_list.ts";
+import type { EndedVersion, VersionsOptions } from "../store.ts";
+import { compareName, keptBody } from "../store_rules.ts";
+import type { BodyUse, Droppable } from "../versions/version_choice.ts";
+import { Gaps, MissingVersions } from "../versions/version_gaps.ts";
+import {
+  bytesOfVersion,
+  type EndCursor,
+  formatEndCursor,
+  formatLogCursor,
+  hasVersions,
+  isStaged,
+  keepMsDefault,
+  readEndCursor,
+  receivedAt,
+  stagedMs,
+  surplusOf,
+  type VersionOptions,
+  versionsMax,
+} from "../versions/version_rules.ts";
+
+/** A version, and its number among all that this store has kept. */
+interface NumberedVersion extends EndedVersion {
+  readonly id: number;
+}
+
+/** All versions of a store. */
+export class MemoryVersions {
+  readonly removals = new Removals(() => this.#date());
+  readonly keepMs: number;
+  readonly #date: () => number;
+  readonly #expiry: ExpiryClock;
+  /** In the order of their ends. */
+  readonly #versions = new SortedList<EndCursor, NumberedVersion>(compareEnds);
+  /** The versions of each name, the newest first. */
+  readonly #byName = new Map<string, NumberedVersion[]>();
+  readonly #names = new SortedNames();
+  /** The cursors of all versions in the log of the store (`formatLogCursor`). */
+  readonly log = new SortedNames();
+  /**
+   * The staged files ({@linkcode stagingFolder}), and until when each is kept. The one that expires first is at the
+   * beginning.
+   */
+  readonly #staged = new Map<string, { readonly record: FileRecord; readonly until: number }>();
+  /** The versions that have each body. */
+  readonly #byBody = new Map<string, Set<NumberedVersion>>();
+  readonly #stagedBodies = new BodyReferences();
+  readonly #dropped = new Set<string>();
+  #bytes = 0;
+  #count = 0;
+  readonly #missing: MissingVersions;
+
+  constructor(options: VersionOptions = {}) {
+    this.keepMs = options.keepMs ?? keepMsDefault;
+    this.#date = options.date ?? Date.now;
+    this.#expiry = new ExpiryClock(options);
+    this.#missing = new MissingVersions(new Gaps({ until: this.#date() }));
+  }
+
+  /** See {@linkcode Store.versionsFrom}. */
+  get from(): number {
+    return Math.max(this.#missing.completeFrom, this.oldest);
+  }
+
+  /** See {@linkcode Store.versionGaps}. */
+  get gaps(): Gaps {
+    return this.#missing.all.plus(new Gaps({ until: this.oldest }));
+  }
+
+  /** Sets the gaps that are left after a fetch from other servers. */
+  setUnreceived(gaps: Gaps): void {
+    this.#missing.unreceived = gaps;
+  }
+
+  /** See {@linkcode Store.mayLack}. */
+  mayLack(ended: number, name: string): boolean {
+    return ended <= this.oldest || ended <= this.#missing.until(name);
+  }
+
+  /** The room that all versions take ({@linkcode bytesOfVersion}). */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Whether versions are kept at all. */
+  get areKept(): boolean {
+    return this.keepMs > 0;
+  }
+
+  /** The end of the oldest versions that are kept, in milliseconds since 1970. */
+  get oldest(): number {
+    return this.#expiry.oldest;
+  }
+
+  /** Whether a version or a staged file refers to a body. */
+  needsBody(sha256: string): boolean {
+    return this.#byBody.has(sha256) || this.#stagedBodies.has(sha256);
+  }
+
+  /** The versions of a name, the newest first. */
+  of(name: string): readonly NumberedVersion[] {
+    return this.#byName.get(name) ?? [];
+  }
+
+  /** A version that a write has just made. See {@linkcode receivedAt}. */
+  received(version: EndedVersion): EndedVersion {
+    return receivedAt(version, this.#date());
+  }
+
+  /** Keeps a version, unless it is too old or here already, and up to `max` of its name. Returns whether it was kept. */
+  add({ record, ended }: EndedVersion, max = versionsMax): boolean {
+    const { name, stamp } = record;
+    const others = this.#byName.get(name) ?? [];
+    if (this.keepMs === 0 || !hasVersions(name) || ended <= this.oldest) return false;
+    const older = others.findIndex((other) => other.record.stamp <= stamp);
+    if (others[older]?.record.stamp === stamp) return false;
+    const version = { record, ended, id: ++this.#count };
+    this.#versions.add(version);
+    this.log.add(formatLogCursor(record));
+    if (others.length === 0) {
+      this.#byName.set(name, others);
+      this.#names.add(name);
+    }
+    others.splice(older === -1 ? others.length : older, 0, version);
+    this.#refer(version, +1);
+    for (const surplus of others.length > max ? surplusOf(others) : []) this.#drop(surplus, "number");
+    return true;
+  }
+
+  /** Keeps a staged file for `stagedMs` from now on. */
+  putStaged(record: FileRecord): void {
+    this.#dropStaged(record.name);
+    this.#staged.set(record.name, { record, until: this.#date() + stagedMs });
+    this.#stagedBodies.add(record);
+  }
+
+  #dropStaged(name: string): void {
+    const record = this.#staged.get(name)?.record;
+    const body = keptBody(record);
+    this.#stagedBodies.remove(record);
+    this.#staged.delete(name);
+    if (body !== undefined) this.#dropped.add(body);
+  }
+
+  /** Drops the versions and staged files that are too old. */
+  expire(): void {
+    for (const [name, { until }] of this.#staged) {
+      if (until > this.#expiry.time) break;
+      this.#dropStaged(name);
+    }
+    for (;;) {
+      const [version] = this.#versions.from(first);
+      if (version === undefined || version.ended > this.oldest) break;
+      this.#lose(version, "time");
+    }
+  }
+
+  /** See `KeptVersions.useOf`, for a body that no file has. */
+  useOf({ sha256, size }: FileRecord): BodyUse {
+    const versions = this.withBody(sha256);
+    const stagedAt = (this.#staged.get(stagingFolder + sha256)?.until ?? -Infinity) - stagedMs;
+    const isStagedAgain = versions.every(({ ended }) => ended < stagedAt);
+    return { user: isStagedAgain ? "upload" : "versions", versions: versions.length, bytes: size };
+  }
+
+  /** Drops versions that `chooseVersions` has chosen. A body leaves the staging area, too. */
+  dropChosen({ record, hasBody, isDeletedFile }: Droppable): void {
+    const isChosen = (version: EndedVersion) => version.record.stamp === record.stamp;
+    for (const version of hasBody ? this.withBody(record.sha256) : this.of(record.name).filter(isChosen)) {
+      this.#lose(version, "room");
+    }
+    if (hasBody) this.dropContent(record);
+    if (hasBody && isDeletedFile) this.removals.noteDeletedFile(record.name);
+  }
+
+  /** Drops a version, and notes that it is missing. */
+  #lose(version: NumberedVersion, reason: RemovalReason): void {
+    this.#missing.dropped.add(version.ended, reason === "time" ? undefined : version.record.name);
+    this.#drop(version, reason);
+  }
+
+  /** Whether a version has a body. A staged file does not count. */
+  isUsed(sha256: string): boolean {
+    return this.#byBody.has(sha256);
+  }
+
+  /** The versions that have a body. */
+  withBody(sha256: string): readonly NumberedVersion[] {
+    return [...this.#byBody.get(sha256) ?? []];
+  }
+
+  /** See {@linkcode Store.dropLost}. */
+  dropLost(sha256: string): readonly EndedVersion[] {
+    const lost = this.withBody(sha256);
+    for (const version of lost) this.#lose(version, "lost");
+    return lost;
+  }
+
+  /** Drops the versions of a name that are older than `before`. */
+  purge(name: string, before: Stamp): void {
+    for (const version of [...this.of(name)]) {
+      if (version.record.stamp >= before) continue;
+      this.#drop(version, "purge");
+      this.dropContent(version.record);
+    }
+  }
+
+  /** Drops the content of a file from the staging area. */
+  dropContent({ sha256 }: FileRecord): void {
+    this.#dropStaged(stagingFolder + sha256);
+  }
+
+  /** Returns the bodies of the versions that were dropped since the last call. */
+  takeDropped(): string[] {
+    const dropped = [...this.#dropped];
+    this.#dropped.clear();
+    return dropped;
+  }
+
+  /** See {@linkcode Store.versions}. */
+  list({ name, prefix = "", after = "", limit }: VersionsOptions): FileRecord[] {
+    if (name !== undefined) {
+      const staged = this.#staged.get(name);
+      return [...this.of(name), ...(staged === undefined ? [] : [staged])].map(({ record }) => record);
+    }
+    if (isStaged(prefix)) {
+      const names = [...this.#staged.keys()].filter((name) => name.startsWith(prefix));
+      return names.sort(compareName).filter((name) => compareName(name, after) > 0).slice(0, limit).flatMap((name) =>
+        this.#staged.get(name)?.record ?? []
+      );
+    }
+    return this.page({ prefix, after, limit }).map(({ record }) => record);
+  }
+
+  /** See `KeptVersions.page`. */
+  page({ prefix = "", after = "", limit }: Omit<VersionsOptions, "name">): readonly EndedVersion[] {
+    const found: EndedVersion[] = [];
+    for (const name of this.#names.from(compareName(after, prefix) > 0 ? after : prefix)) {
+      if (!name.startsWith(prefix) || found.length >= limit) break;
+      if (name !== after) found.push(...this.of(name));
+    }
+    return found;
+  }
+
+  /** See {@linkcode Store.endedAfter}. */
+  endedAfter({ after, limit }: { after: string; limit: number }) {
+    const { ended, id } = readEndCursor(after);
+    const found = [...this.#versions.from({ ended, id: id + 1 }).take(limit + 1)];
+    const versions = found.slice(0, limit);
+    const last = found.length > limit ? versions.at(-1) : undefined;
+    return {
+      versions: versions.map(({ record, ended }) => ({ record, ended })),
+      ...(last === undefined ? {} : { next: formatEndCursor(last) }),
+    };
+  }
+
+  #drop(version: NumberedVersion, reason: RemovalReason): void {
+    const { record } = version;
+    this.removals.note({ record, reason });
+    const others = this.#byName.get(record.name) ?? [];
+    this.#versions.remove(version);
+    this.log.remove(formatLogCursor(record));
+    others.splice(others.indexOf(version), 1);
+    if (others.length === 0) {
+      this.#byName.delete(record.name);
+      this.#names.remove(record.name);
+    }
+    this.#refer(version, -1);
+  }
+
+  /** Counts a version that is kept or dropped. */
+  #refer(version: NumberedVersion, change: 1 | -1): void {
+    this.#bytes += change * bytesOfVersion(version.record);
+    const sha256 = keptBody(version.record);
+    if (sha256 === undefined) return;
+    const users = this.#byBody.get(sha256) ?? new Set();
+    if (change > 0) return void this.#byBody.set(sha256, users.add(version));
+    users.delete(version);
+    if (users.size === 0) this.#byBody.delete(sha256);
+    this.#dropped.add(sha256);
+  }
+}
+
+/** Before all versions. */
+const first: EndCursor = { ended: 0, id: 0 };
+
+function compareEnds(a: EndCursor, b: EndCursor): number {
+  return a.ended - b.ended || a.id - b.id;
+}

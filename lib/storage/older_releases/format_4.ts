@@ -1,0 +1,303 @@
+/**
+ * Converts stores of format 4, which the first released version (298c1a5) wrote, while the server is running.
+ *
+ * Format 4 has a separate table for small bodies. Moving a million of them takes some minutes, which is too long for a
+ * start. So the old tables are only renamed when the store is opened:
+ *
+ * 1. `ConvertedRecords` reads a record from the old tables if it is not in the new one yet.
+ * 2. A record is moved when it is written to, and all others in the background.
+ * 3. Each record is moved in one transaction. So a crash leaves it in exactly one table.
+ */
+import type { DatabaseSync, StatementSync } from "node:sqlite";
+import type { FileRecord } from "../../ring/file_record.ts";
+import { isSha256 } from "../body.ts";
+import { ifRoom } from "../disk/disk_error.ts";
+import { decodeRecord, hashColumn, readSound, RecordQuery } from "../database/record_row.ts";
+import { type FoundRow, RecordTable, storedIn } from "../database/record_table.ts";
+import { type ScanOptions, StoreDamagedError } from "../store.ts";
+import { type BucketRange, compareName, keptBody, sortKeyOf } from "../store_rules.ts";
+import type { Transactions } from "../database/write_ahead_log.ts";
+
+/** How many records are moved in one transaction, which takes some milliseconds. */
+const stepRecords = 64;
+
+/** The columns of a `RecordRow`. Records of format 4 had no ids, dates or `more`. */
+const columns = `NULL, name, place, stamp, ${hashColumn}, size, content_type, deleted, NULL, checksum, NULL`;
+
+/** Renames the tables of format 4. Called in the transaction that changes the format of the database. */
+export function renameOldTables(database: DatabaseSync): void {
+  for (const table of ["records", "bodies"]) {
+    database.prepare(`ALTER TABLE ${table} RENAME TO former_${table}`).run();
+  }
+  // The checksum of an old record includes its bucket, where that of a new one includes its sort key.
+  database.prepare("ALTER TABLE former_records RENAME COLUMN bucket TO place").run();
+}
+
+/** Whether a database has records of format 4. */
+export function hasOldTables(database: DatabaseSync): boolean {
+  const table = "SELECT 1 FROM sqlite_schema WHERE name = 'former_records'";
+  return database.prepare(table).get() !== undefined;
+}
+
+/** The store that is converted. */
+export interface ConversionOptions {
+  readonly transactions: Transactions;
+  /** Whether the disk is full. */
+  readonly isFull: () => boolean;
+  /** Called after each transaction. */
+  readonly onTransaction: () => void;
+}
+
+/** The records of a store that is being converted, in the new table and in the old ones. */
+export class ConvertedRecords extends RecordTable {
+  readonly #database: DatabaseSync;
+  readonly #old: OldRecords;
+  #isDone = false;
+  #isClosed = false;
+  /** Ends the pause between two transactions. */
+  #endPause: () => void = () => {};
+  #running: Promise<void> | undefined;
+
+  constructor(database: DatabaseSync) {
+    super(database);
+    this.#database = database;
+    this.#old = new OldRecords(database);
+  }
+
+  /** Whether all records have been moved. */
+  get isDone(): boolean {
+    return this.#isDone;
+  }
+
+  /**
+   * Moves all records, unless the store is closed or the disk is full. Pauses between the transactions leave at least
+   * half of the time to other work.
+   * @throws {StoreFailedError} If the disk fails.
+   */
+  convert(options: ConversionOptions): Promise<void> {
+    return this.#running ??= this.#convert(options).finally(() => this.#running = undefined);
+  }
+
+  /** Stops the conversion. The next start continues it. */
+  close(): void {
+    this.#isClosed = true;
+    this.#endPause();
+  }
+
+  override look(name: string): FileRecord | undefined {
+    const record = super.look(name);
+    return record !== undefined || this.#isDone ? record : this.#old.look(name);
+  }
+
+  /** Moves the record to the new table if necessary, as it is about to be replaced. */
+  override find(name: string): FoundRow | undefined {
+    const found = super.find(name);
+    const isMoved = storedIn(found) !== undefined || this.#isDone;
+    if (isMoved || this.#old.look(name) === undefined) return found;
+    this.#move(name);
+    return super.find(name);
+  }
+
+  override scan(options: ScanOptions): FileRecord[] {
+    const found = super.scan(options);
+    if (this.#isDone) return found;
+    return [...found, ...this.#old.scan(options)].sort((a, b) => compareName(a.name, b.name)).slice(0, options.limit);
+  }
+
+  override readBucket(bucket: number, range: BucketRange): FileRecord[] {
+    const found = super.readBucket(bucket, range);
+    if (this.#isDone) return found;
+    return [...found, ...this.#old.readBucket(bucket, range)].map((record) => ({
+      record,
+      name: record.name,
+      sortKey: sortKeyOf(record.name),
+    })).sort(compareSorted).slice(0, range.limit).map(({ record }) => record);
+  }
+
+  override findByBody(sha256: string): string | undefined {
+    const name = super.findByBody(sha256);
+    return name !== undefined || this.#isDone ? name : this.#old.findByBody(sha256);
+  }
+
+  override hasBody(sha256: string): boolean {
+    return super.hasBody(sha256) || (!this.#isDone && this.#old.readBody(sha256) !== undefined);
+  }
+
+  override bodySize(sha256: string): number | undefined {
+    const size = super.bodySize(sha256);
+    return size !== undefined || this.#isDone ? size : this.#old.readBody(sha256)?.length;
+  }
+
+  override readBody(sha256: string): Uint8Array | undefined {
+    const body = super.readBody(sha256);
+    return body !== undefined || this.#isDone ? body : this.#old.readBody(sha256);
+  }
+
+  async #convert(options: ConversionOptions): Promise<void> {
+    while (!this.#isClosed && !this.#isDone) {
+      const startedAt = performance.now();
+      if (options.isFull() || !this.#moveSome(options.transactions)) return;
+      options.onTransaction();
+      await this.#pause(performance.now() - startedAt);
+    }
+  }
+
+  #pause(milliseconds: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, milliseconds);
+      this.#endPause = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
+  }
+
+  /** Moves some records. Returns whether there was room on the disk. */
+  #moveSome(transactions: Transactions): boolean {
+    const moved = ifRoom("convert the records", () =>
+      transactions.commit(() => {
+        const names = this.#old.firstNames(stepRecords);
+        for (const name of names) this.#move(name);
+        if (names.length === 0) this.#dropOldTables();
+        return names.length;
+      }));
+    if (moved === 0) this.#isDone = true;
+    return moved !== undefined;
+  }
+
+  #move(name: string): void {
+    const taken = this.#old.take(name);
+    if (taken === undefined) return;
+    this.put(taken.record, { found: super.find(name), body: taken.body });
+  }
+
+  /** Drops the old tables. Some of their bodies belonged to damaged records: restores those that other records need. */
+  #dropOldTables(): void {
+    for (const { sha256, bytes } of this.#old.bodies()) this.restoreBody(sha256, bytes);
+    for (const table of ["records", "bodies"]) {
+      this.#database.prepare(`DROP TABLE former_${table}`).run();
+    }
+  }
+}
+
+/** The records and small bodies that have not been moved yet. */
+class OldRecords {
+  readonly #look: RecordQuery;
+  readonly #first: StatementSync;
+  readonly #scan: RecordQuery;
+  readonly #bucket: StatementSync;
+  readonly #remove: StatementSync;
+  readonly #findByBody: StatementSync;
+  readonly #body: StatementSync;
+  readonly #nextBody: StatementSync;
+  readonly #removeBody: StatementSync;
+  /** The names in the bucket that was read last, sorted. Some may have been moved since. */
+  #sorted: { readonly bucket: number; readonly names: readonly SortedName[] } | undefined;
+
+  constructor(database: DatabaseSync) {
+    this.#look = new RecordQuery(database, `SELECT ${columns} FROM former_records WHERE name = ?`);
+    this.#first = database.prepare("SELECT name FROM former_records ORDER BY name LIMIT ?");
+    // Like `scanQuery` in `record_table.ts`.
+    this.#scan = new RecordQuery(
+      database,
+      `
+      SELECT ${columns} FROM former_records
+      WHERE name >= max(?1, ?2) AND name < ?2 || CAST(x'FF' AS TEXT) AND name <> ?1
+        AND deleted <= ?3
+      ORDER BY name LIMIT ?4 + 0 OFFSET ?5`,
+    );
+    this.#bucket = database.prepare("SELECT name FROM former_records INDEXED BY records_by_bucket WHERE place = ?");
+    this.#remove = database.prepare("DELETE FROM former_records WHERE name = ?");
+    this.#findByBody = database.prepare("SELECT name FROM former_records WHERE sha256 = ? AND deleted = 0 LIMIT 1");
+    this.#body = database.prepare("SELECT bytes FROM former_bodies WHERE sha256 = ?");
+    this.#nextBody = database.prepare(
+      "SELECT rowid AS id, sha256, bytes FROM former_bodies WHERE rowid > ? ORDER BY rowid LIMIT 1",
+    );
+    this.#removeBody = database.prepare("DELETE FROM former_bodies WHERE sha256 = ?");
+  }
+
+  look(name: string): FileRecord | undefined {
+    return decodeRecord(this.#look.get(name));
+  }
+
+  scan({ prefix = "", after = "", limit, tombstones }: ScanOptions): FileRecord[] {
+    const read = (offset: number) => this.#scan.all(after, prefix, tombstones ? 1 : 0, limit, offset);
+    return readSound(limit, read, decodeRecord);
+  }
+
+  /** Reads records of a bucket in the order of their sort keys. */
+  readBucket(bucket: number, { after, limit }: BucketRange): FileRecord[] {
+    if (this.#sorted?.bucket !== bucket) {
+      const names = this.#bucket.all(bucket).map(({ name }) => ({
+        name: String(name),
+        sortKey: sortKeyOf(String(name)),
+      }))
+        .sort(compareSorted);
+      this.#sorted = { bucket, names };
+    }
+    const start = { name: after, sortKey: after === "" ? -1 : sortKeyOf(after) };
+    const found: FileRecord[] = [];
+    for (const entry of this.#sorted.names) {
+      const record = compareSorted(entry, start) > 0 ? this.look(entry.name) : undefined;
+      if (record !== undefined && found.push(record) === limit) break;
+    }
+    return found;
+  }
+
+  findByBody(sha256: string): string | undefined {
+    const name = this.#findByBody.get(Uint8Array.fromHex(sha256))?.name;
+    return typeof name === "string" ? name : undefined;
+  }
+
+  readBody(sha256: string): Uint8Array | undefined {
+    if (!isSha256(sha256)) return undefined;
+    const bytes = this.#body.get(Uint8Array.fromHex(sha256))?.bytes;
+    return bytes instanceof Uint8Array ? bytes : undefined;
+  }
+
+  firstNames(limit: number): string[] {
+    return this.#first.all(limit).map(({ name }) => String(name));
+  }
+
+  /**
+   * Removes a record and returns it, with its small body if no other old record needs it. A damaged record is
+   * only removed.
+   * @throws {StoreDamagedError} If its row cannot be found by its name.
+   */
+  take(name: string): { readonly record: FileRecord; readonly body?: Uint8Array } | undefined {
+    const record = this.look(name);
+    if (Number(this.#remove.run(name).changes) === 0) {
+      throw new StoreDamagedError(
+        `The database is damaged: the record ${JSON.stringify(name)} cannot be found by its name`,
+      );
+    }
+    const sha256 = keptBody(record);
+    if (record === undefined) return undefined;
+    if (sha256 === undefined || this.findByBody(sha256) !== undefined) return { record };
+    const body = this.readBody(sha256);
+    if (body === undefined) return { record };
+    this.#removeBody.run(Uint8Array.fromHex(sha256));
+    return { record, body };
+  }
+
+  /** Lists the remaining bodies. */
+  *bodies(): Generator<{ readonly sha256: string; readonly bytes: Uint8Array }> {
+    for (let last = 0;;) {
+      const { id, sha256, bytes } = this.#nextBody.get(last) ?? {};
+      if (typeof id !== "number") return;
+      last = id;
+      const isBody = sha256 instanceof Uint8Array && bytes instanceof Uint8Array;
+      if (isBody) yield { sha256: sha256.toHex(), bytes };
+    }
+  }
+}
+
+/** A name, and its sort key among all names when two stores are compared. */
+interface SortedName {
+  readonly name: string;
+  readonly sortKey: number;
+}
+
+function compareSorted(a: SortedName, b: SortedName): number {
+  return a.sortKey - b.sortKey || compareName(a.name, b.name);
+}

@@ -1,0 +1,127 @@
+/**
+ * Writes records to a disk that may be full, and chooses where their room comes from (`room.ts`): new content may take that
+ * of versions, and all other writes only the reserve.
+ */
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
+import type { BodyCleaner } from "../body.ts";
+import { ifRoom } from "../disk/disk_error.ts";
+import type { DiskSpace } from "./disk_space.ts";
+import type { RecordWriter, WriteOptions, Written } from "../database/record_writer.ts";
+import type { Room } from "./room.ts";
+import { isPart } from "../store_rules.ts";
+import { lastGroupFor } from "../versions/version_choice.ts";
+import { bytesOfName } from "../versions/version_rules.ts";
+import type { VersionTrimmer } from "../versions/version_trimmer.ts";
+
+/**
+ * The most bytes that writing a record adds to the log, as an average over several records: its own body, the replaced
+ * body if that moves to another record, both of up to 64 KiB, and some pages of the table and its indexes.
+ */
+export const loggedBytesMax = 256 * 1024;
+
+/** About how many bytes a record adds to the database without its body and its texts: its row, a version, and the log. */
+export const rowsBytes = 512;
+
+/** How many records of a change are written in one transaction on a full disk: it has to fit into the log. */
+const fewRecords = 32;
+
+/** The parts of a store that {@linkcode BatchWriter} uses. */
+export interface BatchWriterParts {
+  readonly writer: RecordWriter;
+  readonly space: DiskSpace;
+  readonly room: Room;
+  readonly cleaner: BodyCleaner;
+  readonly trimmer: VersionTrimmer;
+}
+
+/** Writes the batches and the changes of one store. */
+export class BatchWriter {
+  /** How many records were written since the last sync began. */
+  unsyncedWrites = 0;
+  readonly #writer: RecordWriter;
+  readonly #space: DiskSpace;
+  readonly #room: Room;
+  readonly #cleaner: BodyCleaner;
+  readonly #trimmer: VersionTrimmer;
+
+  constructor(parts: BatchWriterParts) {
+    this.#writer = parts.writer;
+    this.#space = parts.space;
+    this.#room = parts.room;
+    this.#cleaner = parts.cleaner;
+    this.#trimmer = parts.trimmer;
+  }
+
+  /** Writes a batch in one transaction. On a full disk, only the writes that bring content may drop versions. */
+  write(batch: readonly RecordWrite[]): readonly WriteOutcome[] {
+    const write = (isFull: boolean) => ifRoom("write records", () => this.#commit(batch, { isFull }))?.outcomes;
+    const quickly = this.#space.isFull ? undefined : write(false);
+    if (quickly !== undefined) return quickly;
+    const { contents = [], rest = [] } = Object.groupBy(
+      batch,
+      ({ record }) => this.#writer.bringsContent(record) ? "contents" : "rest",
+    );
+    const bytes = contents.reduce((sum, { body }) => sum + (body?.length ?? 0), 0);
+    const upTo = lastGroupFor({ size: bytes, isInParts: contents.every(({ record }) => isPart(record)) });
+    for (const _ of contents.length === 0 ? [] : this.#room.attempts(() => ({ bytes, upTo }))) {
+      const outcomes = write(false);
+      if (outcomes !== undefined) return outcomes;
+    }
+    const others = rest.map(({ record }) => record);
+    if (contents.length > 0) this.#space.noteRefusal();
+    const fits = others.length === 0 || this.#space.borrow(bytesOfRows(others)) ||
+      others.every((record) => this.#writer.makesRoom(record));
+    const outcomes = fits ? write(true) : undefined;
+    if (outcomes !== undefined) return outcomes;
+    if (batch.length === 1) return [{ outcome: "full" }];
+    const middle = batch.length >> 1;
+    return [...this.write(batch.slice(0, middle)), ...this.write(batch.slice(middle))];
+  }
+
+  /** Whether the disk has room for the rows of a change. Only a change that brings content drops versions for them. */
+  findRoomFor(records: readonly FileRecord[]): boolean {
+    const bytes = bytesOfRows(records);
+    const lacking = () => bytes - (this.#space.bytesLeft ?? Infinity);
+    if (!this.#space.isFull && lacking() < 0) return true;
+    const bringsContent = records.some((record) => record.size > 0 && this.#writer.bringsContent(record));
+    const attempts = bringsContent
+      ? this.#room.attempts(() => ({ bytes: lacking() }))
+      : this.#room.attemptsInReserve(() => bytes);
+    return attempts.some(() => lacking() < 0);
+  }
+
+  /**
+   * Writes records of a change that is committed.
+   * @throws {StoreFullError} If even the reserve is used up.
+   */
+  writeDecided(records: readonly FileRecord[]): void {
+    const action = "write the records of a change";
+    const write = () => this.#commit(records.map((record) => ({ record })), { isFull: false, isDecided: true });
+    if (ifRoom(action, write) !== undefined) return;
+    this.#space.releaseReserve();
+    if (records.length > fewRecords) {
+      for (let at = 0; at < records.length; at += fewRecords) this.writeDecided(records.slice(at, at + fewRecords));
+      return;
+    }
+    // The change is acknowledged. If uploads or other programs have taken its room since, versions have to give way.
+    const isWritten = ifRoom(action, write) ??
+      this.#room.attempts(() => ({ bytes: bytesOfRows(records) })).some(() => ifRoom(action, write));
+    if (!isWritten) this.#space.withReserve(action, write);
+  }
+
+  /** Writes a batch in one transaction, and notes what that has done. */
+  #commit(batch: readonly RecordWrite[], options: WriteOptions): Written {
+    const written = this.#writer.write(batch, options);
+    this.#cleaner.noteWritten(batch, written);
+    this.#space.noteTransaction(batch.length * loggedBytesMax);
+    this.unsyncedWrites += batch.length;
+    if (written.storedBytes > 0) this.#trimmer.noteStored(written.storedBytes);
+    return written;
+  }
+}
+
+/** About how many bytes these records add to the database, without their bodies. */
+function bytesOfRows(records: readonly FileRecord[]): number {
+  return records.reduce((sum, { name, more = "" }) => sum + rowsBytes + 4 * bytesOfName(name) + 2 * more.length, 0);
+}

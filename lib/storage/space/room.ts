@@ -1,0 +1,294 @@
+/**
+ * Room: decides what a store gives up when its disk is too full for a write. There is one order for all writes:
+ *
+ * 1. A write that cannot fit is refused, and nothing is dropped for it.
+ * 2. Leftovers go first: the parts of interrupted uploads, bodies whose records have not come, and small pictures.
+ * 3. Versions go last, in the order of `version_choice.ts`. They go only for new content, and only if that is known to fit
+ *    then. They go in steps, while the upload needs them: it may still be cancelled. An upload of unknown size takes only
+ *    the first group.
+ * 4. A write without new content uses the reserve instead (`disk_space.ts`).
+ *
+ * A question whether there is room drops nothing, and neither does a disk that others have filled.
+ */
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import type { BodyCleaner } from "../body.ts";
+import type { BodyFiles } from "../differences/body_files.ts";
+import type { DiskSpace } from "./disk_space.ts";
+import type { FileWriter } from "../bodies/file_writer.ts";
+import type { PictureFiles } from "../bodies/picture_files.ts";
+import type { RecordTable } from "../database/record_table.ts";
+import type { NewBody } from "../store.ts";
+import type { RecordTotals } from "../store_rules.ts";
+import {
+  bytesIn,
+  type Census,
+  chooseForFullDisk,
+  type Droppable,
+  type Group,
+  groups,
+  groupsBefore,
+  lastGroupFor,
+  takeCensusNow,
+} from "../versions/version_choice.ts";
+import type { StoreRoom } from "../versions/version_rules.ts";
+import type { VersionTable } from "../database/version_table.ts";
+
+/** The least room that a write needs, in bytes: the pages of one transaction, in the log and in the database. */
+const writeBytesMin = 32 * 1024;
+
+/** One step drops versions for this share of a write, and for at least so many bytes of it. */
+const stepShare = 1 / 16;
+const stepBytesMin = 1024 * 1024;
+
+/** A body is a leftover if it has waited this long for its record, in milliseconds. A write takes less time. */
+const leftoverMs = 60_000;
+
+/** A census is used again until the bytes of the versions have changed by this share, as it reads all of them. */
+const staleShare = 1 / 64;
+
+/** If it finds too little, the next one waits so many times as long as it took. */
+const censusPause = 20;
+
+/** How long a measure of the disk is used again, in milliseconds, unless the files change by so many bytes. */
+const measuredMs = 1000;
+const measuredBytes = 64 * 1024;
+
+/** The parts of a store that {@linkcode Room} uses. */
+export interface RoomOptions {
+  readonly space: DiskSpace;
+  readonly bodies: BodyFiles;
+  readonly cleaner: BodyCleaner;
+  readonly pictures: PictureFiles;
+  readonly records: RecordTable;
+  readonly versions: VersionTable;
+  readonly totals: () => RecordTotals;
+  /** The most bytes of files that are allowed. */
+  readonly quotaBytes: number;
+  /** Drops versions, and entries of the log that have no room, durably. Returns whether there was anything to drop. */
+  readonly drop: (chosen: readonly Droppable[]) => boolean;
+  /** A monotonic clock, in milliseconds. */
+  readonly now: () => number;
+}
+
+/** The room that a write needs, in bytes. */
+export interface Need {
+  readonly bytes: number;
+  /** Versions make room only if they have so many more: for the rest of a deploy. */
+  readonly besides?: number;
+  /** The last group of versions that may go; all if absent. */
+  readonly upTo?: Group;
+}
+
+/** A census, and the store that it describes. */
+interface KnownCensus extends Census {
+  readonly fileBytes: number;
+  versionBytes: number;
+  /** Until this time of the monotonic clock, it stands for a store that has changed a little. */
+  readonly until: number;
+  /** It has had too few candidates for this need, as others were about to be restored. */
+  refused?: { readonly bytes: number; readonly upTo: Group };
+}
+
+/** The room on the disk of one store. */
+export class Room {
+  readonly #options: RoomOptions;
+  /** The last census, as a cache: a full store is asked every second. */
+  #census: KnownCensus | undefined;
+  /** The last measure of the disk, as a cache: each write needs one. */
+  #disk = { at: -Infinity, usedBytes: 0, free: 0, inAll: 0 };
+  /** How often versions were dropped. */
+  #drops = 0;
+  /** The bytes of the rows of unfinished uploads, as a cache; absent if they may have changed. */
+  #unfinished: { staged?: number; parts?: number } = {};
+
+  constructor(options: RoomOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the disk refuses even a small file, whatever is dropped for it. */
+  get isFull(): boolean {
+    return this.#options.space.isFull && !this.canHold({ size: 0 });
+  }
+
+  /** About how many bytes deleted files take. This may read all versions. */
+  get deletedBytes(): number {
+    const known = this.#recentCensus;
+    return (known !== undefined && this.#isCurrent(known) ? known : this.#takeCensus(0)).lastCopies.deletedBytes;
+  }
+
+  /** Whether a body can fit, if need be in the place of leftovers and versions. One of unknown size may, until the disk is full. */
+  canHold(body: NewBody): boolean {
+    const { space } = this.#options;
+    if (body.isList) return true;
+    const free = space.isFull ? -space.missingBytes : space.bytesLeft ?? Infinity;
+    const lacking = Math.max(body.size ?? 0, writeBytesMin) - free;
+    if (!space.isFull && lacking <= 0) return true;
+    const bytes = lacking - this.#leftoverBytes;
+    return bytes <= 0 || this.#choose({ ...this.#needOf(body), bytes }).length > 0;
+  }
+
+  /**
+   * Yields each time that a write should be tried: at once if the disk has room, and again after each thing that was
+   * dropped for it. If the write succeeds, the caller ends the loop.
+   */
+  *attempts(needOf: () => Need): Generator<void> {
+    const { space } = this.#options;
+    let drops = this.#drops;
+    yield* this.#attemptsWithLeftovers();
+    // The log may have taken the room, or an earlier write the reserve.
+    if (space.shrinkLog() && !space.isFull) yield;
+    // Another upload may have made room since the last attempt began.
+    while (drops !== this.#drops || this.#dropVersions(needOf())) {
+      drops = this.#drops;
+      if (!space.isFull) yield;
+    }
+  }
+
+  /** The attempts of a write that brings no content, and needs so many bytes. It drops no versions. */
+  *attemptsInReserve(bytes: () => number): Generator<void> {
+    yield* this.#attemptsWithLeftovers();
+    if (this.#options.space.borrow(bytes())) yield;
+  }
+
+  *#attemptsWithLeftovers(): Generator<void> {
+    const { space } = this.#options;
+    if (!space.isFull) yield;
+    if (this.#dropLeftovers() && !space.isFull) yield;
+  }
+
+  /** The attempts of a large body; with a `writer`, of its next bytes. */
+  attemptsOf(body: NewBody, writer?: FileWriter): Generator<void> {
+    if (body.isList) return this.attemptsInReserve(() => writer?.missingBytes ?? body.size ?? 0);
+    return this.attempts(() => this.#needOf(body, writer));
+  }
+
+  #needOf(body: NewBody, writer?: FileWriter): Need {
+    const [{ size, following = 0 }, upTo] = [body, lastGroupFor(body)];
+    if (size === undefined) return { bytes: writeBytesMin, upTo };
+    if (writer === undefined) return { bytes: size, besides: following, upTo };
+    const writers = [...this.#options.bodies.writers].filter(({ isInterrupted }) => !isInterrupted);
+    // The other uploads have to fit, too: they might take the room.
+    const others = writers.filter((other) => other !== writer && other.missingBytes < Infinity);
+    const rest = Math.max(following, sumOf(others.map(({ missingBytes }) => missingBytes)));
+    // Its record needs room, too.
+    return { bytes: writer.missingBytes + writeBytesMin, besides: rest, upTo };
+  }
+
+  /** Measures the room for files and versions together. This is quick, and may find less room than there is. */
+  measure(): StoreRoom {
+    const { space, quotaBytes, now } = this.#options;
+    const { bytes, versionBytes } = this.#options.totals();
+    const usedBytes = bytes + versionBytes;
+    const isKnown = now() - this.#disk.at < measuredMs && Math.abs(usedBytes - this.#disk.usedBytes) < measuredBytes;
+    if (!isKnown) {
+      this.#disk = { at: now(), usedBytes, free: space.bytesLeft ?? Infinity, inAll: space.bytesInAll ?? Infinity };
+    }
+    return { quota: quotaBytes, diskBytes: this.#disk.inAll, freeBytes: this.#disk.free, fileBytes: bytes };
+  }
+
+  /**
+   * Measures the room before versions are dropped. Uploads that may never be finished, and small pictures, take none of it.
+   * Yields between its steps; the store may change meanwhile.
+   */
+  *measureExactly(): Generator<void, StoreRoom> {
+    const { space, bodies, cleaner, pictures, records, versions } = this.#options;
+    // If `noteUnfinished` is called between two steps, the next measure counts again.
+    const unfinished = this.#unfinished;
+    const staged = unfinished.staged ??= yield* versions.countStaged();
+    const parts = this.#unfinished.parts ??= records.count(ownNames.parts).bytes;
+    this.#disk.at = -Infinity;
+    const room = this.measure();
+    const arriving = sumOf([...bodies.writers].map(({ writtenBytes }) => writtenBytes));
+    const leftovers = pictures.bytes + this.#bytesOf(cleaner.awaitedFor(0)) + space.unusedBytes;
+    const freeBytes = room.freeBytes + staged + parts + arriving + leftovers;
+    return { ...room, freeBytes, fileBytes: room.fileBytes - parts };
+  }
+
+  /** Notes that staged files or parts of uploads may have been added, used or removed. */
+  noteUnfinished(): void {
+    this.#unfinished = {};
+  }
+
+  get #leftoverBytes(): number {
+    const { space, bodies, cleaner, pictures, records } = this.#options;
+    const parts = [...bodies.writers].filter(({ isInterrupted }) => isInterrupted);
+    const unused = cleaner.awaitedFor(leftoverMs).filter((one) => !records.findByBody(one));
+    return sumOf(parts.map(({ writtenBytes }) => writtenBytes)) + this.#bytesOf(unused) +
+      pictures.bytes + space.unusedBytes;
+  }
+
+  /** Returns whether there were any. */
+  #dropLeftovers(): boolean {
+    const { space, bodies, cleaner, pictures } = this.#options;
+    if (this.#leftoverBytes === 0) return false;
+    for (const writer of [...bodies.writers]) if (writer.isInterrupted) writer.close();
+    cleaner.expire(leftoverMs);
+    pictures.clear();
+    space.shrinkDatabase();
+    return true;
+  }
+
+  /** Drops the versions for the next part of a write. Returns whether it has dropped anything. */
+  #dropVersions({ bytes: own, besides = 0, upTo = "rows" }: Need): boolean {
+    const { drop, totals, space } = this.#options;
+    const all = Math.max(own, writeBytesMin) + space.missingBytes;
+    const bytes = Math.min(all, Math.max(stepBytesMin, stepShare * all));
+    const chosen = this.#choose({ bytes, besides: all - bytes + besides, upTo });
+    const before = totals().versionBytes;
+    const hasDropped = drop(chosen);
+    const census = this.#census;
+    if (census === undefined || chosen.length === 0) return hasDropped;
+    this.#drops++;
+    for (const group of groups) census[group].remove(new Set(chosen));
+    census.versionBytes -= before - totals().versionBytes;
+    return hasDropped;
+  }
+
+  /** Returns versions that free the bytes of a need; none if all together are too few. */
+  #choose({ bytes, besides = 0, upTo = "rows" }: Need): readonly Droppable[] {
+    const { versions: kept, totals } = this.#options;
+    const wantedBytes = bytes + besides;
+    if (wantedBytes > kept.bytesOf(totals())) return [];
+    const isEnough = (census: Census) => bytesIn(census, upTo) >= wantedBytes;
+    const chooseFrom = (census: Census) => isEnough(census) ? chooseForFullDisk(bytes, { census, kept, upTo }) : [];
+    const known = this.#recentCensus;
+    if (known !== undefined) {
+      const [chosen, isCurrent] = [chooseFrom(known), this.#isCurrent(known)];
+      // A census remembers only the first versions of a group. The others have to go before the next group, too.
+      const isUsedUp = (group: Group) => isCurrent && known[group].first.length === known[group].count;
+      if (chosen.length > 0 && groupsBefore(chosen).every(isUsedUp)) return chosen;
+      if (isCurrent && (!isEnough(known) || (known.refused?.upTo === upTo && bytes >= known.refused.bytes))) return [];
+    }
+    const census = this.#takeCensus(wantedBytes);
+    const chosen = chooseFrom(census);
+    if (isEnough(census) && chosen.length === 0) census.refused = { bytes, upTo };
+    return chosen;
+  }
+
+  /** The last census, unless the versions have changed much. */
+  get #recentCensus(): KnownCensus | undefined {
+    const [known, { versionBytes }] = [this.#census, this.#options.totals()];
+    return known && Math.abs(versionBytes - known.versionBytes) <= staleShare * versionBytes ? known : undefined;
+  }
+
+  /** Whether nothing has changed since a census, or it is too early for the next one. */
+  #isCurrent(known: KnownCensus): boolean {
+    const { bytes, versionBytes } = this.#options.totals();
+    return (known.versionBytes === versionBytes && known.fileBytes === bytes) || this.#options.now() < known.until;
+  }
+
+  #takeCensus(wantedBytes: number): KnownCensus {
+    const { versions, totals, now } = this.#options;
+    const [{ bytes: fileBytes, versionBytes }, beganAt] = [totals(), now()];
+    const census = takeCensusNow(versions, { wantedBytes });
+    return this.#census = { ...census, fileBytes, versionBytes, until: now() + censusPause * (now() - beganAt) };
+  }
+
+  #bytesOf(hashes: readonly string[]): number {
+    return sumOf(hashes.map((sha256) => this.#options.bodies.sizeOf(sha256) ?? 0));
+  }
+}
+
+function sumOf(numbers: readonly number[]): number {
+  return numbers.reduce((sum, number) => sum + number, 0);
+}

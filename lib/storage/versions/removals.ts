@@ -1,0 +1,59 @@
+/** The reasons for which a store gives up the content of an older version. Each removal names one, and is counted. */
+import type { FileRecord } from "../../ring/file_record.ts";
+import { type DroppedFiles, lostNamesMax } from "../../ring/health_answer.ts";
+import { isStaged } from "./version_rules.ts";
+
+/**
+ * - `time`: it ended longer ago than versions are kept.
+ * - `number`: its file has more than `versionsMax`.
+ * - `room`: new content needs its room, on a full disk (`room.ts`) or at a limit (`version_trimmer.ts`).
+ * - `purge`: a user has purged its file.
+ * - `lost`: its body is damaged here, and every other server has answered that it has none.
+ */
+export const removalReasons = ["time", "number", "room", "purge", "lost"] as const;
+export type RemovalReason = typeof removalReasons[number];
+
+/** A version that was dropped, or was not kept in the first place. */
+export interface Removal {
+  readonly record: FileRecord;
+  readonly reason: RemovalReason;
+}
+
+/** The versions that were removed for one reason. */
+export interface RemovalCount {
+  readonly versions: number;
+  readonly bytes: number;
+  /** When the last one was removed, in milliseconds since 1970. */
+  readonly lastAt: number;
+}
+
+/** Counts the removals of a store since it was opened. */
+export class Removals {
+  /** The deleted files whose last content was dropped for room. */
+  deletedFiles: DroppedFiles | undefined;
+  readonly #counts = new Map<RemovalReason, RemovalCount>();
+  readonly #date: () => number;
+
+  /** `date` returns milliseconds since 1970. */
+  constructor(date: () => number = Date.now) {
+    this.#date = date;
+  }
+
+  /** Leaves out tombstones and staged files: no user could bring them back. */
+  note({ record: { name, size, deleted }, reason }: Removal): void {
+    if (deleted || isStaged(name)) return;
+    const { versions, bytes } = this.countOf(reason);
+    this.#counts.set(reason, { versions: versions + 1, bytes: bytes + size, lastAt: this.#date() });
+  }
+
+  /** Notes that the last content of a deleted file was dropped for room. */
+  noteDeletedFile(name: string): void {
+    const lastAt = this.#date();
+    const { since = lastAt, count = 0, names = [] } = this.deletedFiles ?? {};
+    this.deletedFiles = { since, lastAt, count: count + 1, names: [name, ...names].slice(0, lostNamesMax) };
+  }
+
+  countOf(reason: RemovalReason): RemovalCount {
+    return this.#counts.get(reason) ?? { versions: 0, bytes: 0, lastAt: 0 };
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * The bytes that the versions of a store really take, for its status. The totals count a body once for each version, also
+ * if a file has it: after a rename, they may be larger than the disk.
+ */
+import { nextTurn } from "../../runtime/turn.ts";
+import { bytesIn, type KeptVersions, takeCensus } from "./version_choice.ts";
+
+/** After a census of several steps, the next one waits so many times as long as it took. */
+const pauseFactor = 50;
+
+/** The store of a {@linkcode VersionGauge}. */
+export interface VersionGaugeOptions {
+  readonly kept: KeptVersions;
+  /** The bytes of all versions, with a shared body once for each. */
+  readonly versionBytes: () => number;
+  /** A monotonic clock, in milliseconds. */
+  readonly now: () => number;
+  /** Ends a census when the store is closed. */
+  readonly signal?: AbortSignal;
+}
+
+/** Measures the versions of one store when somebody asks. */
+export class VersionGauge {
+  readonly #options: VersionGaugeOptions;
+  readonly #failed = Promise.withResolvers<unknown>();
+  /** The `versionBytes` at the last census, and how many of them took no room. */
+  #last = { versionBytes: 0, sharedBytes: 0 };
+  #pausedUntil = -Infinity;
+
+  constructor(options: VersionGaugeOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves with the error if a census fails. */
+  get failed(): Promise<unknown> {
+    return this.#failed.promise;
+  }
+
+  /** Exact for some hundred versions. With more, a census runs in the background, and later calls have its result. */
+  get bytes(): number {
+    const versionBytes = this.#options.versionBytes();
+    if (versionBytes !== this.#last.versionBytes && this.#options.now() >= this.#pausedUntil) {
+      this.#measure(versionBytes).catch(this.#failed.resolve);
+    }
+    return Math.max(0, versionBytes - this.#last.sharedBytes);
+  }
+
+  async #measure(versionBytes: number): Promise<void> {
+    const { kept, now, signal } = this.#options;
+    const [steps, beganAt] = [takeCensus(kept, { wantedBytes: 0 }), now()];
+    let step = steps.next();
+    const isLong = !step.done;
+    for (this.#pausedUntil = Infinity; !step.done; step = steps.next()) {
+      await nextTurn();
+      if (signal?.aborted) return;
+    }
+    this.#last = { versionBytes, sharedBytes: Math.max(0, versionBytes - bytesIn(step.value)) };
+    this.#pausedUntil = isLong ? now() + pauseFactor * (now() - beganAt) : -Infinity;
+  }
+}
