@@ -67,7 +67,7 @@ async function hasLinkEnded(): Promise<boolean> {
 }
 
 /** Whether this user can change a file or a folder, at least after a login. */
-export function mayChange({ rights }: OwnStatus | undefined = {}, name: string = ""): boolean {
+export function mayChange({ rights }: OwnStatus | undefined = link?.status ?? {}, name: string = ""): boolean {
   return rights === undefined || rights.write.some((own) => name.startsWith(own));
 }
 

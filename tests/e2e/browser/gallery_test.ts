@@ -76,6 +76,22 @@ Deno.test({
 });
 
 Deno.test({
+  name: "a guest's viewer has no button Delete, also before the state of the ring has come",
+  ...needsBrowser(),
+  fn: async () => {
+    await using album = await startTrip();
+    await using watched = await album.open(await openBrowser(), await album.linkOf("share?folder=trip/&kind=read"));
+    const { page } = watched;
+    await page.tap(".tiles a[title='b.jpg']");
+    await watched.waitForText("#viewer-position", "2 of 4");
+    await page.route(/_ring\/(status\.json|events)/, () => {});
+    await page.reload();
+    await watched.waitForText("#viewer-position", "2 of 4");
+    assertEquals(await page.isVisible("#viewer-delete"), false);
+  },
+});
+
+Deno.test({
   name:
     "the owner sees the links of an album, deletes in the viewer, renames the folder, and reads that in the history",
   ...needsBrowser(),
