@@ -11,7 +11,7 @@ import { takePhoto } from "../e2e/browser/camera.ts";
 import { Machine } from "../e2e/ring_process.ts";
 import { pageOrigin } from "../e2e/web_front.ts";
 import { eventually } from "../eventually.ts";
-import { type Driver, openChromium, openFirefox, openWebKit } from "./drivers.ts";
+import { type Driver, openChromium, openFirefox, openWebKit, type Point } from "./drivers.ts";
 
 const ip = "10.71.0.1";
 const withinMs = 60_000;
@@ -292,8 +292,17 @@ class Tab {
     return this.waitUntil(`all("${selector}").length`);
   }
 
-  /** Clicks the middle of an element, as soon as that rests on the screen and nothing covers it. */
+  /** Clicks the middle of an element. Aims again if that has moved away while a slow driver moved the mouse. */
   async click(selector: string, times = 1): Promise<void> {
+    for (let tries = 0; tries < 3; tries++) {
+      await this.driver.click(await this.#aimAt(selector), times);
+      if (!await this.value("window.hasMissed").catch(() => false)) return;
+    }
+    throw new Error(`Three clicks have missed ${selector}`);
+  }
+
+  /** Returns the middle of an element, as soon as that rests on the screen and nothing covers it. */
+  async #aimAt(selector: string): Promise<Point> {
     const middle = `{
       const [target] = all("${selector}");
       target.scrollIntoView({ block: "nearest", behavior: "instant" });
@@ -305,7 +314,14 @@ class Tab {
       return isFree && isResting && !target.closest(".pill")?.getAnimations().length;
     }`;
     await this.waitUntil(middle);
-    await this.driver.click(await this.value("middle") as { x: number; y: number }, times);
+    return await this.value(`{
+      window.hasMissed = false;
+      addEventListener("click", (event) => {
+        window.hasMissed = !event.target.closest("${selector}") && !(all("${selector}")[0] instanceof SVGElement);
+        if (hasMissed) event.stopPropagation(), event.preventDefault();
+      }, { capture: true, once: true });
+      return middle;
+    }`) as Point;
   }
 
   /** Adds files. The click has to open the dialog, in which no driver can choose. */
