@@ -31,7 +31,7 @@ const readNotes = objectOf(
     ports: listOf(objectOf({ key: readKey, port: readCount }), entriesMax),
     lost: listOf(objectOf({ name: readName, at: readDate }, { sha256: readDigest }), lostFilesMax),
   },
-  { rebuiltAt: readDate, wasPrivate: readBoolean, dropped: readNamedFiles },
+  { lostAt: readDate, rebuiltAt: readDate, wasPrivate: readBoolean, dropped: readNamedFiles },
 );
 
 const log = logger("server");
@@ -54,6 +54,8 @@ export class HealthNotes implements Job {
   readonly ports = new Map<string, number>();
   /** By name, the oldest first. */
   readonly lost = new Map<string, LostFile>();
+  /** When the last loss was found. It stays when that file is mended: the other losses do not become news again. */
+  lostAt: number | undefined;
   dropped: DroppedFiles | undefined;
   rebuiltAt: number | undefined;
   /** Whether the ring was private when the server last looked. A rebuilt database may have lost that record. */
@@ -67,10 +69,12 @@ export class HealthNotes implements Job {
     const text = path && ifFound(() => Deno.readTextFileSync(path));
     if (text === undefined) return;
     try {
-      const { since, ports, lost, dropped, rebuiltAt, wasPrivate = false } = readNotes(JSON.parse(text), "health.json");
+      const notes = readNotes(JSON.parse(text), "health.json");
+      const { since, ports, lost, lostAt, dropped, rebuiltAt, wasPrivate = false } = notes;
       for (const { key, at } of since) this.since.set(key, at);
       for (const { key, port } of ports) this.ports.set(key, port);
       for (const { name, ...file } of lost) this.lost.set(name, file);
+      this.lostAt = lostAt;
       this.dropped = dropped;
       this.rebuiltAt = rebuiltAt;
       this.wasPrivate = wasPrivate;
@@ -109,6 +113,7 @@ export class HealthNotes implements Job {
       since: [...this.since].slice(-entriesMax).map(([key, at]) => ({ key, at })),
       ports: [...this.ports].slice(-entriesMax).map(([key, port]) => ({ key, port })),
       lost: [...this.lost].map(([name, file]) => ({ name, ...file })),
+      lostAt: this.lostAt,
       dropped: this.dropped,
       rebuiltAt: this.rebuiltAt,
       ...(this.wasPrivate && { wasPrivate: true }),

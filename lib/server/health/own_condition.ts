@@ -81,7 +81,8 @@ export class OwnCondition implements Job {
     const known = lost.get(name);
     if (known === undefined ? lost.size >= lostFilesMax : known.sha256 === sha256) return;
     lost.delete(name);
-    lost.set(name, { at: Date.now(), ...(sha256 !== undefined && { sha256 }) });
+    const at = this.#notes.lostAt = Date.now();
+    lost.set(name, { at, ...(sha256 !== undefined && { sha256 }) });
     this.#notes.noteChange();
   }
 
@@ -213,7 +214,7 @@ export class OwnCondition implements Job {
     if (lost.size === 0) return undefined;
     const dates = [...lost.values()].map(({ at }) => at);
     const names = [...lost.keys().take(lostNamesMax)];
-    return { since: Math.min(...dates), lastAt: Math.max(...dates), count: lost.size, names };
+    return { since: Math.min(...dates), lastAt: this.#notes.lostAt ?? Math.max(...dates), count: lost.size, names };
   }
 
   #readCertificate(): Condition["certificate"] {

@@ -255,8 +255,6 @@ const mend: TroubleKind<{ readonly isDeleted: boolean }> = {
     const content = home.files.get(name ?? "");
     if (name === undefined || content === undefined || !home.isCalm) return undefined;
     return async () => {
-      // A loss whose files have changed may be sent again.
-      for (const one of home.ring.live) scene.status.noteWorse(texts.lost(one));
       if (!isDeleted) await upload(name, { ...scene, content });
       else if ((await hurry("delete ends", actor.ring("delete", name))).isOk) home.files.delete(name);
     };

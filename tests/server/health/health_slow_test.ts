@@ -48,9 +48,9 @@ class Servers implements AsyncDisposable {
   }
 
   /** Overwrites the content of the photo on the disk of a server. */
-  damage(name: string): void {
-    const sha256 = createHash("sha256").update(photo).digest("hex");
-    Deno.writeTextFileSync(this.owner.path(`${name}/bodies/${sha256.slice(0, 2)}/${sha256}`), photo.toUpperCase());
+  damage(name: string, content = photo): void {
+    const sha256 = createHash("sha256").update(content).digest("hex");
+    Deno.writeTextFileSync(this.owner.path(`${name}/bodies/${sha256.slice(0, 2)}/${sha256}`), content.toUpperCase());
   }
 
   /** Waits until the problems are of these kinds, and returns them. */
@@ -106,6 +106,22 @@ testWithServers(
     ]]);
   },
 );
+
+testWithServers("a loss is no news again when the last of its files is deleted", async (owner, servers) => {
+  await servers.start("a");
+  owner.save({ "party.jpg": `${photo}!` });
+  await owner.run("put ~/wedding.jpg ~/party.jpg");
+  for (const content of [photo, `${photo}!`]) {
+    servers.damage("a", content);
+    await owner.run("verify");
+  }
+  const [both] = await servers.until("lost");
+  await owner.run("delete party.jpg");
+  await servers.stop("a");
+  await servers.start("a");
+  const [one] = await servers.until("lost");
+  assertEquals([one?.names, one?.id], [["wedding.jpg"], both?.id]);
+});
 
 testWithServers("the problem of a server without --notify is sent, and can be dismissed", async (owner, servers) => {
   // The sender would look by itself only after a minute.
