@@ -32,7 +32,8 @@ Deno.test("histories of the whole product hold", permissions, async (test) => {
     const { played, used } = await player.run({ type: "replay", script: tour, isQuick: true });
     assertHolds(played);
     assertComplete(played, tour);
-    assertEquals(listUnused(used), []);
+    const advice = "each of these needs a step in tests/histories/steps/ and in tour.ts: see docs/contributing.md";
+    assertEquals(listUnused(used), [], advice);
     const needless = Object.keys(exemptions).filter((feature) =>
       used.includes(feature) || !listFeatures().includes(feature)
     );

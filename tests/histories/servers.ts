@@ -294,16 +294,23 @@ export class Server {
    */
   async ask<Result>(person: Person, request: (client: RingClient) => Promise<Result>): Promise<Result | undefined> {
     const secret = clientSecretIn(person.login?.password ?? "");
-    const connecting = this.#clients.get(person) ?? RingClient.connect(this.address, { secret, timeoutMs: 60_000 });
+    const known = this.#clients.get(person);
+    const connecting = known ?? RingClient.connect(this.address, { secret, timeoutMs: 60_000 });
     this.#clients.set(person, connecting);
+    const forget = () => this.#clients.get(person) === connecting && this.#clients.delete(person);
     let client: RingClient | undefined;
     try {
       client = await connecting;
+      // The server has closed it as idle, while the history skipped time.
+      if (client.closed && connecting === known) {
+        forget();
+        return await this.ask(person, request);
+      }
       return await request(client);
     } catch (error) {
       if (!(error instanceof RingError)) throw error;
       // A download that breaks ends its connection.
-      if (client?.closed && this.#clients.get(person) === connecting) this.#clients.delete(person);
+      if (client?.closed) forget();
       return undefined;
     }
   }
