@@ -17,6 +17,9 @@ rm -f "$logs"/*.log
 # The exit code with which a check says that this machine lacks a program for it. Its last line says which.
 skipped_code=77
 
+# The names of the checks that may be skipped, or may skip tests. In any other check, that is a failure.
+may_skip=" ${CI_MAY_SKIP:-} "
+
 trap 'end_processes "$$:.*"' EXIT
 trap 'exit 130' INT TERM
 
@@ -70,6 +73,10 @@ verdict() {
   wait
   for name in "${chosen[@]}"; do
     [[ -f $logs/$name.log ]] || echo "failed 1 $name: there is no such check" >>"$logs/results"
+  done
+  sed -nE 's/^skipped [0-9]+ ([^:]+):.*/\1/p' "$logs/results" | sort -u | while read -r name; do
+    [[ $may_skip == *" $name "* ]] ||
+      echo "failed 1 $name: not all of it ran. To allow that: CI_MAY_SKIP=$name" >>"$logs/results"
   done
   # Often only the end of the output is kept, so the errors are repeated, and the reasons for skipping tests.
   find "$logs" -name '*.log' -exec sed -n '/^ ERRORS/,/^FAILED |/p' {} + | cut -c 1-300 | head -n 100

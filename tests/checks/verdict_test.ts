@@ -11,13 +11,13 @@ const runner = fileURLToPath(new URL("../../.ci/checks.sh", import.meta.url));
 /** Runs the lines of a list of checks, and returns the exit code and the lines of the verdict. */
 async function runChecks(
   list: string,
-  { names = [] }: { names?: readonly string[] } = {},
+  { names = [], maySkip = "" }: { names?: readonly string[]; maySkip?: string } = {},
 ): Promise<{ code: number; verdict: string[]; output: string }> {
   using logs = new TempDirectory();
   const { code, stdout } = await new Deno.Command("bash", {
     args: ["-c", `source "$0"\n${list}\nwait; echo VERDICT; verdict`, runner, ...names],
     cwd: logs.path,
-    env: { CI_LOGS: logs.path, CI_LIMIT_SECONDS: "" },
+    env: { CI_LOGS: logs.path, CI_LIMIT_SECONDS: "", CI_MAY_SKIP: maySkip },
   }).output();
   const [output = "", verdict = ""] = new TextDecoder().decode(stdout).split("VERDICT\n");
   return { code, verdict: verdict.trimEnd().split("\n"), output };
@@ -30,11 +30,14 @@ async function isRunning(pid: string): Promise<boolean> {
 }
 
 Deno.test("CI counts each test, and names the skipped ones", options, async () => {
-  const { code, verdict } = await runChecks(`
+  const { code, verdict } = await runChecks(
+    `
     check plain 5 true &
     check tests 5 printf '%s\\n' 'Tests with curl are ignored: it is not installed.' 'a download ... ignored (0ms)' \\
       'ok | 12 passed (3 steps) | 0 failed | 1 ignored (1s)'
-    check release 5 sh -c 'echo it needs qemu; exit 77'`);
+    check release 5 sh -c 'echo it needs qemu; exit 77'`,
+    { maySkip: "tests release" },
+  );
   assertEquals(verdict, [
     "Tests with curl are ignored: it is not installed.",
     "SKIPPED tests: a download",
@@ -42,6 +45,20 @@ Deno.test("CI counts each test, and names the skipped ones", options, async () =
     "13 passed, 0 failed, 2 skipped",
   ]);
   assertEquals(code, 0);
+});
+
+Deno.test("CI fails if a check or a test is skipped, unless that is allowed by name", options, async () => {
+  const list = `
+    check release 5 sh -c 'echo it needs qemu; exit 77'
+    check test 5 echo 'a download ... ignored (0ms)'
+    check test-slow 5 echo 'an upload ... ignored (0ms)'`;
+  const { code, verdict } = await runChecks(list, { maySkip: "test-slow" });
+  assertEquals(verdict.slice(3), [
+    "FAILED release: not all of it ran. To allow that: CI_MAY_SKIP=release",
+    "FAILED test: not all of it ran. To allow that: CI_MAY_SKIP=test",
+    "2 passed, 2 failed, 3 skipped",
+  ]);
+  assertEquals(code, 1);
 });
 
 Deno.test("CI fails if a check fails, whatever it has printed", options, async () => {
