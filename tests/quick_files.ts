@@ -122,6 +122,7 @@ export const quickFiles = {
   "purity/plain_english_test.ts": () => import("./purity/plain_english_test.ts"),
   "purity/plugin_test.ts": () => import("./purity/plugin_test.ts"),
   "readme_test.ts": () => import("./readme_test.ts"),
+  "ring/abilities_test.ts": () => import("./ring/abilities_test.ts"),
   "ring/address_test.ts": () => import("./ring/address_test.ts"),
   "ring/circulation/broadcasts_test.ts": () => import("./ring/circulation/broadcasts_test.ts"),
   "ring/circulation/circles_detour_test.ts": () => import("./ring/circulation/circles_detour_test.ts"),

@@ -105,7 +105,7 @@ testOnMachine("`ring login` prints a link that logs a browser in, ends logins, a
   assertEquals(await run("end", id), `ended ${id}\n`);
   await run("shared");
   const listed = await machine.run(["login", "list", ...server.clientFlags, ...flags]);
-  assertStringIncludes(listed.stderr, "older version are not listed");
+  assertStringIncludes(listed.stderr, "ring 0.1.0 may not be listed");
   assertEquals(new URL(await run()).origin, new URL(webUrl(server, "")).origin);
   await run("separate");
   assertEquals(new URL(await run()).origin, pageOrigin(server));

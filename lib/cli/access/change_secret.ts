@@ -15,6 +15,7 @@ import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { printable, quoteText } from "../../protocol/records/name.ts";
 import { entranceOf, reachableAddresses } from "../../protocol/wire/entrances.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import { type Address, isHidden } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { ListedMember, RotateRequest } from "../../ring/request.ts";
@@ -167,7 +168,7 @@ async function askOnce(context: CommandContext, { server, relays, act }: ServerR
   try {
     const { id, rotates } = await client.status();
     if (id !== server.id) throw new RingError("failed", `Another server answers at ${server.address}`);
-    if (!rotates) throw new RingError("failed", `The server at ${server.address} is of an older version: upgrade it`);
+    if (!rotates) throw new RingError("failed", `${describeAbsence("rotates", server.address)}: update it`);
     await act(client);
   } finally {
     client.close();

@@ -6,6 +6,7 @@ import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { pageAddress } from "../../protocol/wire/entrances.ts";
 import { makeLoginUrl } from "../../protocol/wire/token.ts";
+import { releasesWithout } from "../../ring/abilities.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText } from "../../sync/words.ts";
@@ -108,7 +109,7 @@ async function listLogins(client: RingClient, context: CommandContext): Promise<
   // The page's own origin accepts no session from a server of an older release.
   if ((await client.status()).page === undefined) {
     context.remark(
-      "Logins at servers of an older version are not listed, and last up to a week. " +
+      `Logins at servers of ${releasesWithout("page")} may not be listed, and last up to a week. ` +
         "When all servers are updated, `ring login separate` ends them",
     );
   }
@@ -138,7 +139,7 @@ async function separatePage(client: RingClient, context: CommandContext): Promis
   await client.put(ownNames.separatePage, { size: 0, body: new Uint8Array(), modified: Date.now() });
   const { page } = await client.status();
   if (page === undefined) {
-    context.remark("The ring has stored this, but this server is of an older version, or has no page");
+    context.remark(`The ring has stored this, but this server runs ${releasesWithout("page")}, or has no page`);
     return {};
   }
   context.remark(

@@ -4,6 +4,7 @@ import type { Download, GetOptions, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
 import { isFolderName, nameError, quoteText } from "../../protocol/records/name.ts";
+import { releasesWithout } from "../../ring/abilities.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
 import { keptPathIn, partPathBeside, placePart, removeAtInterrupt, saveFile } from "../../sync/folder/part_files.ts";
 import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
@@ -238,8 +239,8 @@ export async function getFiles(
   if (legacyCount > 0) {
     context.note(
       `${countText(legacyCount, ["object of S3 is", "objects of S3 are"])} left out: no file can have ` +
-        "their keys, and an older server has stored them. When all servers of the ring have a " +
-        "newer version, run the command again",
+        `their keys, and a server of ${releasesWithout("namesObjects")} has stored them. ` +
+        "Update all servers, and run the command again",
     );
   }
   context.print(`${countText(tally.doneCount, ["file", "files"])}, ${sizeText(bytes)}, in ${folder}`);

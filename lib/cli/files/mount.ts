@@ -16,6 +16,7 @@ import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { reachableAddresses } from "../../protocol/wire/entrances.ts";
 import { mountsMax } from "../../protocol/wire/messages.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { StoreHabits } from "../../ring/request.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -171,7 +172,7 @@ async function assertAllCanMount(context: CommandContext): Promise<void> {
     try {
       const { mounts } = await client.status();
       if (mounts !== undefined) continue;
-      throw new LocalError(`Cannot mount a folder, as the server at ${address} runs an older version: update it`);
+      throw new LocalError(`Cannot mount a folder, as ${describeAbsence("mounts", address)}: update it`);
     } finally {
       client.close();
     }

@@ -18,6 +18,7 @@ import { optional } from "../../protocol/field.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import { askBeforeRules } from "../../sync/access/readers_report.ts";
 import type { BackedFile } from "../../sync/backup/backup_list.ts";
 import { keepProtected } from "../../sync/backup/backup_passwords.ts";
@@ -51,7 +52,7 @@ export async function restoreBackup(
   if (!status.changes || !status.keepsPrivate) {
     throw new RingError(
       "failed",
-      "Cannot restore permissions and types, as a server of an older version is in the ring: " + "update it first",
+      `Cannot restore permissions and types, as ${describeAbsence("keepsPrivate")}: update it first`,
     );
   }
   // A dry run also tests the backup.

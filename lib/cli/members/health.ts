@@ -4,6 +4,7 @@ import { RingError } from "../../client/ring_error.ts";
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import type { Health, Problem } from "../../ring/health_answer.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { healthOfOlder, withoutDismissed } from "../../status/health.ts";
@@ -47,7 +48,7 @@ export function healthIn(
 export async function dismissProblem(client: RingClient, id: string): Promise<Problem> {
   if (client.secret?.user !== undefined) throw new RingError("forbidden", needsSecretText);
   const { health } = await client.status({ withHealth: true });
-  if (health === undefined) throw new RingError("failed", "This server is of an older release: `ring upgrade`");
+  if (health === undefined) throw new RingError("failed", `${describeAbsence("health", "This server")}: update it`);
   const problem = health.problems.find((problem) => problem.id === id);
   if (problem === undefined) {
     throw new RingError("failed", `No problem has the ID ${quoteText(id)} now: \`ring status\` shows the IDs`);

@@ -2,10 +2,10 @@
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
-import { withoutSiteText } from "../../protocol/own_files/privacy.ts";
 import { isFolderName } from "../../protocol/records/name.ts";
 import { repositoryParts } from "../../protocol/records/program_files.ts";
 import { dayOf } from "../../protocol/wire/credentials.ts";
+import { describeAbsence, releasesWithout } from "../../ring/abilities.ts";
 import { isHidden, localAddressOf } from "../../ring/address.ts";
 import type { Health } from "../../ring/health_answer.ts";
 import type { ListedComputer, ListedMember, StatusAnswer } from "../../ring/request.ts";
@@ -76,7 +76,9 @@ async function showStatus(
       ...mirrorLines(list),
     ];
     for (const line of lines) context.print(line);
-    for (const address of answer.site === undefined ? [] : answer.older ?? []) context.note(withoutSiteText(address));
+    for (const address of answer.site === undefined ? [] : answer.older ?? []) {
+      context.note(`${describeAbsence("keepsSite", address)}: update it`);
+    }
     const exposed = await findExposed(client, answer);
     for (const place of exposed) context.note(exposedText(place, answer));
     for (const line of ["", ...health ? verdictLines(health) : [`${needsSecretText}.`]]) context.print(line);
@@ -119,7 +121,9 @@ function computerLines(computers: readonly ListedComputer[], health: Health | un
   return [
     "",
     ...computers.map(({ name, usedAt }) => `computer ${name}, last used on ${formatDay(usedAt)}`),
-    ...older.map(({ name }) => `old      ${name} refuses these computers, as it runs an older release: ring upgrade`),
+    ...older.map(({ name }) =>
+      `old      ${name} refuses these computers, as it runs ${releasesWithout("knowsComputers")}: ring upgrade`
+    ),
   ];
 }
 

@@ -8,6 +8,7 @@ import { ConnectionError } from "../../protocol/wire/byte_stream.ts";
 import type { Fingerprint } from "../../protocol/wire/fingerprint.ts";
 import { HandshakeError } from "../../protocol/wire/protocol_error.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import { type Address, isHidden } from "../../ring/address.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { type Clock, systemClock } from "../../runtime/clock.ts";
@@ -376,7 +377,7 @@ async function reachRing(context: CommandContext): Promise<StatusAnswer> {
     if (answer === undefined || answer.mirrors) continue;
     throw new RingError(
       "failed",
-      `Cannot mirror: the server at ${answer.address} runs an older version of ring; update it`,
+      `Cannot mirror: ${describeAbsence("mirrors", answer.address)}; update it`,
     );
   }
   if (status.undoBytes !== undefined) return status;

@@ -225,7 +225,7 @@ function examine(staged: string, { file, folder }: { readonly file: string; read
   const answer = execute(staged, ["upgrade", "--check", "--data", folder], env);
   if (answer?.code === exitCode.usage) {
     throw new LocalError(
-      `${name} is an older version, which may be unable to read the data: docs/versions.md says how to go back`,
+      `${name} is an older release, which may be unable to read the data: docs/versions.md says how to go back`,
     );
   }
   const found = answer?.stdout ?? "";

@@ -10,6 +10,7 @@
  * A bucket cannot store the mark, and neither can a ring with a server that drops facts. There, a guest's file is
  * refused if a browser could run it.
  */
+import { releasesWithout } from "../../ring/abilities.ts";
 import { currentRequester } from "../client_changes.ts";
 import { type AccessKey, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
@@ -156,7 +157,7 @@ function refuseMarked(backend: MarkingBackend, line: FileChange): Refused | unde
   if (![contentTypeOf(name), contentType, factOf(line, "type") ?? ""].some(isActiveType)) {
     return undefined;
   }
-  const why = backend.allServersKeepFacts ? "in a bucket" : "while a server of an older version is in the ring";
+  const why = backend.allServersKeepFacts ? "in a bucket" : `while a server runs ${releasesWithout("changes")}`;
   const error = `${quoteText(name)} comes from a link, and browsers would run it ${why}: ` +
     "add .txt to its name, or pack it into an archive";
   return { status: 403, error };

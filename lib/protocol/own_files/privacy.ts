@@ -64,11 +64,6 @@ export function onlyTopFolders(place: string): string {
     "whole top folders. To show a file, copy it into the site's folder, or share it with a link";
 }
 
-/** The warning about a server that does not know the setting. */
-export function withoutSiteText(address: string): string {
-  return `${address} runs an older version, which does not know site folders: update it`;
-}
-
 /** The record of a privacy. */
 type PrivacyRecord = Pick<FileRecord, "name"> & Partial<Pick<FileRecord, "stamp" | "deleted">>;
 

@@ -19,6 +19,7 @@
  *   password. A computer does the same, and asks for its key with `"wantsKey":true` beside its invitation.
  */
 import { createHash, randomBytes } from "node:crypto";
+import { releasesWithout } from "../../ring/abilities.ts";
 import { keyNameError } from "../own_files/access_key.ts";
 import { ConnectionError, type FrameConnection } from "./connection.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
@@ -120,11 +121,11 @@ export async function greet(connection: FrameConnection, party: Party): Promise<
 function describeMismatch({ user, computer }: Secret): string {
   if (computer !== undefined) {
     return "The server does not accept this computer: it was forgotten, the ring has another secret, or the server " +
-      "is of an older version. Type `ring join` with a new invitation";
+      `runs ${releasesWithout("knowsComputers")}. Type \`ring join\` with a new invitation`;
   }
   if (user === undefined) return "The server has another secret";
   return `The server does not accept the key ${user}: the password is wrong, the key was removed or ` +
-    "made again, or the server is of an older version";
+    "made again, or the server runs an older release";
 }
 
 /**

@@ -15,6 +15,7 @@
  *
  * No write is lost in between: each server stamps its later writes above the claim, so they are newer than the change.
  */
+import { describeAbsence } from "../abilities.ts";
 import type { Answer } from "../effects.ts";
 import { changedNamesMax, changeName } from "../file_record.ts";
 import type { Circle } from "../message.ts";
@@ -224,7 +225,7 @@ function joinNames(a: readonly string[], b: readonly string[]): readonly string[
   return [...new Set([...a, ...b])].slice(0, changedNamesMax);
 }
 
-const olderServerError = "A server of an older version is in the ring, so files can only be changed one by one";
+const olderServerError = describeAbsence("changes", "A server");
 
 const unknownError = "Others may have changed the same files at the same time, so the outcome is " +
   "unknown; look, and try again";

@@ -11,6 +11,7 @@ import { isDeclared } from "../../files/access/permission.ts";
 import { aclOf } from "../../files/access/private_folders.ts";
 import type { Refused } from "../../files/change.ts";
 import type { Backend } from "../../files/server_backend.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import { logger } from "../../runtime/log.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import {
@@ -21,7 +22,6 @@ import {
   publishedMax,
   publishedPlaceOf,
   siteFolderOf,
-  withoutSiteText,
 } from "../../protocol/own_files/privacy.ts";
 import { factsOf } from "../../protocol/records/facts.ts";
 import type { Address } from "../../ring/address.ts";
@@ -197,7 +197,7 @@ export class PrivacyKeeper implements Job {
     const others = this.#options.driver.node.circle.flatMap(({ id }) => this.#others.get(id) ?? []);
     if (setsSite && failure !== undefined) return { status: 503, error: `${failure}; try again` };
     const older = setsSite ? others.find(({ keepsSite }) => !keepsSite) : undefined;
-    if (older !== undefined) return { status: 409, error: withoutSiteText(older.address) };
+    if (older !== undefined) return { status: 409, error: `${describeAbsence("keepsSite", older.address)}: update it` };
     const open = others.find(isOpen);
     return open && { status: 409, error: `Cannot make the ring private: ${openText(open)}` };
   }
@@ -286,7 +286,9 @@ export class PrivacyKeeper implements Job {
       this.#others.set(id, other);
       if (isOpen(other) && this.#backend.privacy.now.isPrivate) {
         log.warn(`The ring is private, but ${openText(other)}`);
-      } else if (!keepsSite && this.#backend.privacy.now.site !== undefined) log.warn(withoutSiteText(address));
+      } else if (!keepsSite && this.#backend.privacy.now.site !== undefined) {
+        log.warn(`${describeAbsence("keepsSite", address)}: update it`);
+      }
     }));
     return results.flatMap((result, index) =>
       result.status === "rejected" ? `${live[index]?.address} does not answer: ${String(result.reason)}` : []
@@ -310,6 +312,6 @@ function isOpen({ isOlder, hasFlag }: Other): boolean {
 }
 
 function openText({ address }: Other): string {
-  return `${address} runs an older version, which shows the files to everybody. ` +
+  return `${describeAbsence("withPrivateFlag", address)}, so it shows the files to everybody. ` +
     "Update it, or start it with --private";
 }

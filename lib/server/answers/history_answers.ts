@@ -5,6 +5,7 @@
  */
 import { currentRequester } from "../../files/client_changes.ts";
 import { purgeFile, restoreVersion } from "../../files/version_requests.ts";
+import { releasesWithout } from "../../ring/abilities.ts";
 import type { ClientAnswer, FileAnswer, HistoryRequest, LogAnswer, PlanAnswer } from "../../ring/request.ts";
 import type { Store } from "../../storage/store.ts";
 import type { ServerBackend, ServerBackendOptions } from "../backend.ts";
@@ -23,7 +24,7 @@ const unapplied = {
 
 /** Why no command is found that could be undone. */
 const commandsUnnamed =
-  "a server of an older version is in the ring, and until it is updated the log has no new commands: " +
+  `a server runs ${releasesWithout("changes")}, and until it is updated the log has no new commands: ` +
   "use `ring restore NAME --at TIME`, or `ring undo ID` for an older command";
 
 /** Dependencies of {@linkcode HistoryAnswers}. */

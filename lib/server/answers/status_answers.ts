@@ -2,6 +2,7 @@
 import metadata from "../../../deno.json" with { type: "json" };
 import { optional } from "../../protocol/field.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { constantAbilities } from "../../ring/abilities.ts";
 import { ownFolder } from "../../ring/file_record.ts";
 import type { SiteAddress, StatusAnswer } from "../../ring/request.ts";
 import type { Store, StoreSummary } from "../../storage/store.ts";
@@ -14,6 +15,8 @@ import type { Digests } from "../port/change_feed.ts";
 
 /** How many records are read at a time to count the ring's own files. */
 const countedRecords = 1000;
+
+const abilityFields = constantAbilities();
 
 /** Dependencies of {@linkcode StatusAnswers}. */
 interface StatusAnswersOptions extends
@@ -66,17 +69,7 @@ export class StatusAnswers {
       ...(canUndo ? { undoBytes: Number.MAX_SAFE_INTEGER } : {}),
       ...(this.#driver.node.allServersKeepFacts ? { changes: true } : {}),
       ...this.#backend.privacyKeeper.status,
-      keepsPrivate: true,
-      keepsSite: true,
-      judges: true,
-      knowsComputers: true,
-      bin: true,
-      namesObjects: true,
-      mirrors: true,
-      pieces: true,
-      bodies: true,
-      listsMarked: true,
-      lines: true,
+      ...abilityFields,
       ...outer,
       ...optional("outerSites", withSite(outer?.outerSites)),
       ...(this.#options.secrets && { rotates: true }),

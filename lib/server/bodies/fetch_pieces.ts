@@ -13,6 +13,7 @@ import {
 } from "../../protocol/pieces.ts";
 import { ConnectionError } from "../../protocol/wire/connection.ts";
 import { decodeAnswer, encodeRequest } from "../../protocol/wire/messages.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import type { ClientRequest, PiecesAnswer } from "../../ring/request.ts";
 import { BodyDamagedError, type Store } from "../../storage/store.ts";
@@ -61,7 +62,7 @@ export async function* fetchPieces(
     return answer;
   };
   const status = await ask({ type: "STATUS" });
-  if (status.type !== "STATUS" || !status.pieces) throw new PatchError("the source is older");
+  if (status.type !== "STATUS" || !status.pieces) throw new PatchError(describeAbsence("pieces", "the source"));
   const first = await askPage(0);
   const sha256 = [first.base, store.look(record.name)?.sha256].find((sha256) =>
     sha256 !== undefined && store.hasBody(sha256)

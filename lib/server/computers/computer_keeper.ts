@@ -26,6 +26,7 @@ import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import { type Application, askApplicant, tellKey, tellSecret } from "../../protocol/wire/redeem.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { makeLoginReference } from "../../protocol/wire/token.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import {
   type ComputerAct,
@@ -125,7 +126,7 @@ export class ComputerKeeper implements Job {
   /** Why a computer cannot get a key of its own. */
   async #findObstacle(): Promise<string | undefined> {
     const older = (await this.disclosures.askAll()).find(({ answer }) => answer === "older");
-    if (older !== undefined) return `the server ${localAddressOf(older.member.address)} runs an older release`;
+    if (older !== undefined) return describeAbsence("knowsComputers", localAddressOf(older.member.address));
     const { size } = await this.#files.list(ownNames.computers);
     return size < computersMax ? undefined : `${computersMax} computers have joined since the secret was changed`;
   }

@@ -1,5 +1,6 @@
 /** The verdict of `ring forget`: decides whether the end of a computer locks a thief out, and puts that into words. */
 import { type Computer, isActive } from "../../protocol/own_files/computer.ts";
+import { releasesWithout } from "../../ring/abilities.ts";
 import { isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
 import type { Forgotten } from "../../ring/computer_request.ts";
 import type { ListedMember } from "../../ring/request.ts";
@@ -115,7 +116,9 @@ function findDoubts(own: readonly Computer[], { witnesses }: Evidence): readonly
   return [
     ...witnesses.flatMap(({ member, answer }) => {
       if (answer === "away") return `${nameOf(member)} is away. Repeat this command when it is back.`;
-      if (answer === "older") return `${nameOf(member)} runs an older release. Upgrade it, and repeat this command.`;
+      if (answer === "older") {
+        return `${nameOf(member)} runs ${releasesWithout("knowsComputers")}. Upgrade it, and repeat this command.`;
+      }
       return own.some(({ joinedAt }) => joinedAt <= (answer.keptFrom ?? 0))
         ? `${nameOf(member)} has lost its notes.`
         : [];

@@ -1,4 +1,5 @@
 /** Keeps hidden servers and servers of older releases out of one ring: the older ones cannot connect to them. */
+import { describeAbsence } from "../../ring/abilities.ts";
 import { logger } from "../../runtime/log.ts";
 import { type Address, isHidden } from "../../ring/address.ts";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
@@ -12,7 +13,7 @@ const log = logger("server");
 
 /** The message about a server of an older release. */
 export function olderServerText(address: Address): string {
-  return `${address} runs an older version of ring, which cannot connect to servers behind a router: update it`;
+  return `${describeAbsence("lines", address)}: update it`;
 }
 
 /** Whether the server at an address is of an older release; `false` if it does not answer. */

@@ -1,4 +1,5 @@
 /** Checks the other servers before the bin is emptied (`lib/files/bin/empty_bin.ts`). */
+import { describeAbsence } from "../../ring/abilities.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { ErrorAnswer, ListedMember, StatusAnswer } from "../../ring/request.ts";
 import { logger } from "../../runtime/log.ts";
@@ -24,7 +25,7 @@ async function findObstacle(member: ListedMember, dialler: Dialler): Promise<str
   try {
     const answer = isLive(member) ? await dialler.ask(address, { type: "STATUS" }, { stallMs }) : undefined;
     if (answer?.type === "STATUS") {
-      return answer.bin ? undefined : `The server ${address} runs an older version of ring: update it first`;
+      return answer.bin ? undefined : `${describeAbsence("bin", address)}: update it first`;
     }
   } catch (error) {
     log.debug(() => `cannot ask ${address} for its status: ${String(error)}`);

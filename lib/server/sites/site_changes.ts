@@ -40,6 +40,7 @@ import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { storedContentType, withoutUtf8 } from "../../protocol/records/content_type.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import { changeName, packType } from "../../ring/file_record.ts";
 import { encodePack, type PackedFile } from "../../ring/pack.ts";
 import type {
@@ -425,7 +426,7 @@ export class SiteChanges {
     const { backend, driver } = this.#options;
     const type = "PACK";
     if (!driver.node.acceptsPacks) {
-      const error = "A server of an older version is in the ring: upload the files one by one";
+      const error = `${describeAbsence("packs", "A server")}: upload the files one by one`;
       return { type, status: 409, error };
     }
     const packed: PackedFile[] = [];

@@ -2,6 +2,7 @@
 import type { RingClient } from "../../client/client.ts";
 import { isPublished, privacyLines } from "../../protocol/own_files/privacy.ts";
 import type { Acl } from "../../protocol/records/facts.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import type { ListedFile, StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
 
@@ -22,7 +23,7 @@ export function planPrivacy(client: RingClient, change: AccessChange): readonly 
   const { places, acl, status } = change;
   if (places.includes("") && status.withPrivateFlag === undefined) {
     throw new LocalError(
-      `${status.address} runs an older version, which knows only its flag: update it, or start ` +
+      `${describeAbsence("withPrivateFlag", status.address)}: update it, or start ` +
         `all servers ${acl === "private" ? "with" : "without"} --private`,
     );
   }
@@ -52,13 +53,13 @@ export function* describePrivacyChange(client: RingClient, { places, acl, status
   }
   if (!canPublish(client, status)) {
     yield status.withPrivateFlag === undefined
-      ? `It stays private, as ${status.address} runs an older version with --private: update it`
+      ? `It stays private, as ${describeAbsence("withPrivateFlag", status.address)}: update it`
       : "It stays private, as the whole ring is: only the ring's secret opens a part of it";
     return;
   }
   for (const address of withPrivateFlag) {
     if (older.includes(address)) {
-      yield `${address} does not show it, as it runs an older version with --private: update it`;
+      yield `${address} does not show it, as ${describeAbsence("withPrivateFlag", "it")}: update it`;
     } else if (places.includes("")) {
       yield `${address} was started with --private. It is public now, too, but its next start ` +
         "makes the whole ring private again: remove the flag";
@@ -71,14 +72,14 @@ export function* describePrivacy(status: StatusAnswer): Generator<string> {
   const { isPrivate, published = [], withPrivateFlag, older = [], address } = status;
   if (!isPrivate) return;
   if (withPrivateFlag === undefined) {
-    yield `Everything is private at ${address}, which was started with --private. It runs an ` +
-      "older version: servers without the flag show the files";
+    yield `Everything is private at ${address}, which was started with --private. ` +
+      `${describeAbsence("withPrivateFlag", "It")}: servers without the flag show the files`;
     return;
   }
   const open = older.filter((address) => !withPrivateFlag.includes(address));
   for (const address of open) {
-    yield `${address} shows the files to everybody, as it runs an older version: update it, or ` +
-      "start it with --private";
+    yield `${address} shows the files to everybody, as ${describeAbsence("withPrivateFlag", "it")}: ` +
+      "update it, or start it with --private";
   }
   if (open.length > 0) return;
   yield published.length === 0

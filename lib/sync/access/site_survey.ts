@@ -12,6 +12,7 @@ import { siteFolderOf } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { folderAbove, isHeadersFile } from "../../protocol/records/name.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { SiteAddress, StatusAnswer } from "../../ring/request.ts";
@@ -44,7 +45,7 @@ export async function askDomains(remote: Remote, status: StatusAnswer): Promise<
     );
   });
   const asked = [status, ...answers].flatMap(({ address, keepsSite, sites = [] }) => {
-    if (!keepsSite) throw new LocalError(`${address} runs an older version, which knows no site folder: update it`);
+    if (!keepsSite) throw new LocalError(`${describeAbsence("keepsSite", address)}: update it`);
     return sites.filter(({ folder }) => folder !== "");
   });
   const all = [...asked, ...known.flatMap(({ domains = [] }) => domains)];

@@ -267,7 +267,7 @@ async function mark(names: readonly string[], parts: MirrorParts): Promise<void>
 }
 
 const refusalTexts: Partial<Record<RingError["kind"], string>> = {
-  forbidden: "the key may not write it, or the server has an older version",
+  forbidden: "the key may not write it, or the server runs an older release",
   conflict: "the ring has a file in its place",
 };
 

@@ -2,6 +2,7 @@
  * Holds back the deletions that a server of an older release could not undo, as it lacks the room for their versions.
  * Nobody watches a mirror, so it cannot ask. Later servers keep whatever is deleted, so nothing is held back there.
  */
+import { describeAbsence } from "../../ring/abilities.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { LocalError } from "../local_error.ts";
 import { canUndo, commonName } from "../places.ts";
@@ -41,6 +42,6 @@ function heldText(records: readonly FileRecord[]): string {
   const bytes = records.reduce((sum, { size }) => sum + size, 0);
   const place = shellWord(commonName(records.map(({ name }) => name)) || "/");
   return `Left ${countText(records.length, ["deleted file", "deleted files"])} of ${sizeText(bytes)} ` +
-    `in the ring, at ${place}: the server runs an older release, and has no room to take that back. ` +
+    `in the ring, at ${place}: ${describeAbsence("keepsDeleted", "the server")}. ` +
     "Update it; to delete anyway, use ring delete, or start the mirror with --yes; to get a file back, use ring get";
 }

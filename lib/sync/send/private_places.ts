@@ -5,6 +5,7 @@ import { markerLine } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { foldersAbove, isHeadersFile, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import type { ListedFile, Readers, StatusAnswer } from "../../ring/request.ts";
 import { findMeantAmong } from "../access/meant_place.ts";
 import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
@@ -52,8 +53,8 @@ export async function planPrivate(
     const { changes, keepsPrivate } = await client.status();
     if (!changes || !keepsPrivate) {
       throw new LocalError(
-        `Nothing was uploaded, as ${quoteText(places[0] || "/")} is private by the list in ${privateListName}, and a ` +
-          "server of an older version is in the ring, which would show it to everybody: update that server first",
+        `Nothing was uploaded, as ${quoteText(places[0] || "/")} is private by the list in ${privateListName}, and ` +
+          `${describeAbsence("keepsPrivate")}: update that server first`,
       );
     }
     for (const place of places) {
@@ -108,9 +109,7 @@ export function assertHasSecret({ secret }: RingClient): void {
 /** Throws a {@linkcode LocalError} if a server of the ring would show private files. */
 export function assertKeepsPrivate({ changes, keepsPrivate }: StatusAnswer): void {
   if (!changes || !keepsPrivate) {
-    throw new LocalError(
-      "A server of an older version is in the ring, which would show private files: update it first",
-    );
+    throw new LocalError(`${describeAbsence("keepsPrivate", "A server")}: update it first`);
   }
 }
 

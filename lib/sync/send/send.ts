@@ -15,6 +15,7 @@ import { orderChanges } from "../../protocol/change_order.ts";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { SharedTexts } from "../../protocol/wire/shared_texts.ts";
+import { describeAbsence, releasesWithout } from "../../ring/abilities.ts";
 import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { BucketTags } from "../folder/bucket_tags.ts";
@@ -154,7 +155,7 @@ class Sender {
       return yield* this.#oneByOne(steps);
     }
     if (changes === undefined) {
-      report.remark("A server of an older version is in the ring, so the files are changed one after the other");
+      report.remark(`A server runs ${releasesWithout("changes")}, so the files are changed one after the other`);
       return yield* this.#oneByOne(steps);
     }
     const ready = yield* this.#stage(only(steps, (step) => !isInBucket(step)));
@@ -418,7 +419,7 @@ class Sender {
     }
     if (isUpload(step) && this.#private.isPrivate(step.name)) throw cannotHide(step);
     throw new LocalError(
-      `Cannot change ${quoteText(step.name)} while a server of an older version is in the ring: update it`,
+      `Cannot change ${quoteText(step.name)} while ${describeAbsence("changes")}: update it`,
     );
   }
 

@@ -33,6 +33,7 @@ import { folderAbove, isHeadersFile, isOwnFile, nameError } from "../../protocol
 import { pageAddress } from "../../protocol/wire/entrances.ts";
 import { linkReferenceOf } from "../../protocol/wire/link_ticket.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { closeSecrets } from "../files/kept_secrets.ts";
 import { incompleteList } from "../files/listing.ts";
@@ -50,7 +51,7 @@ const noSuchLink: Problem = { status: 404, detail: "There is no link of this nam
 
 const olderServer: Problem = {
   status: 409,
-  detail: "A server of an older version is in the ring, which would show private files: update it first",
+  detail: `${describeAbsence("keepsPrivate", "A server")}: update it first`,
 };
 
 /** The kinds of shares, with the fields of the key that have the folder. */

@@ -16,9 +16,8 @@ testReleases(
     assertEquals((await machine.run(["move", "d/a", "d/b", ...now.clientFlags], then)).code, 0);
     await waitForSameFiles([old, now]);
     assertStringIncludes((await run(old, "versions d/b")).stdout, "moved from d/a");
-    for (const server of [old, now]) {
-      assertStringIncludes((await run(server, "purge d/ --deleted --yes")).stderr, "runs an older version");
-    }
+    assertStringIncludes((await run(old, "purge d/ --deleted --yes")).stderr, "runs an older release");
+    assertStringIncludes((await run(now, "purge d/ --deleted --yes")).stderr, "runs ring 0.10.0 or older");
     assertEquals((await run(now, "list")).stdout, "d/b\n");
     for (const line of ["get d/a", "get none/ -o none"]) assertEquals((await run(old, line)).code, 3);
   },

@@ -28,7 +28,7 @@ testReleases(
     const old = await machine.startServer(["--port", "4044", "--data", "old", "--join", await invite("ada")], then);
     await waitForRing([now, old]);
     await eventually(async () => /^old .*:4044\S* refuses these computers/m.test(await type("ada", ["status"])));
-    assertStringIncludes((await run("ada", ["list", ...old.clientFlags])).stderr, "older version");
+    assertStringIncludes((await run("ada", ["list", ...old.clientFlags])).stderr, "ring 0.10.0 or older");
     const [file] = Deno.readDirSync(machine.path("ada/ring")).filter(({ name }) => name.endsWith(".json"));
     assert(file !== undefined);
     const path = machine.path("ada/ring", file.name);
@@ -42,7 +42,10 @@ testReleases(
     for (const line of [invitation, await invite("owner", [...old.clientFlags, ...secret])]) {
       assertMatch(await type("ben", ["join", line]), /the ring's secret is saved.*runs an older release/s);
     }
-    assertMatch(await type("ada", ["forget", "ben"]), /ben once had the secret.*cannot tell.*runs an older release/s);
+    assertMatch(
+      await type("ada", ["forget", "ben"]),
+      /ben once had the secret.*cannot tell.*runs ring 0\.10\.0 or older/s,
+    );
   },
   { only: ["bc8057f2"] },
 );

@@ -11,10 +11,10 @@ testReleases("a private ring names a released server that shows its files", asyn
   const today = await machine.startServer(["--private", ...secret]);
   const older = await machine.startServer(["--prev-port", "4043", ...secret], released);
   await waitForRing([today, older]);
-  await eventually(() => /\[WRN\].*runs an older version, which shows the files/.test(today.stderr));
+  await eventually(() => /\[WRN\].*runs ring 0\.1\.0, .* so it shows the files/.test(today.stderr));
   const run = (...words: string[]) => machine.run([...words, "--ip", machine.ip, ...secret]);
   assertMatch((await run("private")).stderr, /:4044 shows the files to everybody/);
   const refused = await run("private", "/");
   assertEquals(refused.code, 1);
-  assertMatch(refused.stderr, /Cannot make the ring private: .*:4044 runs an older version/);
+  assertMatch(refused.stderr, /Cannot make the ring private: .*:4044 runs ring 0\.1\.0/);
 }, { only: ["b001c4b7"] });

@@ -91,7 +91,7 @@ testReleases("a released server and today's server form a ring with TLS and a se
   const undo = await second.runClient(["--undo", ...flags]);
   if (!releasesWithoutUndo.includes(then.release)) return assertEquals(undo.code, 0, undo.stderr);
   // A server of release 1cb40d3 records its own commands.
-  assertMatch(undo.stderr, /^ring: .*a server of an older version is in the ring/i);
+  assertMatch(undo.stderr, /^ring: .*a server runs ring 0\.1\.0/i);
 }, needsOpenssl);
 
 testReleases("while a released server is in the ring, ring undo needs the ID of a command", async (machine, then) => {

@@ -109,7 +109,7 @@ testReleases("a ring gets a site folder under load, and every address answers as
   }
   const expected = await visit(old.server);
   const refused = await machine.run(["site", "www/", "--yes", ...old.flags]);
-  assertMatch(refused.stderr, /runs an older version/);
+  assertMatch(refused.stderr, /runs ring 0\.9\.0 or older/);
   await old.server.stop("SIGTERM");
 
   const home = await Household.start(machine, { data: "data", program: withCodeCache(ringCommand()) });

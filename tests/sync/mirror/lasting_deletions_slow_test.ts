@@ -21,7 +21,7 @@ testAsOwner("files that are too large for an undo are deleted only with --yes", 
     await using mirror = await owner.mirror("~/a");
     Deno.renameSync(owner.path("a/old.mp4"), owner.path("a/new.mp4"));
     owner.save({ "a/videos": undefined });
-    await mirror.says(/Left 1 deleted file of .* in the ring, at videos\/1.mp4: the server runs an older release/);
+    await mirror.says(/Left 1 deleted file of .* in the ring, at videos\/1.mp4: the server runs ring 0\.9\.0 or older/);
     owner.save({ "a/small.txt": undefined });
     await mirror.says(/deleted small.txt in the ring/);
     assertEquals(await owner.names(), ["new.mp4", "videos/1.mp4"]);

@@ -1,0 +1,75 @@
+/**
+ * The abilities that servers have gained over the releases. Old and new servers live in one ring, so a server shows each
+ * ability in its STATUS. Decide by that field, never by the number of a release: the numbers are only for sentences.
+ *
+ * A new ability needs a row here, its field in `status_answer.ts`, and a reader in `lib/protocol/wire/messages.ts`.
+ * `tests/e2e/released/abilities_test.ts` compares the table with the released programs.
+ */
+import type { StatusAnswer } from "./status_answer.ts";
+
+/** The release after 0.10.0. No sentence shows its name until a later release adds an ability. */
+const coming = "coming";
+
+/** The releases, the oldest first. Those before 0.9.0 all call themselves 0.1.0, so they go by their commits. */
+const unnumbered = ["298c1a54", "10f43019", "1cb40d3e", "acb5577a", "b001c4b7", "a824f753"] as const;
+export const releases = [...unnumbered, "0.9.0", "0.10.0", coming] as const;
+
+interface Row {
+  /** The first release that has the ability. */
+  readonly since: typeof releases[number];
+  /** Completes the sentence "The server runs ring 0.9.0 or older, which …". */
+  readonly absence: string;
+  /** Present if the field is always `true` from then on. The other fields also depend on the server or its ring. */
+  readonly isConstant?: true;
+}
+
+/** The abilities, by their fields in the STATUS. `keepsDeleted` has no field: it is an `undoBytes` without a limit. */
+export const abilities = {
+  // In a server, this one is `allServersKeepFacts`.
+  changes: { since: "acb5577a", absence: "changes files only one by one and drops their metadata" },
+  mounts: { since: "acb5577a", absence: "cannot mount buckets" },
+
+  deployed: { since: "b001c4b7", absence: "cannot keep two deploys apart" },
+  keepsPrivate: { since: "b001c4b7", absence: "would show private files", isConstant: true },
+  mirrors: { since: "b001c4b7", absence: "cannot report changes to a mirror", isConstant: true },
+  namesObjects: { since: "b001c4b7", absence: "shows objects with unusual keys only over S3", isConstant: true },
+  packs: { since: "b001c4b7", absence: "accepts no packs of small files" },
+
+  lines: { since: "a824f753", absence: "cannot connect to servers behind a router", isConstant: true },
+  page: { since: "a824f753", absence: "serves the page with the site" },
+  pieces: { since: "a824f753", absence: "sends large files only whole", isConstant: true },
+  withPrivateFlag: { since: "a824f753", absence: "follows only its own --private" },
+
+  rotates: { since: "0.9.0", absence: "cannot change the secret" },
+
+  bodies: { since: "0.10.0", absence: "sends small files only one by one", isConstant: true },
+  completeness: { since: "0.10.0", absence: "does not report what it lacks or has lost" },
+  health: { since: "0.10.0", absence: "does not list the problems of the ring" },
+  keepsDeleted: { since: "0.10.0", absence: "has no room to undo a large deletion" },
+  keepsSite: { since: "0.10.0", absence: "does not know site folders", isConstant: true },
+  listsMarked: { since: "0.10.0", absence: "lists a private folder only whole", isConstant: true },
+
+  bin: { since: coming, absence: "does not know the bin", isConstant: true },
+  judges: { since: coming, absence: "cannot check a change without making it", isConstant: true },
+  knowsComputers: { since: coming, absence: "does not know the keys of computers", isConstant: true },
+} as const satisfies { readonly [Name in keyof StatusAnswer | "keepsDeleted"]?: Row };
+
+/** The name of a row of {@linkcode abilities}. */
+export type Ability = keyof typeof abilities;
+
+/** The fields that every server of this release sets in its STATUS. */
+export function constantAbilities(): Readonly<Record<string, true>> {
+  const rows = Object.entries<Row>(abilities);
+  return Object.fromEntries(rows.filter(([, { isConstant }]) => isConstant).map(([name]) => [name, true]));
+}
+
+/** Names the releases that lack an ability: "ring 0.9.0 or older". */
+export function releasesWithout(ability: Ability): string {
+  const last = releases.indexOf(abilities[ability].since) - 1;
+  return last < unnumbered.length ? "ring 0.1.0" : `ring ${releases[last]} or older`;
+}
+
+/** Says that a server lacks an ability. `server` begins the sentence; the caller adds what to do. */
+export function describeAbsence(ability: Ability, server = "a server"): string {
+  return `${server} runs ${releasesWithout(ability)}, which ${abilities[ability].absence}`;
+}
