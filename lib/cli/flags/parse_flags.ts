@@ -326,8 +326,10 @@ export function nearest(word: string, candidates: readonly string[]): string | u
   const longer = candidates.find((candidate) => candidate.startsWith(typed) || typed.startsWith(`${candidate}-`));
   // `sit` means `site` rather than `site-url`.
   const stem = candidates.find((candidate) => candidate.startsWith(typed) && longer?.startsWith(`${candidate}-`));
-  if (longer !== undefined || typed.length === 2) return stem ?? longer;
   const closest = closestString(typed, candidates, { compareFn: countMistakes });
+  // `keep-montly` means `keep-monthly` rather than `keep`.
+  if (typed.startsWith(`${longer}-`) && countMistakes(typed, closest) <= 1) return closest;
+  if (longer !== undefined || typed.length === 2) return stem ?? longer;
   return countMistakes(typed, closest) <= Math.ceil(typed.length / 3) ? closest : undefined;
 }
 

@@ -25,6 +25,10 @@ for (const [typed, meant] of cases) {
   });
 }
 
+Deno.test("nearest() prefers a flag with one other letter to a shorter flag", () => {
+  assertEquals(nearest("keep-montly", ["keep", "keep-monthly"]), "keep-monthly");
+});
+
 Deno.test("nearest() suggests nothing if there are no candidates", () => {
   assertEquals(nearest("get", []), undefined);
 });
