@@ -13,6 +13,7 @@
  */
 import { markerNameOf } from "../protocol/own_files/marker.ts";
 import { factOf } from "../protocol/records/facts.ts";
+import { movedFrom, movedTo } from "../protocol/records/move.ts";
 import { depthOf } from "../protocol/records/removal.ts";
 import { type FileRecord, purgedFolder } from "../ring/file_record.ts";
 import { type Stamp, stampLast, stampMillis } from "../ring/stamp.ts";
@@ -22,6 +23,9 @@ import { readFiles } from "./history.ts";
 
 /** How many files of a folder are searched for one that proves that the folder is still the same. */
 const provingFilesMax = 100;
+
+/** The longest time between the two moves of one save, in milliseconds. */
+const saveMsMax = 60_000;
 
 /** A file, or a folder with a slash at its end, that has existed at the stamp `since`. */
 export interface KnownPlace {
@@ -87,6 +91,17 @@ export function findEnd(store: Store, known: KnownPlace): { readonly end: Stamp 
   return { end: end?.stamp, newest: lives.at(-1)?.from || known.since };
 }
 
+/**
+ * Whether a file has ended only for a save: Word and Excel move it to a temporary name, and then the new one to its name.
+ *
+ * @param versions of that name, the newest first
+ */
+export function isSaveByMoves([saved, tombstone]: readonly FileRecord[], end: Stamp | undefined): boolean {
+  if (saved === undefined || tombstone === undefined || tombstone.stamp !== end) return false;
+  return /\.tmp$/i.test(movedTo(tombstone) ?? "") && movedFrom(saved) !== undefined &&
+    stampMillis(saved.stamp) - stampMillis(end) <= saveMsMax;
+}
+
 /** The time in which a file may have existed before the oldest record of its name: its versions are dropped or purged. */
 function lostLifeOf(store: Store, oldest: FileRecord | undefined): readonly Life[] {
   if (oldest === undefined) return [];
@@ -106,7 +121,6 @@ function* recordsAt(store: Store, place: string): Generator<readonly FileRecord[
   }
 }
 
-/** 1 for a folder at the top of the ring. */
 function compare(a: Stamp, b: Stamp): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -65,6 +65,24 @@ testWithNet("a link ends with its place at every server, and an undo brings it b
   assertEquals([shares.length, ended.length], [0, removals.length]);
 });
 
+testWithNet("a link to a file goes on when Word saves it, and opens no other file that takes its name", async () => {
+  await using home = await Home.start([]);
+  const save = ["PUT ~/new.tmp", "MOVE ~/a.docx ~/old.tmp", "MOVE ~/new.tmp ~/a.docx", "DELETE ~/old.tmp"];
+  const cases = [
+    [true, [...save, ...save]],
+    [false, [...save, "DELETE ~/a.docx", "PUT ~/a.docx"]],
+    [false, ["DELETE ~/a.docx", "PUT ~/a.docx", ...save]],
+    [false, ["PUT ~/b.docx", "MOVE ~/a.docx ~/old.docx", "MOVE ~/b.docx ~/a.docx"]],
+    [false, ["MOVE ~/a.docx ~/old.tmp", "PUT ~/a.docx"]],
+  ] as const;
+  for (const [index, [works, requests]] of cases.entries()) {
+    await home.do(`PUT ${index}/a.docx`);
+    const guest = await home.share(`file=${index}/a.docx&kind=read&private`);
+    for (const request of requests) await home.do(request.replaceAll("~", `${index}`));
+    assertEquals([requests, await home.works(guest)], [requests, works]);
+  }
+});
+
 testWithNet("a link that an undo has brought back ends again with the undo of that undo", async () => {
   await using home = await Home.start(["a/1", "b/1", "used/2"]);
   for (const [folder, removal] of [["a/", "DELETE a/"], ["b/", "MOVE b/ used/"]] as const) {

@@ -14,6 +14,7 @@
  *    again. One that brings back a file from a time in which the link was not there ends the link, before that file is
  *    written.
  * 5. The owner can give another place to a link that has lost its own. That is a note, too.
+ * 6. A save by two moves only replaces a file (`isSaveByMoves`), so its link works again after the second.
  *
  * The file of the key is never rewritten: after a partition, that could undo a click on End. Notes count only for the
  * key that they name.
@@ -24,7 +25,7 @@ import { type ClientFile, StatusError } from "../../files/backend.ts";
 import type { FileChange } from "../../files/change.ts";
 import { searchedForms } from "../../files/file_request.ts";
 import { folderOf } from "../../files/folder.ts";
-import { effectOf, findEnd, hasOldFile } from "../../files/place_end.ts";
+import { effectOf, findEnd, hasOldFile, isSaveByMoves } from "../../files/place_end.ts";
 import { type Contents, Moves } from "../../files/place_move.ts";
 import type { Backend, LinkState } from "../../files/server_backend.ts";
 import { sweepUploads } from "../../files/uploads/resumable.ts";
@@ -127,7 +128,10 @@ export class LinkEnds implements Job {
     const isRemoved = ({ place }: Link) => foldersOf(place).some((folder) => removed.has(`${folder}/`));
     const isUndone = (link: Link) => undoes !== undefined && known.noteOf(link)?.command === undoes;
     const isBack = (link: Link) => touched.has(link.place) ? this.#isBroughtBack(link, lines) : isUndone(link);
-    const isConcerned = (link: Link) => touched.has(link.place) || isRemoved(link) || isUndone(link);
+    // The move of one file has two lines.
+    const movedHere = lines.length === 2 ? lines.map(({ name }) => name.normalize()) : [];
+    const isConcerned = (link: Link) =>
+      touched.has(link.place) || movedHere.includes(link.place) || isRemoved(link) || isUndone(link);
     const formerOf = (link: Link) =>
       restores ? known.formerOf(link).filter((former) => known.noteOf(former)?.ended !== undefined) : [];
     const links = known.all.filter((link) => isConcerned(link) || formerOf(link).some(isConcerned));
@@ -159,6 +163,9 @@ export class LinkEnds implements Job {
       const isLastMove = (former: Link) =>
         isUndone(former) && known.noteOf(former)?.ended === known.noteOf(link)?.resumed;
       if (arrival && (this.#endOf(link) !== undefined || isLastMove(arrival.link))) await this.#arrive(arrival, write);
+      if (!working.has(link) && isSaveByMoves(this.#backend.past.versions(link.place), this.#endOf(link))) {
+        await known.note(link, { resumed: stamp });
+      }
       changes.push(...this.#changeOf(link, { hasWorked: working.has(link), moves }));
     }
     for (const link of links.filter((link) => isRemoved(link) && arrivals.get(link)?.names)) {
