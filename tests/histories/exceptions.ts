@@ -19,7 +19,7 @@ const aboutReaders = {
   previewCopies: "A preview keeps its files as they were.",
   changedPassword: "A deploy that removes a password makes the files that it spares private.",
   privateList: "`put`, `sync` and `mirror` keep private what a file `.ringprivate` names, one folder or file a line.",
-  privateBackup: "With a part, or without a secret, the restored files become private.",
+  privateBackup: "If you restore only a part, or the ring has no secret, the restored files become private instead.",
   /** The undo of a restore from a backup need not open a single file in a private folder again. */
   endedException: "Copies do not get it, and the undo of a restore from a backup may not bring it back.",
   closedRing:
@@ -45,13 +45,13 @@ const aboutFiles = {
   equalUpload: "Equal files are not stored again, and files chosen together never replace each other.",
   sparedInSite: "In the site's folder: the folders of other deploys (`--to www/docs/`), mounts and mirrors.",
   sparedElsewhere:
-    "It spares the same as a deploy with `--to` outside a site's folder: the folders of other deploys (`--to docs/`), files such as `.env`, and all that is private, or that a mirror, a link, the page or a program has made.",
+    "A deploy spares the folders of other deploys (`--to docs/`), files such as `.env`, all that is private, and all that a mirror, a link, the page or a program has made.",
   /** The files of such a folder may move to the new site folder, or stay. No address may have other readers. */
   usedFolder:
     "Public folders whose names others use stay, and are published by name: buckets, mounts, and the folders of other domains, mirrors, links and programs.",
   oneCommand: "The writes of one program count as one command while less than ten seconds lie between them.",
   purgedLate:
-    "Servers that are away delete it when they have caught up, and can send its versions to writers until then.",
+    "A server that is away deletes the file when it has caught up. Until then, it can send the file's versions to clients that may write it.",
   catchingUp: "A server that is catching up may refuse a file until it knows who may read it.",
 } as const;
 
@@ -84,9 +84,10 @@ const aboutLinks = {
 const aboutMirrors = {
   dotFile: "New files whose names begin with a dot (except `.well-known`)",
   olderThanPurge:
-    "A file that is older than a purge of its name, or than a deletion over 30 days ago, stays in the folder, and is not sent until you save it again.",
-  ignoredBefore: "A file that a line left out before you renamed its folder is stuck until you change that line.",
-  deletedBefore: "So does a file whose content the ring has had under a name that is now deleted.",
+    "A file whose name was purged, or was deleted over 30 days ago, if the file's date is older than that.",
+  ignoredBefore:
+    "If you renamed it on this machine, the files that were ignored under the old name are stuck until you change that line.",
+  deletedBefore: "A file whose name is deleted in the ring, if the ring has had the same content under that name.",
   nameClash: "A file with the name of a folder stays only in the ring, and is reported as stuck",
   openDatabase: "It moves with a renamed folder; any other change from the ring is stuck until it is closed.",
   openedFolder: "If somebody opens the folder later, uploads stop until it is closed.",
