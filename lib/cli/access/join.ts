@@ -7,6 +7,7 @@ import { printable, quoteText } from "../../protocol/records/name.ts";
 import { containsSecret } from "../../protocol/wire/fingerprint.ts";
 import { type Invitation, type KeyInvitation, parseKeyInvitation } from "../../protocol/wire/invitation.ts";
 import type { Apply, Redeemed } from "../../protocol/wire/redeem.ts";
+import type { Secret } from "../../protocol/wire/secret.ts";
 import { isServerName, serverNameRule } from "../../protocol/wire/server_name.ts";
 import { localAddressOf, parseAddress } from "../../ring/address.ts";
 import { userFolder } from "../../runtime/system/files.ts";
@@ -97,9 +98,7 @@ async function joinRing(context: CommandContext, invitation: NamedInvitation): P
   }
   const addresses = withFirst(address, members.map(({ address }) => address));
   const path = rings.write({ ...ring, addresses });
-  const older = "secret" in invitation
-    ? []
-    : earlier.filter((one) => isSuperseded(one, { secret, addresses, computer }));
+  const older = "secret" in invitation ? [] : earlier.filter((one) => isSuperseded(one, { secret, computer }));
   for (const one of older) rings.remove(one);
   context.print(`joined the ring of ${address}: all commands use it from now on`);
   if (computer !== undefined) {
@@ -146,19 +145,19 @@ function machineId(): string {
   }
 }
 
-/** Whether a file is an older one of the ring that was just joined: by its key, its secret, or its servers. */
+/**
+ * Whether a file is an older one of the ring that was just joined, by its key or its secret. An address proves nothing:
+ * the servers of two homes may both have 192.168.1.2.
+ */
 function isSuperseded(
   older: JoinedRing,
-  { secret, addresses, computer }: Pick<JoinedRing, "secret" | "addresses"> & {
-    readonly computer: Redeemed["computer"];
-  },
+  { secret, computer }: { readonly secret: Secret; readonly computer: Redeemed["computer"] },
 ): boolean {
   // That file was replaced.
   if (older.secret.is(secret.reveal())) return false;
-  const { fingerprints = [], replaces = [] } = computer ?? {};
-  return replaces.includes(older.secret.computer ?? "") ||
-    fingerprints.some((one) => containsSecret(older.secret.reveal(), one)) ||
-    older.addresses.some((address) => addresses.includes(address));
+  if (computer === undefined) return (older.fingerprints ?? []).some((one) => containsSecret(secret.reveal(), one));
+  return computer.replaces.includes(older.secret.computer ?? "") ||
+    computer.fingerprints.some((one) => containsSecret(older.secret.reveal(), one));
 }
 
 /** `ring join --list`: prints the joined rings, never their secrets. */

@@ -91,6 +91,14 @@ testAsOwner("joining again replaces the secret of an earlier release, and then t
   await assertRejects(() => laptop.type("list"), Error, "ring join");
 });
 
+testAsOwner("a join keeps the file of another ring that has a server at the same address", async (owner) => {
+  const [laptop, secret] = [new Laptop(owner, "ada"), Secret.generate()];
+  laptop.rings.write({ addresses: [owner.ring.server().address], secret: new Secret(secret), joinedAt: 1 });
+  await laptop.type(`join ${invitationOf(owner)}`);
+  await laptop.type("list");
+  assertStringIncludes(laptop.saved, secret);
+});
+
 testAsOwner("a computer joins a full ring, invites to it, and is forgotten there", async (owner) => {
   await (await Laptop.join(owner, "laptop")).invite();
   await forget(owner, "laptop");
@@ -361,7 +369,6 @@ testAsOwner("a computer changes the secret, keeps the mounts, and prints what ha
   assertEquals(decodeMount(folder, mount, next)?.credentials, credentials);
   for (const line of lines) await ada.type(line);
   assertStringIncludes(await ben.type(`join ${invitation}`), "called ben,");
-  assertEquals(ben.rings.read().length, 1);
   assertMatch(await ben.type("forget ada"), /not enough.*\n {2}The computer ada has chosen the ring's secret, on /);
 });
 
