@@ -16,20 +16,24 @@ export function checkContent(content: unknown): void {
   throw mismatch(content, "content must be a string or a Uint8Array");
 }
 
-/** @throws {TypeError} unless these are the options of `connect`. A mistyped one would choose another ring. */
+/** @throws {TypeError} unless these are the options of `connect`. */
 export function checkOptions(options: ConnectOptions): void {
   if (typeof options !== "object" || options === null || Array.isArray(options) || options instanceof URL) {
     throw mismatch(options, 'options must be an object such as { address: "10.0.0.1", secret }');
   }
   const { invitation, address, secret, timeoutMs, ...others } = options;
   const [other] = Object.keys(others);
-  if (other !== undefined) {
+  const namesRing = (address ?? invitation) !== undefined;
+  // A mistyped `address` would choose the ring that the user has joined.
+  if (other !== undefined && !namesRing) {
     throw new TypeError(`${other} is no option: connect takes invitation, address, secret and timeoutMs`);
   }
   if (invitation !== undefined) checkText(invitation, "invitation");
   if (secret !== undefined) checkText(secret, "secret");
-  if (secret !== undefined && (address ?? invitation) === undefined) throw new TypeError("secret needs an address");
-  if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs <= timerMsMax)) {
+  if (secret !== undefined && !namesRing) throw new TypeError("secret needs an address");
+  // An environment variable has a number as text.
+  const ms = typeof timeoutMs === "string" ? Number(timeoutMs) : timeoutMs;
+  if (ms !== undefined && !(typeof ms === "number" && ms > 0 && ms <= timerMsMax)) {
     throw mismatch(timeoutMs, `timeoutMs must be a number from 1 to ${timerMsMax}`);
   }
   if (address === undefined) return;

@@ -39,7 +39,7 @@ interface Target {
 /** Connects to a ring. */
 export async function connect(options: ConnectOptions = {}): Promise<Ring> {
   checkOptions(options);
-  const { timeoutMs = 10_000 } = options;
+  const timeoutMs = Number(options.timeoutMs ?? 10_000);
   try {
     return await ConnectedRing.open(await findTarget({ ...options, timeoutMs }), timeoutMs);
   } catch (error) {

@@ -104,6 +104,16 @@ Deno.test("every failure to connect is a RingError of the right kind", permissio
   assertEquals(await kindOf(connect({ address, secret })), "unavailable");
 });
 
+Deno.test("connect takes a number as text, and ignores other keys if it is told the ring", permissions, async () => {
+  await using servers = await Ring.start({ server });
+  const { address } = servers.server();
+  for (const named of [{ address, secret }, { invitation: makeInvitation(server.secret, { address }) }]) {
+    const ring = await connect(JSON.parse(JSON.stringify({ ...named, timeoutMs: "60000", title: "Guestbook" })));
+    using _ = { [Symbol.dispose]: () => ring.close() };
+    assertEquals(await ring.put("a", "stored"), { copies: 1 });
+  }
+});
+
 Deno.test("an argument of the wrong type gets a TypeError that names it", permissions, async () => {
   await using servers = await Ring.start({ server });
   using ring = await open(servers);
@@ -118,7 +128,7 @@ Deno.test("an argument of the wrong type gets a TypeError that names it", permis
     [connect, [{ secret }], "secret"],
     [connect, [{ address, secret: new Uint8Array(32) }], "secret"],
     [connect, [{ invitation: 1 }], "invitation"],
-    [connect, [{ address, timeoutMs: "5" }], "timeoutMs"],
+    [connect, [{ address, timeoutMs: "5 s" }], "timeoutMs"],
     [connect, [{ address, timeoutMs: NaN }], "timeoutMs"],
     [ring.put, ["a", { some: "object" }], "content"],
     [ring.put, ["a"], "content"],
