@@ -53,7 +53,7 @@ export interface Command<Options = GivenFlags> {
    * - `none`: it has no flags to reach one.
    * - `reads`: a server of another ring in the current folder is no reason for a warning.
    * - `prefersFolder`: the server in the current folder comes before a ring that the user has joined.
-   * - `stopsServer`: it never chooses a server of a ring that the user has joined.
+   * - `stopsServer`: without `--ip`, it chooses only a server on this machine.
    */
   readonly ring?: "none" | "reads" | "prefersFolder" | "stopsServer";
   /** Whether its requests must not share one connection, for example because hours pass between them. */

@@ -84,6 +84,11 @@ export class CommandContext extends Remote implements Report {
     return this.#options.joined !== undefined;
   }
 
+  /** The joined ring in which `ring leave` may look for its server, as nothing else names one. */
+  get fallbackRing(): JoinedRing | undefined {
+    return this.#options.isDefault && this.#options.unnamed;
+  }
+
   /** Uses another ring that the user has joined from now on. */
   useJoined(joined: JoinedRing): void {
     const { addresses, secret } = joined;

@@ -1,7 +1,10 @@
 /** Commands on a laptop that has joined a ring: they act on what was named. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
+import { needsOwnNetwork } from "../own_network.ts";
+import { Reader } from "./manual/reader.ts";
 import { testOnMachine } from "./test_on_machine.ts";
+import { needsProgram } from "./web_front.ts";
 
 testOnMachine(
   "a joined laptop stops no server unasked, says which ring it writes to, and forgets one",
@@ -38,3 +41,18 @@ testOnMachine(
     assertEquals(JSON.parse((await type("join", "--list", "--json")).stdout).rings, []);
   },
 );
+
+testOnMachine("a bare leave takes the only server of the joined ring that runs on this machine", async (machine) => {
+  await using reader = await Reader.open(machine);
+  const codeOf = async (command: string) => (await (await reader.type(command)).child.status).code;
+  await reader.startRing();
+  assertEquals(await codeOf("ring leave"), 5);
+  await reader.stop(/--join/, "SIGKILL");
+  // The folder names the server that has stopped.
+  assertEquals(await codeOf("cd ../nas; ring leave --yes"), 5);
+  // Deno discards what was typed before the question.
+  const answer = "timeout 80 sh -c 'until grep -qs y/N asked; do sleep 0.1; done'; echo n";
+  const declined = await reader.type(`(${answer}) | script -qefc 'ring leave' asked`);
+  assertMatch(declined.lines().join(), /Stop 10.0.0.1:4043, .*Nothing was stopped/);
+  assertMatch(await reader.run("ring leave --yes"), /^10.0.0.1:4043 leaves the ring/);
+}, { ignore: (await needsOwnNetwork()).ignore || needsProgram("script").ignore });

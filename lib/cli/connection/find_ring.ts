@@ -6,7 +6,7 @@
  * 3. else the server that runs as a service on this machine, if the user may read its secret,
  * 4. else a server on this machine.
  *
- * `ring invite` prefers the server whose folder is here. `ring leave` never chooses a server of a joined ring.
+ * `ring invite` prefers the server whose folder is here. `ring leave` looks at a joined ring last (`leave.ts`).
  *
  * A client can safely try all secrets that it knows: it proves a secret only after the server has proven the same one.
  */
@@ -67,8 +67,10 @@ export interface FoundRing {
   readonly isService?: true;
   /** Set if a server runs as a service on this machine, and the user may not read its address and secret. */
   readonly isServiceClosed?: true;
-  /** Set if the user has joined this ring, and the command may not choose one of its servers. */
+  /** Set if the user has joined this ring, and the command may not choose just any of its servers. */
   readonly unnamed?: JoinedRing;
+  /** Set if the addresses are the default ones: no flag, folder or service names a server. */
+  readonly isDefault?: true;
 }
 
 const nothing: KnownRings = { settingsIn: () => undefined, joined: () => [] };
@@ -123,6 +125,7 @@ export function findRing(
     ...(own !== undefined && own === settings && { isService: true }),
     ...(service === "closed" && ip === undefined && { isServiceClosed: true }),
     ...optional("unnamed", last),
+    ...((settings ?? ip ?? port) === undefined && { isDefault: true }),
   };
 }
 

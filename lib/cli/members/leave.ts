@@ -1,5 +1,11 @@
 /** `ring leave`: removes a running server from the ring. */
+import { Remote } from "../../client/remote.ts";
+import { RingError } from "../../client/ring_error.ts";
+import type { JoinedRing } from "../../library/joined_rings.ts";
+import { type Address, isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
+import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
+import type { CommandContext } from "../context.ts";
 import { yesFlag } from "../flags/common_flags.ts";
 
 /** `ring leave`. */
@@ -8,16 +14,56 @@ export const leaveCommand: Command = {
   ring leave --ip 10.0.0.1
   ring leave --ip 10.0.0.1 --yes     even if the others lack older versions of files
 
-Without --ip, it only stops a server on this machine, never one of a ring that you joined.
+Without --ip, it only stops a server on this machine. It takes one of the ring that you
+have joined if it finds no other, and if exactly one runs here; a terminal asks first.
 It waits until another server has all older versions of files, for \`ring undo\`.
 `,
   flags: [yesFlag],
   ring: "stopsServer",
-  run: (context, given) =>
-    context.askPast(async (client) => {
+  async run(context, given) {
+    await chooseServer(context, { asks: !given.has("yes") && Deno.stdin.isTerminal() });
+    return await context.askPast(async (client) => {
       await client.leave({ safely: !given.has("yes") });
       context.print(`${client.address} leaves the ring`);
       context.remark("It is reported as a problem until it is back. If it is gone for good: ring forget ADDRESS");
       return { json: { address: client.address } };
-    }, "Waiting until another server has the older versions of files; with --yes, the command does not wait"),
+    }, "Waiting until another server has the older versions of files; with --yes, the command does not wait");
+  },
 };
+
+/** Switches to the joined ring's server on this machine, unless a server at the default address accepts the command. */
+async function chooseServer(context: CommandContext, { asks }: { readonly asks: boolean }): Promise<void> {
+  const ring = context.fallbackRing;
+  if (ring === undefined) return;
+  try {
+    await context.status();
+  } catch (error) {
+    const [address, ...others] = error instanceof RingError ? await findRunningHere(context, ring) : [];
+    if (address === undefined || others.length > 0) throw error;
+    if (asks && !confirm(`Stop ${address}, this machine's server of the ring that you have joined?`)) {
+      throw new LocalError("Nothing was stopped. To stop using that ring on this machine, type `ring join --forget`");
+    }
+    await context.useSecret(ring.secret);
+    context.useServers([address]);
+  }
+}
+
+/** The servers of a ring that answer at an address of this machine. */
+async function findRunningHere(context: CommandContext, ring: JoinedRing): Promise<readonly Address[]> {
+  const readOptions = async () => ({ ...await context.connectOptions(), secret: ring.secret });
+  const statusAt = (addresses: readonly Address[]) =>
+    new Remote({ addresses, readOptions }).status().catch((error) => {
+      if (error instanceof RingError) return undefined;
+      throw error;
+    });
+  // The saved addresses may lack a new server.
+  const { members = [] } = await statusAt(ring.addresses) ?? {};
+  const hosts = Deno.networkInterfaces().map(({ address }) => address);
+  const running: Address[] = [];
+  for (const member of members) {
+    const address = localAddressOf(member.address);
+    const isHere = isLoopback(address) || hosts.includes(parseAddress(address)?.host ?? "");
+    if (isHere && (await statusAt([address]))?.id === member.id) running.push(address);
+  }
+  return running;
+}
