@@ -11,6 +11,7 @@ import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
 import type { DeployPlan } from "../../sync/deploy/deploy_plan.ts";
 import { type DeployReaders, reportForecast } from "../../sync/deploy/forecast/deploy_readers.ts";
 import { confirmLosingPassword, confirmRenamed } from "../../sync/deploy/forecast/questions.ts";
+import { findLosingPassword } from "../../sync/deploy/forecast/removed_passwords.ts";
 import { isInFolder, type Observed, type WantedDeploy } from "../../sync/deploy/observe.ts";
 import { reportSpared } from "../../sync/deploy/spared_files.ts";
 import { BucketTags } from "../../sync/folder/bucket_tags.ts";
@@ -177,8 +178,13 @@ async function prepareQuestion(
 /** Prints whether the deploy would be refused, or whose readers it would change. */
 async function reportForeseen(context: CommandContext, sync: PlannedSync): Promise<VerdictResult> {
   const verdict = await judgeSync(context, sync);
-  if (sync.forecast === undefined) return reportVerdict(context, { ...verdict, opensNew: sync.plan.mayBeNoSite });
-  return { ...reportForecast(context, sync.forecast), ...reportRefusal(context, verdict) };
+  const { forecast, plan } = sync;
+  if (forecast !== undefined) return { ...reportForecast(context, forecast), ...reportRefusal(context, verdict) };
+  const result = reportVerdict(context, { ...verdict, opensNew: plan.mayBeNoSite });
+  if (!context.json || verdict.opened?.count === verdict.opened?.names.length) return result;
+  // Scripts get all files that lose a password, also if their names do not fit in a verdict.
+  const losing = await findLosingPassword(context, { pending: plan.steps, listed: undefined });
+  return { ...result, opened: [...new Set([...result.opened ?? [], ...losing])] };
 }
 
 /** Reports the files that the deploy spares, and those that have missed their private folder. */
