@@ -106,7 +106,7 @@ export interface StandIn {
   /** Stores an older version of a file again. */
   restore(ask: Extract<HistoryRequest, { type: "RESTORE" }>): Promise<FileAnswer>;
   /** Changes files at one moment, and leaves out those that cannot be changed. */
-  changeFiles(files: readonly ListedFile[]): Promise<Pick<ChangeResult, "refused" | "gone">>;
+  changeFiles(files: readonly ListedFile[]): Promise<Pick<ChangeResult, "refused" | "gone" | "copies">>;
 }
 
 /** The state of a link, which depends on its file or folder (`lib/server/access/link_ends.ts`). */

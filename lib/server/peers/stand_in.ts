@@ -76,7 +76,7 @@ export class RemoteStandIn implements StandIn {
       const request = { type: "CHANGE", size: list.length, ...currentCommand() } as const;
       const { status, error = "Nothing was changed", ...answer } = await this.#ask(request, list);
       const named = (answer.refused ?? []).map(({ item }) => item);
-      if (status < 300) return { refused, gone: new Set(named) };
+      if (status < 300) return { refused, gone: new Set(named), copies: answer.copies };
       // Sends the list again without the files that the answer names.
       const names = new Set([...named, ...answer.changed ?? []]);
       const left = rest.filter(({ name }) => !names.has(name));

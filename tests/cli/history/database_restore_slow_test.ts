@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { stampMillis } from "../../../lib/ring/stamp.ts";
+import { askPage } from "../bin/household.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 
 interface Version {
@@ -38,8 +39,10 @@ async function countBooks(owner: Owner): Promise<unknown> {
 const doors: Record<string, (owner: Owner, version: Version) => Promise<unknown>> = {
   "the file": (owner, { time }) => owner.run(`restore d/books.db --at ${time}`),
   "its folder": (owner, { time }) => owner.run(`restore d/ --at ${time}`),
-  "a version on the page": (owner, { stamp }) =>
-    owner.send({ method: "POST", target: `/_ring/restore?name=d/books.db&stamp=${stamp}` }),
+  "a version on the page": async (owner, { stamp }) => {
+    const answer = await askPage(owner, `POST restore?name=d/books.db&stamp=${stamp}`);
+    assertEquals(JSON.parse(answer.text), { name: "d/books.db", copies: 1 });
+  },
 };
 
 for (const [door, restore] of Object.entries(doors)) {
