@@ -2,8 +2,8 @@
  * Mounts: the files of a mounted folder are stored in an S3 bucket of another store, and not in the ring.
  *
  * A mount is a small file of the ring's own, `_ring/keys/_ring/mounts/FOLDER`, so all servers know it. The credentials
- * of the bucket in this file are encrypted with a key that is derived from the ring's secret. So a copy of a server's
- * data does not give access to the bucket.
+ * of the bucket in this file are encrypted with a key that is derived from the ring's secret. So this file alone, without
+ * the secret, gives no access to the bucket.
  */
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
 import { Buffer } from "node:buffer";
