@@ -27,7 +27,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "server/bodies/scrub.ts": { stepRecordsMax: 2 },
 
   // The store
-  "storage/disk/disk_store.ts": { appliedRecords: "{ first: 2, min: 1, max: 3 }" },
+  "storage/disk/change_writer.ts": { appliedRecords: "{ first: 2, min: 1, max: 3 }" },
   "storage/space/batch_writer.ts": { fewRecords: 1 },
   "storage/pending_records.ts": { pageRecordsMax: 2 },
   "storage/database/record_table.ts": {
@@ -43,7 +43,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "storage/database/version_dropper.ts": { checkedEntries: 2 },
   "storage/versions/version_rules.ts": { dropStep: 2 },
   "storage/versions/version_gaps.ts": { gapNamesMax: 2 },
-  "storage/database/version_table.ts": { countedRows: 2 },
+  "storage/database/staged_files.ts": { countedRows: 2 },
   "storage/versions/version_trimmer.ts": { dropsAtOnce: 2 },
 
   // The server

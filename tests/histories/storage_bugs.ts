@@ -43,7 +43,7 @@ export const storageBugs: readonly PlantedBug[] = [
     name: "a copy or an undo drops versions as if its content were new",
     rule: "kept",
     file: "lib/storage/database/record_writer.ts",
-    find: "keptBody(record) !== undefined && !versions.isUsed(record.sha256);",
+    find: "keptBody(record) !== undefined && !versions.rows.isUsed(record.sha256);",
     replace: "keptBody(record) !== undefined;",
   },
   {

@@ -1,8 +1,8 @@
 import { assert, assertEquals } from "@std/assert";
-import { reserveBytes } from "../../lib/storage/space/disk_space.ts";
-import type { DiskStoreOptions } from "../../lib/storage/disk/disk_store.ts";
-import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { extraBytesMax, nextExtraBytes, restMs, stepBytes } from "../../lib/storage/database/long_log.ts";
+import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
+import type { DiskStoreOptions } from "../../lib/storage/disk/store_parts.ts";
+import { reserveBytes } from "../../lib/storage/space/disk_space.ts";
 import { eventually } from "../eventually.ts";
 import { TestClock } from "../test_clock.ts";
 import { testInDirectory } from "./in_directory.ts";

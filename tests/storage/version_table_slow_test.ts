@@ -81,7 +81,7 @@ testInDirectory("the staged files that no file has are counted in steps", (direc
     versions.add({ record: { ...record, name: stagingFolder + record.sha256 }, ended: 0, body }, changes);
     if (n % 5 === 0) records.put(record, { found: undefined });
   }
-  const steps = versions.countStaged();
+  const steps = versions.staged.count();
   assertEquals([steps.next().done, steps.next().done, steps.next().value], [false, false, 2000 * 5]);
   return Promise.resolve();
 });

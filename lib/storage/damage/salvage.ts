@@ -19,15 +19,16 @@ import { parseAddress } from "../../ring/address.ts";
 import { type Member, type MemberId, memberStatuses } from "../../ring/membership/member.ts";
 import { isStamp, type Stamp, StampClock, stampMillis, stampZero } from "../../ring/stamp.ts";
 import { sha256Of } from "../body.ts";
-import { ifFound, makeDirectory, syncDirectory } from "../disk/data_directory.ts";
-import { DatabasePages, type Value } from "./database_pages.ts";
-import { BodyFiles } from "../differences/body_files.ts";
 import { columnNames as recordColumns } from "../database/record_row.ts";
 import { DormantTable, recordOf, RecordTable, storedIn, type StoredRecord } from "../database/record_table.ts";
 import { openDatabase, ServerTable } from "../database/schema.ts";
-import { higherStamp, RecordTotals } from "../store_rules.ts";
-import { type Changes, versionOf, VersionTable } from "../database/version_table.ts";
+import { versionOf } from "../database/version_rows.ts";
+import { type Changes, VersionTable } from "../database/version_table.ts";
 import { Transactions } from "../database/write_ahead_log.ts";
+import { BodyFiles } from "../differences/body_files.ts";
+import { ifFound, makeDirectory, syncDirectory } from "../disk/data_directory.ts";
+import { higherStamp, RecordTotals } from "../store_rules.ts";
+import { DatabasePages, type Value } from "./database_pages.ts";
 
 /** The result of recovering a damaged database. */
 export interface Salvage {
@@ -192,7 +193,7 @@ class Salvager {
     const previous = storedIn(found)?.record;
     if (previous !== undefined && previous.stamp >= record.stamp) return;
     this.#records.put(record, { found });
-    this.#versions.addToLog(record);
+    this.#versions.log.add(record);
     this.#totals.add({ name, previous, record });
   }
 

@@ -8,19 +8,19 @@
  * Records and versions are checked page by page. Bodies are checked one after the other, large ones in the background.
  * A body that several records share is read once in each pass.
  */
-import { nextTurn } from "../../runtime/turn.ts";
 import { assert } from "../../ring/assert.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { nextTurn } from "../../runtime/turn.ts";
 import { sha256Of } from "../body.ts";
-import type { BodyFiles } from "../differences/body_files.ts";
-import { attempt, ifRoom } from "../disk/disk_error.ts";
 import type { StoredRecord } from "../database/record_row.ts";
 import type { RecordPage, RecordTable } from "../database/record_table.ts";
+import { versionOf } from "../database/version_rows.ts";
+import type { Transactions } from "../database/write_ahead_log.ts";
+import type { BodyFiles } from "../differences/body_files.ts";
+import { attempt, ifRoom } from "../disk/disk_error.ts";
 import type { LostBody, LostPage, ScrubResult } from "../store.ts";
 import { compareName, higherStamp, keptBody, type RecordChange, RecordTotals } from "../store_rules.ts";
 import { fileNameOf } from "../versions/version_rules.ts";
-import { versionOf } from "../database/version_table.ts";
-import type { Transactions } from "../database/write_ahead_log.ts";
 
 /** How many bytes of small bodies are hashed before other work continues: some milliseconds. */
 const turnBytesMax = 1024 * 1024;

@@ -221,7 +221,6 @@ export class RecordTable {
   readonly #indexedTombstoneVersion: StatementSync;
   readonly #findByBody: StatementSync;
   readonly #withBody: RecordQuery;
-  readonly #countWithBody: StatementSync;
   readonly #sizeByRecord: RecordQuery;
   readonly #unheld: StatementSync;
   readonly #hasBody: StatementSync;
@@ -275,7 +274,6 @@ export class RecordTable {
       database,
       `SELECT ${columns} FROM records WHERE ${withBody} ORDER BY place < 0 LIMIT ${pageRecordsMax}`,
     );
-    this.#countWithBody = database.prepare(`SELECT count(*) AS count FROM records WHERE ${withBody}`);
     this.#sizeByRecord = new RecordQuery(database, `SELECT ${columns} FROM records WHERE ${withBody} LIMIT 1`);
     this.#unheld = database.prepare(unheldQuery);
     this.#hasBody = database.prepare(`SELECT 1 ${holder}`);
@@ -464,11 +462,6 @@ export class RecordTable {
   /** Returns up to a page of the rows that refer to a body: files first, then versions. */
   withBody(sha256: string): StoredRecord[] {
     return this.#withBody.all(Uint8Array.fromHex(sha256)).flatMap((row) => storedOf(row) ?? []);
-  }
-
-  /** Counts the rows that refer to a body. */
-  countWithBody(sha256: string): number {
-    return integerOf(this.#countWithBody.get(Uint8Array.fromHex(sha256)), "count");
   }
 
   /** The size that the records with a body state; `undefined` if there is none, or it is damaged. */

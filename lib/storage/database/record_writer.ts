@@ -4,6 +4,7 @@
  * The store itself checks whether the disk has room, and makes the transactions durable.
  */
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
+import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import { transactionBytesMax } from "../space/disk_space.ts";
 import { type DormantTable, type RecordTable, storedIn } from "./record_table.ts";
@@ -105,7 +106,7 @@ export class RecordWriter {
   bringsContent(record: FileRecord): boolean {
     const { records, versions } = this.#options;
     if (record.deleted || !isContent(record)) return false;
-    return record.size === 0 ? records.find(record.name) === undefined : !versions.isUsed(record.sha256);
+    return record.size === 0 ? records.find(record.name) === undefined : !versions.rows.isUsed(record.sha256);
   }
 
   /** Whether a record gives room back: it is part of a purge, or deletes a file that does not become a version. */
@@ -113,7 +114,30 @@ export class RecordWriter {
     const { records, versions } = this.#options;
     if (!record.deleted) return purgedBy(record) !== undefined;
     const previous = storedIn(records.find(record.name))?.record;
-    return !versions.areKept || !hasVersions(record.name) || versions.isPurged(previous ?? record);
+    return !versions.areKept || !hasVersions(record.name) || versions.purges.isPurged(previous ?? record);
+  }
+
+  /**
+   * Drops up to `limit` tombstones, and returns their number. On a full disk they are dropped completely: versions and
+   * dormant tombstones would take space.
+   */
+  collect(options: { readonly upTo: Stamp; readonly limit: number }, { isFull }: WriteOptions): number {
+    const { records, versions, dormant } = this.#options;
+    return this.update((changes) => {
+      const tombstones = records.tombstones(options);
+      for (const stored of tombstones) {
+        const { record: previous } = stored;
+        const ended = stampMillis(previous.stamp);
+        const isKept = !isFull && versions.keepRow(stored, { ended, changes });
+        if (!isKept) {
+          records.remove(previous);
+          versions.log.remove(previous);
+        }
+        if (!isFull) dormant.add(previous);
+        changes.add({ name: previous.name, previous, record: undefined });
+      }
+      return tombstones.length;
+    });
   }
 
   /** Runs `body` in one transaction, which also saves the new totals. */
@@ -138,7 +162,7 @@ export class RecordWriter {
         versions.saveGaps(removals);
         return result;
       });
-    const result = versions.log.during(commit);
+    const result = versions.log.table.during(commit);
     this.totals = totals;
     for (const removal of removals) this.removals.note(removal);
     onCommit(changes);
@@ -180,7 +204,7 @@ export class RecordWriter {
     const ended = endedIn(write, outcome);
     const version = ended && versions.received(ended);
     if (record !== undefined) {
-      const isNewContent = hasVersions(name) && keptBody(record) !== undefined && !versions.isUsed(record.sha256);
+      const isNewContent = hasVersions(name) && keptBody(record) !== undefined && !versions.rows.isUsed(record.sha256);
       if (isNewContent) progress.storedBytes += bytesOfVersion(record);
       const isVersion = version !== undefined && version.record === previous;
       const kept = isVersion && stored !== undefined
@@ -192,8 +216,8 @@ export class RecordWriter {
         changes.released.add(body);
       }
       const sortKey = records.put(record, { found, body: write.body, kept });
-      if (previous !== undefined && kept === undefined) versions.removeFromLog(previous);
-      versions.addToLog(record);
+      if (previous !== undefined && kept === undefined) versions.log.remove(previous);
+      versions.log.add(record);
       changes.add({ name: record.name, previous, record, sortKey });
       if (kept !== undefined) versions.thin(name, { max: versionsMaxAfter(record, { isNewContent }), changes });
       const purged = purgedBy(record);

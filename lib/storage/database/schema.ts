@@ -91,7 +91,7 @@ const synchronousNormal = 1;
  *   indexes.
  * - `more` has the text of that field as a BLOB.
  *
- * Versions (`version_table.ts`) are rows of this table, too.
+ * Versions (`version_rows.ts`) are rows of this table, too.
  */
 const recordsTable = `
   CREATE TABLE records (

@@ -80,10 +80,10 @@ export class VersionDropper {
     const drop = (changes: Changes) => (versions.expire(pageRecordsMax, changes), changes.released);
     const released = ifRoom(
       "drop versions",
-      () => versions.hasExpired || versions.isLogOver ? this.#writer.update(drop) : undefined,
+      () => versions.hasExpired || versions.log.isOver ? this.#writer.update(drop) : undefined,
     );
     this.#cleaner.release(released ?? []);
-    return released !== undefined && versions.isLogOver;
+    return released !== undefined && versions.log.isOver;
   }
 
   /** Drops versions in one transaction, and then releases their bodies. If the disk is full, it uses the reserve. */
@@ -102,7 +102,7 @@ export class VersionDropper {
    */
   erasePurged(): void {
     this.#space.shrinkSome();
-    if (this.#space.unusedBytes === 0 && this.#log.truncate()) this.#versions.hasPurged = false;
+    if (this.#space.unusedBytes === 0 && this.#log.truncate()) this.#versions.purges.needsErasing = false;
   }
 
   /** Reads the whole log in small steps, to find damage and to measure it. The first time, also cleans it. */
@@ -112,13 +112,16 @@ export class VersionDropper {
     for (let after: string | undefined = ""; after !== undefined; await turns.share()) {
       if (signal.aborted) return;
       const start: string = after;
-      const { entries, next } = attempt("check the log of changes", () => versions.log.after(start, checkedEntries));
+      const { entries, next } = attempt(
+        "check the log of changes",
+        () => versions.log.table.after(start, checkedEntries),
+      );
       const kept = this.#isLogClean ? entries : this.#space.withReserve(
         "clean the log of changes",
-        () => this.#transactions.commit(() => versions.cleanLog(entries)),
+        () => this.#transactions.commit(() => versions.log.clean(entries)),
       );
       for (const entry of kept) size = sizeWith(size, entry);
-      if (next === undefined) versions.log.setSize(size);
+      if (next === undefined) versions.log.table.setSize(size);
       after = next;
     }
     this.#isLogClean = true;
@@ -126,9 +129,9 @@ export class VersionDropper {
 
   /** Drops some entries of the log if it has outgrown its share of the disk. Returns whether it has. */
   #cutLog(): boolean {
-    const { entries } = this.#versions.log.size;
-    this.changeVersions("cut the log", () => this.#versions.trimLog(pageRecordsMax));
-    if (this.#versions.log.size.entries === entries) return false;
+    const { entries } = this.#versions.log.table.size;
+    this.changeVersions("cut the log", () => this.#versions.log.trim(pageRecordsMax));
+    if (this.#versions.log.table.size.entries === entries) return false;
     this.#freeDropped();
     return true;
   }

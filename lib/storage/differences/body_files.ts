@@ -152,12 +152,6 @@ export class BodyFiles {
     return this.has(sha256) ? difference.size : undefined;
   }
 
-  /** How many bytes the file of a body has; 0 if it has none. */
-  fileBytesOf(sha256: string): number {
-    const difference = this.#differences.get(sha256);
-    return difference ? difference.size - difference.savedBytes : this.#whole.sizeOf(sha256) ?? 0;
-  }
-
   /** Opens a body; `undefined` if it is missing or suspect. */
   open(sha256: string): BodyReader | undefined {
     if (!isSha256(sha256)) return undefined;

@@ -12,14 +12,15 @@ import { piecedBytesMin } from "../../protocol/pieces.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Copy } from "../../ring/request.ts";
 import { Turns } from "../../runtime/turn.ts";
+import type { RecordTable, StoredRecord } from "../database/record_table.ts";
+import type { FormatMark } from "../database/schema.ts";
+import { versionOf } from "../database/version_rows.ts";
+import type { VersionTable } from "../database/version_table.ts";
 import { ifFound } from "../disk/data_directory.ts";
 import { diskError, fullError, isFull, isTooManyOpenFiles } from "../disk/disk_error.ts";
 import { type DiskSpace, reserveBytes } from "../space/disk_space.ts";
-import type { RecordTable, StoredRecord } from "../database/record_table.ts";
-import type { FormatMark } from "../database/schema.ts";
 import { BodyDamagedError, type BodyReader, StoreFailedError } from "../store.ts";
 import type { RecordChange } from "../store_rules.ts";
-import { versionOf, type VersionTable } from "../database/version_table.ts";
 import type { BodyFiles } from "./body_files.ts";
 import { writeDifference } from "./difference_file.ts";
 import { findSharedRanges } from "./shared_ranges.ts";
@@ -229,7 +230,7 @@ export class Compaction {
   /** Notes a new version and the one before it. If the new one has come from another server, the older one is whole. */
   #noteWithPrevious(sha256: string): void {
     this.#due.add(sha256);
-    for (const { record: { name, stamp } } of this.#options.versions.withBody(sha256)) {
+    for (const { record: { name, stamp } } of this.#options.versions.rows.withBody(sha256)) {
       const previous = this.#largeRecordsOf(name).find((older) => older.stamp < stamp);
       if (previous !== undefined) this.#due.add(previous.sha256);
     }
@@ -237,7 +238,7 @@ export class Compaction {
 
   /** The large versions of a file and its record, the newest first. */
   #largeRecordsOf(name: string): readonly FileRecord[] {
-    const all = this.#options.versions.recordsOf([name]).get(name) ?? [];
+    const all = this.#options.versions.rows.recordsOf([name]).get(name) ?? [];
     return all.filter(({ size }) => size >= piecedBytesMin);
   }
 
@@ -249,12 +250,12 @@ export class Compaction {
   #countVersions(sha256: string): void {
     const { bodies } = this.#options;
     if (bodies.baseOf(sha256) === undefined) return;
-    bodies.countVersions(sha256, this.#options.versions.withBody(sha256).length);
+    bodies.countVersions(sha256, this.#options.versions.rows.withBody(sha256).length);
   }
 
   /** The body of the next newer version, of any file that has had this body. */
   #findBase(sha256: string): string | undefined {
-    for (const { record: { name, stamp } } of this.#options.versions.withBody(sha256).toReversed()) {
+    for (const { record: { name, stamp } } of this.#options.versions.rows.withBody(sha256).toReversed()) {
       const base = this.#largeRecordsOf(name).findLast((newer) =>
         newer.stamp > stamp && this.#options.bodies.mayHaveBase(sha256, newer.sha256)
       );

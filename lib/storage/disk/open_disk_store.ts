@@ -16,15 +16,16 @@
  * ```
  */
 import type { MemberId } from "../../ring/membership/member.ts";
-import { assertSystemStores, ifFound, lockDirectory, makeDirectory, readLock, writeLock } from "./data_directory.ts";
-import { DiskStore, type DiskStoreOptions } from "./disk_store.ts";
 import { hasUnreadPages } from "../damage/database_pages.ts";
-import { attempt, isDamage, isFull, isMisfit, openError } from "./disk_error.ts";
-import { removeReserve } from "../space/disk_space.ts";
 import { replaceDatabase, salvage } from "../damage/salvage.ts";
 import { openDatabase } from "../database/schema.ts";
-import { StoreDamagedError, StoreOpenError } from "../store.ts";
 import { keepLog, restoreLog } from "../database/write_ahead_log.ts";
+import { removeReserve } from "../space/disk_space.ts";
+import { StoreDamagedError, StoreOpenError } from "../store.ts";
+import { assertSystemStores, ifFound, lockDirectory, makeDirectory, readLock, writeLock } from "./data_directory.ts";
+import { attempt, isDamage, isFull, isMisfit, openError } from "./disk_error.ts";
+import { DiskStore } from "./disk_store.ts";
+import type { DiskStoreOptions } from "./store_parts.ts";
 
 /**
  * Opens the store in `directory`. Creates the directory if necessary, readable only for its owner. Removes unfinished

@@ -194,7 +194,7 @@ export class Room {
     const { space, bodies, cleaner, pictures, records, versions } = this.#options;
     // If `noteUnfinished` is called between two steps, the next measure counts again.
     const unfinished = this.#unfinished;
-    const staged = unfinished.staged ??= yield* versions.countStaged();
+    const staged = unfinished.staged ??= yield* versions.staged.count();
     const parts = this.#unfinished.parts ??= records.count(ownNames.parts).bytes;
     this.#disk.at = -Infinity;
     const room = this.measure();

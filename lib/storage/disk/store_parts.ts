@@ -1,0 +1,247 @@
+/** Puts a store on disk together: creates its parts, and connects them. `../DESIGN.md` says what each part does. */
+import type { DatabaseSync } from "node:sqlite";
+import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
+import type { MemberId } from "../../ring/membership/member.ts";
+import { PictureFiles } from "../bodies/picture_files.ts";
+import { BodyCleaner } from "../body.ts";
+import type { Salvage } from "../damage/salvage.ts";
+import { Scrubber } from "../damage/scrubber.ts";
+import { LongLog } from "../database/long_log.ts";
+import { DormantTable, RecordTable } from "../database/record_table.ts";
+import { RecordWriter } from "../database/record_writer.ts";
+import { type DatabaseOptions, FormatMark, ServerTable } from "../database/schema.ts";
+import { VersionDropper } from "../database/version_dropper.ts";
+import { VersionTable } from "../database/version_table.ts";
+import { Transactions, WriteAheadLog } from "../database/write_ahead_log.ts";
+import { BodyFiles } from "../differences/body_files.ts";
+import { Compaction } from "../differences/compaction.ts";
+import { ConvertedRecords, hasOldTables } from "../older_releases/format_4.ts";
+import { BatchWriter } from "../space/batch_writer.ts";
+import { DiskSpace } from "../space/disk_space.ts";
+import { Room } from "../space/room.ts";
+import { type Store, StoreFailedError } from "../store.ts";
+import { Quota, type QuotaOptions } from "../store_rules.ts";
+import { bytesOf } from "../versions/version_choice.ts";
+import { VersionGauge } from "../versions/version_gauge.ts";
+import { logRoom, type VersionOptions } from "../versions/version_rules.ts";
+import { VersionTrimmer } from "../versions/version_trimmer.ts";
+import { Capacity } from "./capacity.ts";
+import { ChangeWriter, parseChange } from "./change_writer.ts";
+import { ifFound } from "./data_directory.ts";
+import { attempt, ifRoom } from "./disk_error.ts";
+import { Trimming } from "./trimming.ts";
+
+/** Settings of a store on disk. */
+export interface DiskStoreOptions extends DatabaseOptions {
+  /** A monotonic clock, in milliseconds. Tests replace it. */
+  readonly now?: () => number;
+  /** The log is copied into the database (a checkpoint) when it has this many bytes. Tests set a low value. */
+  readonly copyBytes?: number;
+  /** How many files the store may hold, and how many bytes. */
+  readonly quota?: QuotaOptions;
+  readonly versions?: VersionOptions;
+  /**
+   * Recovers the database even if it can be opened: set after damage was found while the store was in use. Damage that
+   * prevents opening is always detected and repaired.
+   */
+  readonly isDamaged?: boolean;
+  /** Called when a damaged database was recovered. */
+  readonly onSalvage?: (salvage: Salvage) => void;
+  /**
+   * Called if the log of the database is missing, for example because the data were copied without it. The last changes
+   * are lost then.
+   */
+  readonly onLogMissing?: () => void;
+}
+
+/** An open database, and the resources to close together with it. */
+export interface OpenDatabase extends DiskStoreOptions {
+  readonly database: DatabaseSync;
+  readonly opened: DisposableStack;
+}
+
+interface PartsOptions extends OpenDatabase {
+  readonly closed: AbortSignal;
+  readonly onDamage: Store["onDamage"];
+}
+
+/** The parts of one store. */
+export class StoreParts {
+  readonly id: MemberId;
+  readonly failed: Promise<StoreFailedError>;
+  readonly pictures: PictureFiles;
+  readonly compaction: Compaction;
+  readonly log: WriteAheadLog;
+  readonly longLog: LongLog;
+  readonly transactions: Transactions;
+  readonly server: ServerTable;
+  readonly records: RecordTable;
+  /** The same records, if they are being converted from an old format. */
+  readonly converted: ConvertedRecords | undefined;
+  readonly versions: VersionTable;
+  readonly writer: RecordWriter;
+  readonly dormant: DormantTable;
+  readonly large: BodyFiles;
+  readonly cleaner: BodyCleaner;
+  readonly space: DiskSpace;
+  readonly room: Room;
+  readonly dropper: VersionDropper;
+  readonly trimmer: VersionTrimmer;
+  readonly gauge: VersionGauge;
+  readonly batches: BatchWriter;
+  readonly quota: Quota;
+  readonly scrubber: Scrubber;
+  readonly changes: ChangeWriter;
+  readonly capacity: Capacity = new Capacity(this);
+  readonly trimming: Trimming = new Trimming(this);
+  /** Aborted when the store is closed. */
+  readonly closed: AbortSignal;
+
+  constructor(directory: string, { database, opened, copyBytes, closed, onDamage, ...options }: PartsOptions) {
+    const now = options.now ?? (() => performance.now());
+    this.closed = closed;
+    const release = (sha256: string) => this.cleaner.release([sha256]);
+    const bodies = new BodyFiles(directory, {
+      sizeOf: (sha256) => this.records.statedSizeOf(sha256),
+      onBaseFree: release,
+      onDamage,
+    });
+    this.large = opened.adopt(bodies, () => bodies.close());
+    const log = opened.use(new WriteAheadLog(`${directory}/ring.db`, { database, copyBytes }));
+    this.log = log;
+    this.space = opened.adopt(new DiskSpace(directory, { database, log, now }), (space) => space.close());
+    this.quota = new Quota(options.quota);
+    this.longLog = opened.use(
+      new LongLog({ log, space: this.space, quotaLeft: () => this.quota.bytesLeft(this.writer.totals), now }),
+    );
+    this.transactions = new Transactions(database, log);
+    this.server = new ServerTable(database);
+    this.id = this.server.id();
+    this.changes = new ChangeWriter(this, parseChange(this.server.change()));
+    this.converted = hasOldTables(database) ? new ConvertedRecords(database) : undefined;
+    this.records = this.converted ?? new RecordTable(database);
+    this.versions = new VersionTable(database, {
+      now,
+      ...options.versions,
+      records: this.records,
+      roomOfLog: (logBytes) => logRoom(this.room.measure(), logBytes + this.versionBytes),
+      jumpFile: {
+        read: () => ifFound(() => Deno.readTextFileSync(`${directory}/clock`)) ?? "",
+        write: (text) => ifRoom("note a jump of the clock", () => Deno.writeTextFileSync(`${directory}/clock`, text)),
+      },
+      bodies,
+    });
+    this.dormant = new DormantTable(database);
+    this.writer = new RecordWriter({
+      transactions: this.transactions,
+      records: this.records,
+      versions: this.versions,
+      dormant: this.dormant,
+      quota: this.quota,
+      hasFile: (record) => this.#hasFile(record),
+      onCommit: (changes) => {
+        this.cleaner.noteCommit();
+        this.scrubber.pass?.noteChanges(changes);
+        this.compaction.noteChanges(changes);
+      },
+    });
+    this.scrubber = new Scrubber({ transactions: this.transactions, records: this.records, large: this.large });
+    const isNeeded = (sha256: string) => this.records.findByBody(sha256) !== undefined;
+    this.cleaner = new BodyCleaner({
+      isNeeded: (sha256) =>
+        this.changes.pending?.bodies.has(sha256) || attempt("look for a body", () => isNeeded(sha256)),
+      remove: (sha256) => this.#removeLargeBody(sha256),
+      now,
+    });
+    this.large.sweep(isNeeded);
+    this.dropper = new VersionDropper({
+      log,
+      transactions: this.transactions,
+      versions: this.versions,
+      writer: this.writer,
+      cleaner: this.cleaner,
+      space: this.space,
+      sync: () => this.syncNow(),
+    });
+    this.compaction = new Compaction({
+      bodies,
+      release,
+      records: this.records,
+      versions: this.versions,
+      space: this.space,
+      format: new FormatMark(database, this.transactions),
+      sync: () => this.syncNow(),
+      onSized: () => this.trimming.afterCompaction(),
+    });
+    opened.defer(() => this.compaction.close());
+    this.gauge = new VersionGauge({ kept: this.versions, versionBytes: () => this.versionBytes, now, signal: closed });
+    const unmeasured = this.gauge.failed.then((cause) =>
+      new StoreFailedError(`Cannot read the older versions: ${String(cause)}`, { cause })
+    );
+    this.failed = Promise.race([log.failed, this.longLog.failed, this.compaction.failed, unmeasured]);
+    this.pictures = new PictureFiles(`${directory}/pictures`, {
+      hasBody: (sha256) => this.large.has(sha256),
+      bytesLeft: () => this.space.bytesLeft,
+    });
+    this.room = new Room({
+      space: this.space,
+      bodies,
+      cleaner: this.cleaner,
+      pictures: this.pictures,
+      records: this.records,
+      versions: this.versions,
+      totals: () => this.writer.totals,
+      quotaBytes: this.quota.bytesMax,
+      drop: (chosen) => {
+        this.trimmer.noteDropped(bytesOf(chosen));
+        return this.dropper.dropForRoom(chosen);
+      },
+      now,
+    });
+    this.trimmer = new VersionTrimmer({
+      kept: this.versions,
+      measure: () => this.room.measure(),
+      measureExactly: () => this.room.measureExactly(),
+      versionBytes: () => this.versionBytes,
+      drop: (chosen) => ifRoom("drop versions", () => this.dropper.drop(chosen)),
+      shrink: () => this.space.shrinkSome(),
+      unsized: bodies.uncompacted,
+    });
+    this.batches = new BatchWriter({
+      writer: this.writer,
+      space: this.space,
+      room: this.room,
+      cleaner: this.cleaner,
+      trimmer: this.trimmer,
+    });
+  }
+
+  /** The bytes that all versions take, by the totals. */
+  get versionBytes(): number {
+    return this.versions.bytesOf(this.writer.totals);
+  }
+
+  /** Makes all commits durable before it returns. */
+  syncNow(): void {
+    const noteSynced = this.cleaner.beginSync();
+    this.log.syncNow();
+    noteSynced();
+  }
+
+  /** Whether the body of a record is in a file, with the size that the record states. */
+  #hasFile(record: FileRecord): boolean {
+    const { sha256, size } = record;
+    // Asking the file system for a missing file is slow.
+    const mayExist = hasLargeBody(record) || this.cleaner.isAwaited(sha256) ||
+      this.records.findByBody(sha256) !== undefined;
+    return mayExist && this.large.sizeOf(sha256) === size;
+  }
+
+  #removeLargeBody(sha256: string): void {
+    attempt("remove a body", () => {
+      this.pictures.remove(sha256);
+      if (this.large.remove(sha256)) this.space.noteRemoval();
+      else if (this.large.dependentsOf(sha256).length > 0) this.compaction.note(sha256);
+    });
+  }
+}
