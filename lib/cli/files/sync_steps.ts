@@ -5,6 +5,7 @@ import { optional } from "../../protocol/field.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { isHashedName } from "../../protocol/records/hashed_name.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import type { Verdict } from "../../ring/request.ts";
 import { addMounted, type ReadersQuestion, ruledFolders } from "../../sync/access/readers_report.ts";
 import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
@@ -76,7 +77,7 @@ export async function previewSync(context: CommandContext, sync: PlannedSync): P
   const { wanted, wanted: { folder, prefix }, seen: { found, status, listed }, plan, uploads } = sync;
   if (!canChange(status, [{ name: prefix }])) {
     const reason = status.changes === undefined
-      ? "a server of an older version is in the ring; update it"
+      ? `${describeAbsence("changes")}; update it`
       : `files in a bucket, such as ${prefix}, cannot change at one moment`;
     throw new RingError("failed", `Cannot make a preview: ${reason}`);
   }

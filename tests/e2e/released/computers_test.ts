@@ -40,7 +40,7 @@ testReleases(
     await eventually(async () => (await type("ada", ["status"])).includes("All is well"));
 
     for (const line of [invitation, await invite("owner", [...old.clientFlags, ...secret])]) {
-      assertMatch(await type("ben", ["join", line]), /the ring's secret is saved.*runs an older release/s);
+      assertMatch(await type("ben", ["join", line]), /the ring's secret is saved.*runs ring 0\.10\.0 or older/s);
     }
     assertMatch(
       await type("ada", ["forget", "ben"]),
