@@ -119,6 +119,7 @@ export const quickFiles = {
   "protocol/wire/stall_test.ts": () => import("./protocol/wire/stall_test.ts"),
   "protocol/wire/utf8_check_test.ts": () => import("./protocol/wire/utf8_check_test.ts"),
   "purity/circles_test.ts": () => import("./purity/circles_test.ts"),
+  "purity/fences_test.ts": () => import("./purity/fences_test.ts"),
   "purity/plain_english_test.ts": () => import("./purity/plain_english_test.ts"),
   "purity/plugin_test.ts": () => import("./purity/plugin_test.ts"),
   "readme_test.ts": () => import("./readme_test.ts"),

@@ -62,7 +62,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a file that a deploy keeps loses its password",
     rule: "deploy",
-    file: "lib/sync/deploy/forecast/deploy_readers.ts",
+    file: "lib/sync/deploy/no_site_folder/deploy_readers.ts",
     find: "records, isKept: () => false",
     replace: "records, isKept: () => true",
   },
@@ -83,7 +83,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a new state of Terraform is public",
     rule: "privacy",
-    file: "lib/files/access/marks/program_data.ts",
+    file: "lib/files/access/no_site_folder/program_data.ts",
     find: "if (!isForState && !isLoneConfig) return write;",
     replace: "if (!isLoneConfig) return write;",
   },
@@ -104,7 +104,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a deploy removes a password without a word",
     rule: "readers",
-    file: "lib/sync/deploy/forecast/deploy_readers.ts",
+    file: "lib/sync/deploy/no_site_folder/deploy_readers.ts",
     find: "const ruled = ruledFolders(steps);",
     replace: "const ruled: string[] = [];",
   },

@@ -69,7 +69,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a file that was opened stays open when its folder is made private",
     rule: "privacy",
-    file: "lib/files/access/marks/permitted_list.ts",
+    file: "lib/files/access/no_site_folder/permitted_list.ts",
     find: "for (const folder of this.#declared) await this.#endExceptions(folder);",
     replace: "",
   },
@@ -83,14 +83,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a file that is moved into the public folder of a private ring becomes public",
     rule: "privacy",
-    file: "lib/files/access/marks/carried_readers.ts",
+    file: "lib/files/access/no_site_folder/carried_readers.ts",
     find: "found.push(privateInRing);",
     replace: "void 0;",
   },
   {
     name: "an older version of a private file comes back public",
     rule: "privacy",
-    file: "lib/files/access/marks/next_permission.ts",
+    file: "lib/files/access/no_site_folder/next_permission.ts",
     find: "if (isDeclared(name)) return name;",
     replace: "",
   },
@@ -104,7 +104,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a version loses the password that it had at its end",
     rule: "privacy",
-    file: "lib/files/access/marks/carried_readers.ts",
+    file: "lib/files/access/no_site_folder/carried_readers.ts",
     find: "if (password !== undefined) found.push({ users, place: password.place });",
     replace: "if (password !== undefined) return found;",
   },
@@ -119,7 +119,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "an undo leaves the folder private that its command has closed",
     rule: "undo",
-    file: "lib/files/access/marks/permitted_list.ts",
+    file: "lib/files/access/no_site_folder/permitted_list.ts",
     find: "await this.#takeBack();",
     replace: "",
   },
@@ -133,7 +133,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a write whose command is called like a restore opens a private file",
     rule: "privacy",
-    file: "lib/files/access/marks/next_permission.ts",
+    file: "lib/files/access/no_site_folder/next_permission.ts",
     find: "if (name.acl !== undefined) return name;",
     replace: `if (/^(undo|restore) /.test(currentRequester()?.what ?? "")) return {};
       if (name.acl !== undefined) return name;`,
@@ -324,7 +324,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a private folder of a backup is public in a new ring",
     rule: "backup",
-    file: "lib/files/access/marks/permitted_list.ts",
+    file: "lib/files/access/no_site_folder/permitted_list.ts",
     find: `permission = { acl, aclFrom: factOf(line, "aclFrom") ??`,
     replace: `if (line.source) permission = { acl, aclFrom: factOf(line, "aclFrom") ??`,
   },

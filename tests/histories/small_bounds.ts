@@ -58,15 +58,15 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "server/access/known_links.ts": { pageRecords: 2 },
   "server/access/link_ends.ts": { pageRecords: 2 },
   "server/access/marked_files.ts": { markedNamesMax: 3 },
-  "server/access/older_guest_files.ts": { pageRecords: 2 },
+  "server/older_releases/older_guest_files.ts": { pageRecords: 2 },
   "server/buckets/folders.ts": { keptBytesMax: 2000, scannedRecordsMax: 2 },
   "server/buckets/key_order.ts": { pageKeysMax: 2 },
-  "server/buckets/legacy_objects.ts": { pageRecords: 2 },
+  "server/older_releases/legacy_objects.ts": { pageRecords: 2 },
   "server/buckets/object_index.ts": { writesMax: 2 },
 
   // Files, their readers and their past
   "files/access/links.ts": { pageRecords: 2 },
-  "files/access/marks/permitted_list.ts": { pageRecords: 2 },
+  "files/access/no_site_folder/permitted_list.ts": { pageRecords: 2 },
   "files/access/private_folders.ts": { knownMax: 2 },
   "files/access/recent_answers.ts": { answersMax: 2 },
   "files/access/site_rules.ts": { pastHeadersMax: 1 },

@@ -4,6 +4,7 @@
  */
 
 import { fileURLToPath } from "node:url";
+import { findFenceFault } from "./fences.ts";
 
 /**
  * For each layer: the others that it may import. A layer is a folder of `lib/`, or a part of one that has rules of its
@@ -79,6 +80,8 @@ export function findImportFault(file: string, specifier: string): string | undef
   }
   if (!isRelative) return undefined;
   const target = resolve(path, specifier);
+  const fenceFault = target && findFenceFault(path.join("/"), target.join("/"));
+  if (fenceFault !== undefined) return fenceFault;
   const targetLayer = target && layerOf(target);
   if (targetLayer === layer) return layer === "web" ? findWebFault(path, target ?? []) : undefined;
   if (layer === "ring") return "lib/ring imports nothing from outside itself";

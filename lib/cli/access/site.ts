@@ -7,7 +7,7 @@ import { folderAbove, foldersAbove, quoteText } from "../../protocol/records/nam
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { askReaders, reportReaders } from "../../sync/access/readers_report.ts";
-import { describeNeeds, describePlan } from "../../sync/access/site_advice.ts";
+import { describeNeeds, describePlan } from "../../sync/access/no_site_folder/site_advice.ts";
 import {
   folderOfMarker,
   linesOfPlan,
@@ -16,9 +16,9 @@ import {
   type RingSurvey,
   type SitePlan,
   topOf,
-} from "../../sync/access/site_plan.ts";
-import { askDomains, listMarkers, surveyRing } from "../../sync/access/site_survey.ts";
-import { findUnguarded, planWayBack } from "../../sync/access/site_way_back.ts";
+} from "../../sync/access/no_site_folder/site_plan.ts";
+import { askDomains, listMarkers, surveyRing } from "../../sync/access/no_site_folder/site_survey.ts";
+import { findUnguarded, planWayBack } from "../../sync/access/no_site_folder/site_way_back.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
 import { deleteMarked } from "../../sync/send/marked_folders.ts";

@@ -6,8 +6,8 @@ import { hasPreviewOrigin, isPreviewHost, runsWorkers } from "../../files/site/s
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { addMounted, ruledFolders } from "../../sync/access/readers_report.ts";
-import { needsForecast } from "../../sync/deploy/forecast/deploy_readers.ts";
-import { confirmPreview } from "../../sync/deploy/forecast/questions.ts";
+import { needsForecast } from "../../sync/deploy/no_site_folder/deploy_readers.ts";
+import { confirmPreview } from "../../sync/deploy/no_site_folder/questions.ts";
 import { proxyPathOf, urlOf } from "../../sync/places.ts";
 import { reportVerdict } from "../../sync/send/judge.ts";
 import { countText, namesText, numberText } from "../../sync/words.ts";

@@ -5,8 +5,8 @@
 import { basename, join, resolve } from "node:path";
 import { isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
 import { describeMissing, planDeploy, restBefore, restMs } from "../../sync/deploy/deploy_plan.ts";
-import { needsForecast, planReaders } from "../../sync/deploy/forecast/deploy_readers.ts";
-import { mayChangeSkipped } from "../../sync/deploy/forecast/skipped_readers.ts";
+import { needsForecast, planReaders } from "../../sync/deploy/no_site_folder/deploy_readers.ts";
+import { mayChangeSkipped } from "../../sync/deploy/no_site_folder/skipped_readers.ts";
 import { observeDeploy } from "../../sync/deploy/observe.ts";
 import { findPasswordGaps } from "../../sync/deploy/password_gaps.ts";
 import { WatchedFolder } from "../../sync/folder/watched_folder.ts";

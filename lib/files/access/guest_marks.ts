@@ -98,7 +98,7 @@ function isSentAlike(record: FileRecord, line: FileChange): boolean {
   return fieldsOf(record) === fieldsOf(line);
 }
 
-/** Whether a link has written a version at an older server, which has not marked it (`lib/server/access/older_guest_files.ts`). */
+/** Whether a link has written a version at an older server, which has not marked it (`lib/server/older_releases/older_guest_files.ts`). */
 function isOlderGuestVersion(backend: MarkingBackend, name: string, stamp: Stamp): boolean {
   const versions = backend.past.versions(name);
   const version = versions.find((record) => record.stamp === stamp);

@@ -1,6 +1,6 @@
 /**
  * Every write passes here once, and gets the facts about its readers, or is refused. A ring with a site folder needs only
- * `site_folder.ts` for that. In other rings, privacy is a mark that each write has to carry (`marks/`).
+ * `site_folder.ts` for that. In other rings, privacy is a mark that each write has to carry (`no_site_folder/`).
  */
 import { placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
 import { privacyAfter } from "../../protocol/own_files/privacy.ts";
@@ -15,13 +15,22 @@ import type { FileChange, Refused } from "../change.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
 import { likeHeaders } from "../site/site_headers.ts";
-import { type KeptChange, planMarkedChange } from "./marks/marked_change.ts";
+import { planMarkedChange } from "./no_site_folder/marked_change.ts";
 import { hasPermission } from "./permission.ts";
 import { aclOf, deletedFoldersOf, withPrivate } from "./private_folders.ts";
-import { closeProgramData, mayBeProgramData } from "./marks/program_data.ts";
+import { closeProgramData, mayBeProgramData } from "./no_site_folder/program_data.ts";
 import { putByOfName } from "./put_by.ts";
 import { ReaderFinder } from "./readers.ts";
 import { planSiteChange } from "./site_folder.ts";
+
+/** The list of a change with its permissions. */
+export interface KeptChange {
+  readonly files: readonly ListedFile[];
+  /** The files and folders (with a slash at the end) that the ring keeps private. */
+  readonly madePrivate: readonly string[];
+  /** The existing files that the client makes private, for {@linkcode KeptPermissions.fetchRivals}. */
+  readonly closed: readonly string[];
+}
 
 /** Gives writes their permissions. */
 export class KeptPermissions {

@@ -9,7 +9,7 @@
  *   other two records as well, so an older server stays closed.
  *
  * With a site folder, {@linkcode isPublished} and the passwords of `_headers` are all that decides about visitors. Without
- * one, this is a second lock, besides the marks on folders and files (`lib/files/access/marks/`). A read then needs both,
+ * one, this is a second lock, besides the marks on folders and files (`lib/files/access/no_site_folder/`). A read then needs both,
  * and neither replaces the other: so a folder that was made private stays private when the ring becomes public.
  */
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";

@@ -75,11 +75,11 @@ export interface Facts {
   /** The permission to read the file. In the marker of a folder (`name.ts`), it is for the whole folder. */
   readonly acl?: Acl | undefined;
   /**
-   * Present if the ring has made a file or a folder private automatically (`lib/files/access/marks/`). It names the
+   * Present if the ring has made a file or a folder private automatically (`lib/files/access/no_site_folder/`). It names the
    * source of the copy. If it is empty, all further copies are private, too.
    */
   readonly aclFrom?: string | undefined;
-  /** The password that opens a private copy again (`lib/files/access/marks/carried_readers.ts`). */
+  /** The password that opens a private copy again (`lib/files/access/no_site_folder/carried_readers.ts`). */
   readonly passwordFrom?: PasswordFrom | undefined;
   /** Whether the name of a file with `public-read` is private again for its next content. */
   readonly staysPrivate?: true | undefined;
@@ -129,7 +129,7 @@ export interface Facts {
   readonly sum?: { readonly algorithm: Algorithm; readonly value: string; readonly isComposite?: boolean } | undefined;
   /**
    * When an object was stored, in milliseconds since 1970, if it was a legacy object until this record was written
-   * (`lib/server/buckets/legacy_objects.ts`).
+   * (`lib/server/older_releases/legacy_objects.ts`).
    */
   readonly since?: number | undefined;
   /** The content type as a client of S3 has sent it, if HTTP sends another, such as with `charset=utf-8`. */

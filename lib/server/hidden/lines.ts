@@ -5,6 +5,7 @@
  * seconds that the router has forgotten it, or has a new address. The server then opens a new line.
  */
 import { setTimeout as delay } from "node:timers/promises";
+import { describeAbsence } from "../../ring/abilities.ts";
 import { logger } from "../../runtime/log.ts";
 import { optional } from "../../protocol/field.ts";
 import { ConnectionError, type FrameConnection } from "../../protocol/wire/connection.ts";
@@ -21,7 +22,6 @@ import type { StatusAnswer } from "../../ring/request.ts";
 import { every } from "../../runtime/shared_timer.ts";
 import { ServerError } from "../options.ts";
 import { askOn, type Dialler } from "../peers/dialler.ts";
-import { olderServerText } from "./older_servers.ts";
 import { lineSilenceMs, takenStatus, ticketMs } from "./switchboard.ts";
 import { WorkedAddresses } from "./worked_addresses.ts";
 
@@ -168,7 +168,7 @@ export class Lines {
       signal.throwIfAborted();
       const status = await askOn(connection, { type: "STATUS" });
       if (status?.type !== "STATUS") throw new ConnectionError("the server has sent no status");
-      if (!status.lines && !line.isOlder) log.warn(olderServerText(address));
+      if (!status.lines && !line.isOlder) log.warn(`${describeAbsence("lines", address)}: update it`);
       line.isOlder = !status.lines;
       line.outer = { ...optional("outerPage", pageAddress(status)), ...optional("outerSites", status.sites) };
       if (status.lines) await this.#serve(connection, { address, line, id: status.id });

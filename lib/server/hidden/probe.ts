@@ -14,7 +14,7 @@ import type { Address } from "../../ring/address.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { ServerError } from "../options.ts";
 import { askOn, type Dialler } from "../peers/dialler.ts";
-import { isOlder, olderServerText } from "./older_servers.ts";
+import { isOlder, olderServerText } from "../older_releases/hidden_servers.ts";
 import { ticketMs } from "./switchboard.ts";
 
 const log = logger("server");

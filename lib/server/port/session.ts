@@ -67,7 +67,7 @@ import { storeRefusal } from "../buckets/folders.ts";
 import type { Guest } from "../computers/computer_keeper.ts";
 import type { Driver } from "../driver.ts";
 import type { HealthWatch } from "../health/health_watch.ts";
-import { refuseOlderNewcomer } from "../hidden/older_servers.ts";
+import { refuseOlderNewcomer } from "../older_releases/hidden_servers.ts";
 import type { Switchboard } from "../hidden/switchboard.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { describeMessage, post } from "../peers/peers.ts";

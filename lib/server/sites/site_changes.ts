@@ -4,9 +4,8 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { findUnmarked, withGuestMarks } from "../../files/access/guest_marks.ts";
-import type { KeptPermissions } from "../../files/access/kept_permissions.ts";
+import type { KeptChange, KeptPermissions } from "../../files/access/kept_permissions.ts";
 import type { Key } from "../../files/access/key.ts";
-import type { KeptChange } from "../../files/access/marks/marked_change.ts";
 import { permittedFolder, withPrivate } from "../../files/access/private_folders.ts";
 import { findReaderEffects } from "../../files/access/reader_effects.ts";
 import { refuseHeaders } from "../../files/access/site_rules.ts";

@@ -5,7 +5,7 @@
  *
  * - the first files;
  * - its own files, and those that are public by their own permission;
- * - the files whose content it is about to add under another name (`forecast/renamed_files.ts`).
+ * - the files whose content it is about to add under another name (`no_site_folder/renamed_files.ts`).
  */
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";

@@ -23,8 +23,9 @@ import { LocalError } from "../local_error.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import { obstacles } from "./local_tree.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
+import { placesToClose } from "./no_site_folder/missing_private.ts";
 import type { RingStep } from "./plan.ts";
-import { noteMarker, placesToClose } from "./private_folders.ts";
+import { noteMarker } from "./private_folders.ts";
 import type { Renaming } from "./renamed_folders.ts";
 
 /** How long a folder must be empty, or gone, before the ring is changed, in milliseconds. */

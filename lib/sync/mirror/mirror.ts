@@ -27,10 +27,12 @@ import { prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts"
 import { Evidence } from "./evidence.ts";
 import { FolderChanges } from "./folder_changes.ts";
 import { withFormerNames } from "./former_names.ts";
-import { holdBackLasting } from "./lasting_deletions.ts";
+import { noteMissingFiles, noteMissingPlaces } from "./no_site_folder/missing_private.ts";
+import { holdBackLasting } from "./older_releases/lasting_deletions.ts";
 import { tellLinked } from "./linked_folders.ts";
 import { needsClosed, type Plan, planMirror } from "./plan.ts";
-import { closeLost, noteMissingFiles, noteMissingPlaces, notePlacePrivacy, tellPublished } from "./private_folders.ts";
+import { closeLost, notePlacePrivacy } from "./private_folders.ts";
+import { tellPublished } from "./published_files.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
 import { Reporter } from "./reporter.ts";
 import { RingChanges } from "./ring_changes.ts";

@@ -197,7 +197,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror publishes new files while something private is missing",
     rule: "equal",
-    file: "lib/sync/mirror/private_folders.ts",
+    file: "lib/sync/mirror/no_site_folder/missing_private.ts",
     find: "!isRecent",
     replace: "true",
   },

@@ -6,7 +6,7 @@ import { RingError } from "../../../lib/client/ring_error.ts";
 import { entranceOf } from "../../../lib/protocol/wire/entrances.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { hideAddress, isHidden } from "../../../lib/ring/address.ts";
-import { refuseOlderNewcomer } from "../../../lib/server/hidden/older_servers.ts";
+import { refuseOlderNewcomer } from "../../../lib/server/older_releases/hidden_servers.ts";
 import { probe } from "../../../lib/server/hidden/probe.ts";
 import { ServerError } from "../../../lib/server/options.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";

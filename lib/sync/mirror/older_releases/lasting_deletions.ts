@@ -2,13 +2,13 @@
  * Holds back the deletions that a server of an older release could not undo, as it lacks the room for their versions.
  * Nobody watches a mirror, so it cannot ask. Later servers keep whatever is deleted, so nothing is held back there.
  */
-import { describeAbsence } from "../../ring/abilities.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import { LocalError } from "../local_error.ts";
-import { canUndo, commonName } from "../places.ts";
-import { countText, shellWord, sizeText } from "../words.ts";
-import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
-import type { Entry, RingStep } from "./plan.ts";
+import { describeAbsence } from "../../../ring/abilities.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
+import { LocalError } from "../../local_error.ts";
+import { canUndo, commonName } from "../../places.ts";
+import { countText, shellWord, sizeText } from "../../words.ts";
+import type { Bookkeeping, MirrorParts } from "../bookkeeping.ts";
+import type { Entry, RingStep } from "../plan.ts";
 
 /**
  * Returns the steps that may be carried out, and postpones the others. These stay held: deleted a few at a time, each batch

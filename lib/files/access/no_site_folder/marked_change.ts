@@ -14,12 +14,12 @@ import { placeOf } from "../../../protocol/own_files/own_files.ts";
 import { factsOf } from "../../../protocol/records/facts.ts";
 import { quoteText } from "../../../protocol/records/name.ts";
 import { changedNamesMax } from "../../../ring/file_record.ts";
-import type { ListedFile } from "../../../ring/request.ts";
 import { Turns } from "../../../runtime/turn.ts";
 import type { NameOptions } from "../../backend.ts";
 import type { FileChange, Refused } from "../../change.ts";
 import { folderOf } from "../../folder.ts";
 import type { Backend } from "../../server_backend.ts";
+import type { KeptChange } from "../kept_permissions.ts";
 import { findNewest } from "../newest_records.ts";
 import { isDeclared, isTooLong, withPermission } from "../permission.ts";
 import { PermittedList } from "./permitted_list.ts";
@@ -28,15 +28,6 @@ import { ReaderFinder } from "../readers.ts";
 import { decodeWrite } from "../write_intent.ts";
 import { CarriedReaders } from "./carried_readers.ts";
 import { permissionOfFile } from "./next_permission.ts";
-
-/** The list of a change with its permissions. */
-export interface KeptChange {
-  readonly files: readonly ListedFile[];
-  /** The files and folders (with a slash at the end) that the ring keeps private. */
-  readonly madePrivate: readonly string[];
-  /** The existing files that the client makes private, for {@linkcode KeptPermissions.fetchRivals}. */
-  readonly closed: readonly string[];
-}
 
 /** The list of a change, with the permissions of its files and the markers that they need; or why it is refused. */
 export async function planMarkedChange(

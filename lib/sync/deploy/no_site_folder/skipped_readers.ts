@@ -10,7 +10,7 @@ import { readHeaders } from "../../folder/site_rule_files.ts";
 import type { Step } from "../../send/step.ts";
 import type { Observed } from "../observe.ts";
 import { fixedStartOf } from "../password_gaps.ts";
-import { downloadHeaders } from "./removed_passwords.ts";
+import { downloadHeaders } from "../removed_passwords.ts";
 
 /** Whether these steps may change who reads a skipped file. In doubt, they may. */
 export async function mayChangeSkipped(

@@ -20,7 +20,7 @@ import type { Report } from "../../report.ts";
 import { factsChangeOf, isUpload, type Step } from "../../send/step.ts";
 import { countText, namesText } from "../../words.ts";
 import { listWithContents } from "../deploy_list.ts";
-import { findLosingPassword } from "./removed_passwords.ts";
+import { findLosingPassword } from "../removed_passwords.ts";
 import { type AddedFile, findRenamed } from "./renamed_files.ts";
 import { placesBesideSkipped } from "./skipped_readers.ts";
 

@@ -1,11 +1,11 @@
 /** Plans `ring site --off`. Marks count again afterwards, so they have to say what the site folder has said. */
-import { guardAmong } from "../../files/access/site_rules.ts";
-import { isClosing, markerLine } from "../../protocol/own_files/marker.ts";
-import { isPublished, siteNameOf } from "../../protocol/own_files/privacy.ts";
-import { factOf } from "../../protocol/records/facts.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import type { Privacy } from "../../ring/request.ts";
-import { factsChangeOf, type Step, stepOfLine } from "../send/step.ts";
+import { guardAmong } from "../../../files/access/site_rules.ts";
+import { isClosing, markerLine } from "../../../protocol/own_files/marker.ts";
+import { isPublished, siteNameOf } from "../../../protocol/own_files/privacy.ts";
+import { factOf } from "../../../protocol/records/facts.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
+import type { Privacy } from "../../../ring/request.ts";
+import { factsChangeOf, type Step, stepOfLine } from "../../send/step.ts";
 import { folderOfMarker, type RingSurvey, topOf } from "./site_plan.ts";
 
 /** A ring with a site folder. */

@@ -10,15 +10,15 @@
  *    folder that was the site until `ring site --off`.
  * 4. The plan then works out the readers of each file in a published folder, and compares them with those of today.
  */
-import { guardAmong, usersOf } from "../../files/access/site_rules.ts";
-import { redirectsName } from "../../files/site/redirects.ts";
-import type { SiteHeaders } from "../../files/site/site_headers.ts";
-import { lineOfRecord, listedFilesMax } from "../../protocol/change_list.ts";
-import { isClosing, markerLine } from "../../protocol/own_files/marker.ts";
-import type { ListedMirror } from "../../protocol/own_files/mirror_list.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
-import { isPublished, linesOfPrivacy } from "../../protocol/own_files/privacy.ts";
-import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { guardAmong, usersOf } from "../../../files/access/site_rules.ts";
+import { redirectsName } from "../../../files/site/redirects.ts";
+import type { SiteHeaders } from "../../../files/site/site_headers.ts";
+import { lineOfRecord, listedFilesMax } from "../../../protocol/change_list.ts";
+import { isClosing, markerLine } from "../../../protocol/own_files/marker.ts";
+import type { ListedMirror } from "../../../protocol/own_files/mirror_list.ts";
+import { placeOf } from "../../../protocol/own_files/own_files.ts";
+import { isPublished, linesOfPrivacy } from "../../../protocol/own_files/privacy.ts";
+import { factOf, withFacts } from "../../../protocol/records/facts.ts";
 import {
   folderAbove,
   foldersAbove,
@@ -28,13 +28,13 @@ import {
   isWithin,
   nameError,
   quoteText,
-} from "../../protocol/records/name.ts";
-import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
-import { hasStateName, repositoryOf, repositoryParts } from "../../protocol/records/program_files.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile, Privacy, ReachingKey, SiteAddress, Visitors } from "../../ring/request.ts";
-import { privateFoldersOf } from "../public_places.ts";
-import { namesText, numberText, shellWord } from "../words.ts";
+} from "../../../protocol/records/name.ts";
+import { deployDepthOf, putByOf } from "../../../protocol/records/origin.ts";
+import { hasStateName, repositoryOf, repositoryParts } from "../../../protocol/records/program_files.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
+import type { ListedFile, Privacy, ReachingKey, SiteAddress, Visitors } from "../../../ring/request.ts";
+import { privateFoldersOf } from "../../public_places.ts";
+import { namesText, numberText, shellWord } from "../../words.ts";
 
 /** A file, and the visitors who read it today. */
 export interface SurveyedFile {

@@ -1,24 +1,24 @@
 /** Asks a ring for all that `site_plan.ts` needs to know. */
-import type { RingClient } from "../../client/client.ts";
-import { collectFiles } from "../../client/files_limit.ts";
-import { ReaderMap } from "../../client/reader_map.ts";
-import type { Remote } from "../../client/remote.ts";
-import { ChangedError, RingError } from "../../client/ring_error.ts";
-import { compareMembers } from "../../client/verification.ts";
-import { decodeRules } from "../../files/site/path_table.ts";
-import { SiteHeaders } from "../../files/site/site_headers.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
-import { siteFolderOf } from "../../protocol/own_files/privacy.ts";
-import { factOf } from "../../protocol/records/facts.ts";
-import { isFromGuest } from "../../protocol/records/guest_files.ts";
-import { folderAbove, isHeadersFile } from "../../protocol/records/name.ts";
-import { describeAbsence } from "../../ring/abilities.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import { isLive } from "../../ring/membership/member.ts";
-import type { SiteAddress, StatusAnswer } from "../../ring/request.ts";
-import { LocalError } from "../local_error.ts";
-import { readMirrorList } from "../mirror/listed_mirrors.ts";
-import { readFile, unlessMissing } from "../ring_files.ts";
+import type { RingClient } from "../../../client/client.ts";
+import { collectFiles } from "../../../client/files_limit.ts";
+import { ReaderMap } from "../../../client/reader_map.ts";
+import type { Remote } from "../../../client/remote.ts";
+import { ChangedError, RingError } from "../../../client/ring_error.ts";
+import { compareMembers } from "../../../client/verification.ts";
+import { decodeRules } from "../../../files/site/path_table.ts";
+import { SiteHeaders } from "../../../files/site/site_headers.ts";
+import { ownNames } from "../../../protocol/own_files/own_files.ts";
+import { siteFolderOf } from "../../../protocol/own_files/privacy.ts";
+import { factOf } from "../../../protocol/records/facts.ts";
+import { isFromGuest } from "../../../protocol/records/guest_files.ts";
+import { folderAbove, isHeadersFile } from "../../../protocol/records/name.ts";
+import { describeAbsence } from "../../../ring/abilities.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
+import { isLive } from "../../../ring/membership/member.ts";
+import type { SiteAddress, StatusAnswer } from "../../../ring/request.ts";
+import { LocalError } from "../../local_error.ts";
+import { readMirrorList } from "../../mirror/listed_mirrors.ts";
+import { readFile, unlessMissing } from "../../ring_files.ts";
 import type { RingSurvey } from "./site_plan.ts";
 
 /** How long to wait for a connection to another server, in milliseconds. */

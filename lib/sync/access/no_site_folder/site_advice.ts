@@ -1,8 +1,8 @@
 /** Tells the owner what a plan of `ring site` does, and what needs a change afterwards. */
-import { foldersOf, isWithin, quoteText } from "../../protocol/records/name.ts";
-import { deployDepthOf } from "../../protocol/records/origin.ts";
-import type { StatusAnswer } from "../../ring/request.ts";
-import { countText, namesText, shellWord } from "../words.ts";
+import { foldersOf, isWithin, quoteText } from "../../../protocol/records/name.ts";
+import { deployDepthOf } from "../../../protocol/records/origin.ts";
+import type { StatusAnswer } from "../../../ring/request.ts";
+import { countText, namesText, shellWord } from "../../words.ts";
 import { findProgramData, type RingSurvey, type SitePlan, type SurveyedFile, topOf } from "./site_plan.ts";
 
 /** Lists what moves and what stays, with one line for each file and folder at the top. */

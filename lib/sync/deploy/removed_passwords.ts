@@ -1,17 +1,17 @@
 /** Removed passwords: forecasts which files become public because a deploy replaces or deletes a `_headers`. */
-import type { RingClient } from "../../../client/client.ts";
-import { collectFiles } from "../../../client/files_limit.ts";
-import type { Remote } from "../../../client/remote.ts";
-import { guardAmong } from "../../../files/access/site_rules.ts";
-import { decodeRules, ruleBytesMax } from "../../../files/site/path_table.ts";
-import { SiteHeaders } from "../../../files/site/site_headers.ts";
-import { factOf } from "../../../protocol/records/facts.ts";
-import { isFromGuest } from "../../../protocol/records/guest_files.ts";
-import { headersName, isHeadersFile, isWithin } from "../../../protocol/records/name.ts";
-import type { FileRecord } from "../../../ring/file_record.ts";
-import { commonName } from "../../places.ts";
-import { findPublic } from "../../public_places.ts";
-import { findRecord, readFile } from "../../ring_files.ts";
+import type { RingClient } from "../../client/client.ts";
+import { collectFiles } from "../../client/files_limit.ts";
+import type { Remote } from "../../client/remote.ts";
+import { guardAmong } from "../../files/access/site_rules.ts";
+import { decodeRules, ruleBytesMax } from "../../files/site/path_table.ts";
+import { SiteHeaders } from "../../files/site/site_headers.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { isFromGuest } from "../../protocol/records/guest_files.ts";
+import { headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import { commonName } from "../places.ts";
+import { findPublic } from "../public_places.ts";
+import { findRecord, readFile } from "../ring_files.ts";
 
 /** Files `_headers`, by their names. */
 type Headers = ReadonlyMap<string, SiteHeaders>;

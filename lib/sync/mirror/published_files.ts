@@ -1,0 +1,36 @@
+/** Tells the user which files a mirror of the whole ring has published, in a ring with a site folder. */
+import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { askReaders, reportOpened } from "../access/readers_report.ts";
+import { namesText } from "../words.ts";
+import type { MirrorParts } from "./bookkeeping.ts";
+import type { Put, RingStep } from "./plan.ts";
+
+/** Whether a step puts a content whose origin is not known under a new name. */
+export function isAddition(step: RingStep): step is Put {
+  return step.type === "put" && step.replaces === "" && (step.from ?? step.oldName) === undefined;
+}
+
+/** In a ring with a site folder, a move into a public folder publishes. Only a mirror of the whole ring can make one. */
+export async function tellPublished(steps: readonly RingStep[], parts: MirrorParts): Promise<void> {
+  const { remote, place, report, notes } = parts;
+  const moved = steps.filter((step) => step.type === "put").filter(({ from, oldName }) => from ?? oldName);
+  if (place.isPrivate || place.prefix !== "" || moved.length === 0) return;
+  const status = await remote.status();
+  const names = moved.filter(({ name, from, oldName }) =>
+    status.site !== undefined && isPublished(status, name) && !isPublished(status, from ?? oldName ?? name)
+  ).map(({ name }) => name);
+  const [name] = names;
+  if (name === undefined) return;
+  report.note(`Everybody can read what was moved or copied into a public folder${namesText(names)}`);
+  notes.noteEvent({ type: "exposure", name, count: names.length });
+}
+
+/** Names the new files that a mirror of the whole ring has published, as a local folder has the name of a public one. */
+export async function tellAdded(done: readonly RingStep[], { remote, place, report }: MirrorParts): Promise<void> {
+  const added = done.filter(isAddition).map(({ name }) => name.normalize()).filter((name) => name.includes("/"));
+  if (place.prefix !== "" || added.length === 0) return;
+  const status = await remote.status();
+  if (status.site === undefined) return;
+  const { files } = await askReaders(remote, added.filter((name) => isPublished(status, name)));
+  reportOpened(report, { opened: added.filter((name) => files.get(name) === "everybody") });
+}
