@@ -25,7 +25,7 @@ import type { RingPrivacy } from "./access/ring_privacy.ts";
 import type { ClientFile, FileBackend } from "./backend.ts";
 import type { ChangeOptions, ChangeResult, FileChange, Refused } from "./change.ts";
 import type { Folder } from "./folder.ts";
-import type { History } from "./history.ts";
+import type { History } from "./history/history.ts";
 
 /** Which files to list: those whose names start with `prefix` and come after the name `after`. */
 export interface ListQuery extends Omit<ScanOptions, "tombstones"> {

@@ -7,8 +7,8 @@ import { type Stamp, stampMillis } from "../ring/stamp.ts";
 import type { Answered, BodyReader } from "../storage/store.ts";
 import type { FileBackend } from "./backend.ts";
 import { nameForms, receiveFile, sourceOf } from "./file_request.ts";
-import { factsToRestore } from "./past_steps.ts";
-import type { History } from "./history.ts";
+import { factsToRestore } from "./history/past_steps.ts";
+import type { History } from "./history/history.ts";
 
 /** A server with the older versions of its files. */
 export interface PastBackend extends FileBackend {

@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch } from "@std/assert";
-import { History } from "../../lib/files/history.ts";
+import { History } from "../../lib/files/history/history.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { encodeMore, type Origin } from "../../lib/protocol/records/origin.ts";
 import { purgedFolder } from "../../lib/ring/file_record.ts";

@@ -1,6 +1,6 @@
 import { assert } from "@std/assert";
 import { searchVisible, visibleFiles } from "../../lib/files/access/visible_files.ts";
-import { History } from "../../lib/files/history.ts";
+import { History } from "../../lib/files/history/history.ts";
 import { nextTurn } from "../../lib/runtime/turn.ts";
 import { countCalls, longestTurn } from "../longest_turn.ts";
 import { needs } from "../permission.ts";

@@ -1,7 +1,7 @@
 /** The log of commands that a server sends to clients. */
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
-import { History } from "../../lib/files/history.ts";
+import { History } from "../../lib/files/history/history.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { testWithNet } from "../permission.ts";

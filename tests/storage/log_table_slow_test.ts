@@ -1,7 +1,7 @@
 /** The log of a store on disk: what it holds, its limits, and how much of it an undo reads. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
-import { History } from "../../lib/files/history.ts";
+import { History } from "../../lib/files/history/history.ts";
 import { ImpliedCommands } from "../../lib/files/client_changes.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { encodeMore } from "../../lib/protocol/records/origin.ts";

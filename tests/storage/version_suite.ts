@@ -1,6 +1,6 @@
 /** Tests of versions for every store. */
 import { assert, assertEquals } from "@std/assert";
-import { History } from "../../lib/files/history.ts";
+import { History } from "../../lib/files/history/history.ts";
 import { type FileRecord, inlineBytesMax, purgedFolder, stagingFolder } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { EndedVersion, Store } from "../../lib/storage/store.ts";

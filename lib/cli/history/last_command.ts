@@ -1,4 +1,4 @@
-/** Tells the ring about a command that no undo takes back (`lib/files/last_commands.ts`). */
+/** Tells the ring about a command that no undo takes back (`lib/files/history/last_commands.ts`). */
 import { RingError } from "../../client/ring_error.ts";
 import { shortenWhat } from "../../protocol/records/origin.ts";
 import type { CommandContext } from "../context.ts";

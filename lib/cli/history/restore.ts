@@ -1,7 +1,7 @@
 /** `ring undo` and `ring restore`: bring files back as they were. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { keepMovedFiles } from "../../files/past_steps.ts";
+import { keepMovedFiles } from "../../files/history/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
 import { emptyMirrorList, type ListedMirror } from "../../protocol/own_files/mirror_list.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";

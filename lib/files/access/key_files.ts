@@ -16,7 +16,7 @@ import { isStaged } from "../../storage/versions/version_rules.ts";
 import { nextTurn } from "../../runtime/turn.ts";
 import { type ClientFile, StatusError } from "../backend.ts";
 import { changeAllowed } from "../change.ts";
-import type { History } from "../history.ts";
+import type { History } from "../history/history.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
 import { chooseDeleted, chooseLog, chooseRecord, chooseStatus } from "./chosen_fields.ts";
 import { statusForGuest, versionsFor } from "./guest_view.ts";

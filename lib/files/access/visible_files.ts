@@ -10,7 +10,7 @@ import { Turns } from "../../runtime/turn.ts";
 import type { ClientFile } from "../backend.ts";
 import { changeAllowed } from "../change.ts";
 import { endOf } from "../folder.ts";
-import type { History } from "../history.ts";
+import type { History } from "../history/history.ts";
 import { andThen } from "../problem.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
 import { chooseStatus } from "./chosen_fields.ts";

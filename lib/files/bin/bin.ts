@@ -16,10 +16,10 @@ import { compareName } from "../../storage/store_rules.ts";
 import { hasVersions } from "../../storage/versions/version_rules.ts";
 import { nameForms, searchedForms } from "../file_request.ts";
 import { endOf } from "../folder.ts";
-import type { History, HistoryStore } from "../history.ts";
+import type { History, HistoryStore } from "../history/history.ts";
 import { isOneCommand } from "../moves/earlier_names.ts";
-import { isDatabase } from "../past_databases.ts";
-import { hasReplaced } from "../past_steps.ts";
+import { isDatabase } from "../history/past_databases.ts";
+import { hasReplaced } from "../history/past_steps.ts";
 
 /** The ending of a file that the web server sends in place of another one. */
 const compressedEnding = /\.(?:br|gz)$/;

@@ -1,7 +1,7 @@
 /** Plans a restore from the bin. */
 import type { DeletedFile } from "../../ring/bin_request.ts";
 import type { PlannedStep } from "../../ring/request.ts";
-import { stepTo } from "../past_steps.ts";
+import { stepTo } from "../history/past_steps.ts";
 
 /**
  * The steps that bring back the deleted files of a place, and the names of those that come back only by name. Each step

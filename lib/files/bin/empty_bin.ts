@@ -12,7 +12,7 @@ import { type Stamp, stampLast } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { forEachFile } from "../change.ts";
 import { nameForms } from "../file_request.ts";
-import type { History } from "../history.ts";
+import type { History } from "../history/history.ts";
 import { earlierVersions, holdsLivePast } from "../moves/earlier_names.ts";
 import { markPurged, type PastBackend } from "../version_requests.ts";
 

@@ -9,8 +9,8 @@ import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { compareStamps } from "../../storage/versions/version_rules.ts";
-import type { History } from "../history.ts";
-import type { PastFile } from "../past_steps.ts";
+import type { History } from "../history/history.ts";
+import type { PastFile } from "../history/past_steps.ts";
 
 /** How many moves of one file are followed. An editor may add one with each of its 100 versions. */
 export const followedMovesMax = 256;

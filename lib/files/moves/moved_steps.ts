@@ -3,8 +3,8 @@ import { extname } from "node:path/posix";
 import { movedFrom } from "../../protocol/records/move.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { PlannedStep } from "../../ring/request.ts";
-import type { History } from "../history.ts";
-import { factsToRestore, haveSameContent, stepTo } from "../past_steps.ts";
+import type { History } from "../history/history.ts";
+import { factsToRestore, haveSameContent, stepTo } from "../history/past_steps.ts";
 import { followedFileAt } from "./earlier_names.ts";
 
 /** The error for a time at which a file had another name, whose versions are gone. */

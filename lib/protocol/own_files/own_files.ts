@@ -83,7 +83,7 @@ const table = {
   certificates: { prefix: "_ring/certificates/", about: "ring", guard: "fixed" },
   /** The last deploys (`lib/server/sites/deploys.ts`). */
   deploys: { prefix: "_ring/notices/deploys.json", about: "ring" },
-  /** The last command of each client that no undo takes back (`lib/files/last_commands.ts`). */
+  /** The last command of each client that no undo takes back (`lib/files/history/last_commands.ts`). */
   lastCommands: { prefix: "_ring/notices/last-commands/", about: "ring" },
   /** The mirrors and backups (`mirror_list.ts`). */
   mirrors: { prefix: "_ring/notices/mirrors.json", about: "ring" },

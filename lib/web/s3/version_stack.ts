@@ -6,7 +6,7 @@
  * `ring undo` brings them back.
  */
 import type { ClientFile } from "../../files/backend.ts";
-import { factsToRestore } from "../../files/past_steps.ts";
+import { factsToRestore } from "../../files/history/past_steps.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";

@@ -2,11 +2,11 @@
  * The moment at which a ring has got its site folder. No undo or restore takes the site back across it: the site's files
  * had other names then, so visitors would get nothing, and the folder may have had private files.
  */
-import { siteNameOf } from "../protocol/own_files/privacy.ts";
-import { quoteText } from "../protocol/records/name.ts";
-import type { FileRecord } from "../ring/file_record.ts";
-import type { Stamp } from "../ring/stamp.ts";
-import type { Backend } from "./server_backend.ts";
+import { siteNameOf } from "../../protocol/own_files/privacy.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { Stamp } from "../../ring/stamp.ts";
+import type { Backend } from "../server_backend.ts";
 
 /** The site's folder, and the stamp of the change that has set it. */
 export interface SiteMoment {

@@ -3,9 +3,9 @@
  * each client has an empty file whose origin is that command. `ring undo` stops there.
  */
 import { hash } from "node:crypto";
-import { ownNames } from "../protocol/own_files/own_files.ts";
-import type { Origin } from "../protocol/records/origin.ts";
-import { isLoopback } from "../ring/address.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import type { Origin } from "../../protocol/records/origin.ts";
+import { isLoopback } from "../../ring/address.ts";
 
 /** A computer is known by its name, and a client with the secret by its IP address. */
 export type Client = Pick<Origin, "by" | "computer">;

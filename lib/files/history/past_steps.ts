@@ -1,15 +1,15 @@
 /** Decides for one file which step an undo or a restore needs. `history.ts` collects these steps into a plan. */
-import { optional } from "../protocol/field.ts";
-import { commandTime } from "../protocol/records/command_id.ts";
-import { undoneBy } from "../protocol/records/command_kind.ts";
-import { factOf, type Facts, factsBytesMax, withFacts } from "../protocol/records/facts.ts";
-import { isFromGuest } from "../protocol/records/guest_files.ts";
-import { foldersOf, isLongerThan } from "../protocol/records/name.ts";
-import { factsWithoutOrigin, originOf } from "../protocol/records/origin.ts";
-import type { FileRecord } from "../ring/file_record.ts";
-import type { PlannedStep } from "../ring/request.ts";
-import { stampMillis } from "../ring/stamp.ts";
-import type { Store } from "../storage/store.ts";
+import { optional } from "../../protocol/field.ts";
+import { commandTime } from "../../protocol/records/command_id.ts";
+import { undoneBy } from "../../protocol/records/command_kind.ts";
+import { factOf, type Facts, factsBytesMax, withFacts } from "../../protocol/records/facts.ts";
+import { isFromGuest } from "../../protocol/records/guest_files.ts";
+import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
+import { factsWithoutOrigin, originOf } from "../../protocol/records/origin.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { PlannedStep } from "../../ring/request.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import type { Store } from "../../storage/store.ts";
 
 /** The methods of a store that tell which versions may have been dropped. */
 type KeptVersions = Pick<Store, "endOf" | "mayLack" | "versionsFrom">;

@@ -1,10 +1,10 @@
 /** Finds the logs that an SQLite database had at an earlier time. A restore has to change them with it (`sqlite_files.ts`). */
-import { logsOf, startsLikeDatabase } from "../protocol/records/sqlite_files.ts";
-import type { FileRecord } from "../ring/file_record.ts";
-import type { PlannedStep } from "../ring/request.ts";
-import { stampMillis } from "../ring/stamp.ts";
-import { BodyDamagedError, type BodyReader } from "../storage/store.ts";
-import { stepUnder } from "./moves/moved_steps.ts";
+import { logsOf, startsLikeDatabase } from "../../protocol/records/sqlite_files.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { PlannedStep } from "../../ring/request.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import { BodyDamagedError, type BodyReader } from "../../storage/store.ts";
+import { stepUnder } from "../moves/moved_steps.ts";
 import type { PastFile } from "./past_steps.ts";
 
 /** The methods of a `History` that are needed here. */

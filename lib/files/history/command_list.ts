@@ -1,12 +1,12 @@
 /** Groups the writes in the log into commands. */
-import { commandTime } from "../protocol/records/command_id.ts";
-import { factOf, type Move } from "../protocol/records/facts.ts";
-import { movedTo } from "../protocol/records/move.ts";
-import { originOf } from "../protocol/records/origin.ts";
-import { logNamesMax } from "../protocol/wire/history_messages.ts";
-import type { FileRecord } from "../ring/file_record.ts";
-import type { LoggedCommand } from "../ring/request.ts";
-import { stampMillis } from "../ring/stamp.ts";
+import { commandTime } from "../../protocol/records/command_id.ts";
+import { factOf, type Move } from "../../protocol/records/facts.ts";
+import { movedTo } from "../../protocol/records/move.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import { logNamesMax } from "../../protocol/wire/history_messages.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { LoggedCommand } from "../../ring/request.ts";
+import { stampMillis } from "../../ring/stamp.ts";
 
 /**
  * How far the clocks of clients and servers may differ, in milliseconds. With a greater difference, the log may count

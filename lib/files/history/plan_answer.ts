@@ -1,0 +1,63 @@
+/** The answer to a PLAN request, for an undo and for a restore. */
+import { commandKindOf } from "../../protocol/records/command_kind.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import type { PlanAnswer, PlannedStep } from "../../ring/request.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import { Turns } from "../../runtime/turn.ts";
+import { findRecord } from "../backend.ts";
+import { folderOf } from "../folder.ts";
+import type { HistorySource } from "./history.ts";
+import { haveSameContent } from "./past_steps.ts";
+import type { PlanPage } from "./plan_page.ts";
+
+/** How many files a plan looks for in buckets at the same time. */
+const checkedAtOnce = 16;
+
+/** The answer with these steps. They keep the only copies of files that came from a bucket. */
+export async function answerPlan(
+  source: HistorySource,
+  plan: PlanPage,
+  rest?: Parameters<PlanPage["answer"]>[0],
+): Promise<PlanAnswer> {
+  const { steps, ...answer } = plan.answer(rest);
+  const onlyCopies = new Set<string>();
+  const turns = new Turns();
+  for (let start = 0; start < plan.copied.length; start += checkedAtOnce) {
+    await Promise.all(
+      plan.copied.slice(start, start + checkedAtOnce).map(async (name) => {
+        if (await isOnlyCopy(source, name)) onlyCopies.add(name);
+      }),
+    );
+    await turns.share();
+  }
+  const keep = ({ item, replaces }: PlannedStep): PlannedStep => ({ item, replaces, changed: true, moved: true });
+  return { ...answer, steps: steps.map((step) => onlyCopies.has(step.item) ? keep(step) : step) };
+}
+
+/**
+ * Whether the content of a file came from a bucket that does not have it now, as far as this is known. The ring keeps
+ * no older versions of files in a bucket.
+ */
+async function isOnlyCopy({ history, files }: HistorySource, name: string): Promise<boolean> {
+  if (files === undefined) return false;
+  const [current, ...older] = history.versions(name);
+  if (current === undefined) return false;
+  const same = [current, ...older.filter((version) => haveSameContent(version, current))];
+  const copy = same.find((version) => factOf(version, "from") !== undefined);
+  if (copy !== undefined) {
+    const source = await findRecord(files, factOf(copy, "from") ?? "");
+    return source.outcome !== "found" || source.record.size !== copy.size ||
+      (source.record.modified ?? 0) > stampMillis(copy.stamp);
+  }
+  // Older versions of this program write only the words of the command.
+  return same.some((version) => {
+    const kind = commandKindOf(originOf(version));
+    return kind.type === "move" && !folderOf(files, kind.names).hasRecords;
+  });
+}
+
+/** The answer if there is no plan. */
+export function refused(status: 404 | 409 | 410, error: string): PlanAnswer {
+  return { type: "PLAN", status, steps: [], error };
+}

@@ -1,0 +1,234 @@
+/** The plan of an undo: finds the command that the user means, and the step that takes back each of its writes. */
+import { isMade } from "../../protocol/own_files/marker.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { commandTime } from "../../protocol/records/command_id.ts";
+import { commandKindOf, undoneBy } from "../../protocol/records/command_kind.ts";
+import { isMirrorCommand, mirrorSaveText, type Origin, originOf } from "../../protocol/records/origin.ts";
+import { type FileRecord, newerOf, pageRecordsMax } from "../../ring/file_record.ts";
+import type { HistoryRequest, PlanAnswer } from "../../ring/request.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import { utcText } from "../../ring/utc_text.ts";
+import { Turns } from "../../runtime/turn.ts";
+import type { ScanOptions } from "../../storage/store.ts";
+import { formatLogCursor } from "../../storage/versions/version_rules.ts";
+import { CommandList } from "./command_list.ts";
+import { type CommandLog, type DatedCommand, type FoundCommand, searchMs } from "./command_log.ts";
+import type { HistorySource, HistoryStore } from "./history.ts";
+import { type Client, isSameClient, lastCommandFileOf, lastCommandText } from "./last_commands.ts";
+import { haveSameContent, undoStep } from "./past_steps.ts";
+import { answerPlan, refused } from "./plan_answer.ts";
+import { PlanPage } from "./plan_page.ts";
+import { crossingError, findSiteMoment } from "./site_moment.ts";
+
+/** How many files of a command are looked at for one page of a plan that has only lost ones. */
+const plannedMax = 2000;
+
+/**
+ * An undo without an ID skips the saves of mirrors for so many milliseconds after a command. If a mirror has saved later,
+ * the user may mean that save, and has to give an ID.
+ */
+const skippedSavesMs = 600_000;
+
+export type UndoRequest = Omit<Extract<HistoryRequest, { type: "PLAN"; undo: string }>, "type">;
+
+/** Plans the undos of one store. */
+export class UndoPlanner {
+  readonly #source: HistorySource;
+  readonly #log: CommandLog;
+
+  constructor(source: HistorySource, log: CommandLog) {
+    this.#source = source;
+    this.#log = log;
+  }
+
+  /**
+   * The steps that undo a command. Without an ID, it is the last command of the `computer`, or else from this IP address,
+   * that has changed something and is not undone yet. So repeated undos go further back.
+   */
+  async plan(request: UndoRequest & Pick<Client, "computer">, client: string): Promise<PlanAnswer> {
+    const { undo, after, lost } = request;
+    if (after !== "") return await this.#planOf({ id: undo, before: after }, { lost });
+    if (this.#source.history.isNoneLost(request)) return new PlanPage().answer({ command: undo });
+    const lack = await this.#source.history.findLack();
+    if (lack !== undefined) return refused(409, lack);
+    if (undo === "") return await this.#planOfLast({ by: client, computer: request.computer });
+    const found = await this.#log.findByStart(undo);
+    const [only, second] = found;
+    if (only === undefined) return refused(404, `There is no command ${undo}`);
+    if (second === undefined) return await this.#planOf(only, { lost });
+    const ids = found.slice(0, 5).map(({ id }) => id).join(", ");
+    return refused(409, `Several commands begin with ${undo}: ${ids}`);
+  }
+
+  /** With `lost`, the plan has only steps that are `lost`. */
+  async #planOf(
+    command: FoundCommand,
+    { lost = false }: { readonly lost?: boolean | undefined } = {},
+  ): Promise<PlanAnswer> {
+    const plan = new PlanPage();
+    const { id } = command;
+    await this.#source.history.whenReady();
+    const { cutAt } = this.#source.read((store) => store.history({ limit: 1 }));
+    if (!lost && cutAt !== undefined && commandTime(id) <= cutAt) {
+      return refused(410, cutText(id, cutAt));
+    }
+    const writes = new CommandList(1);
+    const answer = (next?: string) => {
+      const [undone] = writes.list;
+      return answerPlan(this.#source, plan, { command: id, ...(undone && { undone }), ...(next && { next }) });
+    };
+    let count = 0;
+    const moment = lost ? undefined : findSiteMoment(this.#source.files);
+    for await (const records of this.#log.writesOf(command)) {
+      const past = this.#pastOf(records);
+      for (const record of records) {
+        const { name, stamp } = record;
+        const crossing = moment && stamp <= moment.stamp &&
+          crossingError(moment, { name, records: past.get(name) ?? [] });
+        if (crossing) return refused(409, crossing);
+        writes.add(record);
+        const step = this.#source.read((store) => undoStep(store, record, { command: id, past }));
+        if (step !== undefined && (!lost || step.lost)) plan.add(step, past.get(record.name));
+        // Most files are not lost, but the client has to receive something regularly.
+        if (plan.isFull || (lost && ++count === plannedMax)) {
+          return await answer(formatLogCursor(record));
+        }
+      }
+    }
+    return await answer();
+  }
+
+  /** Plans an undo without an ID. It never takes back what a mirror has saved: that would change every mirrored folder. */
+  async #planOfLast(client: Client): Promise<PlanAnswer> {
+    const fixed = this.#source.read((store) => store.look(lastCommandFileOf(client)));
+    const stop = fixed && refused(409, lastCommandText(originOf(fixed).what ?? ""));
+    let lastSave: DatedCommand | undefined;
+    const marked = await this.#findLastMarking(client);
+    for await (const command of this.#lastOf(client)) {
+      if (stop !== undefined && command.stamp < (fixed?.stamp ?? "")) return stop;
+      if (isMirrorCommand(command)) {
+        lastSave ??= command;
+        continue;
+      }
+      const isMarkingLater = marked !== undefined && marked.time > command.time;
+      const { what = "" } = isMarkingLater ? marked : command;
+      const plan = await this.#planOf(command);
+      const changesContent = !isMarkingLater &&
+        plan.steps.some(({ item, to, lost, changed }) =>
+          !lost && !changed && !haveSameContent(to, this.#source.history.versions(item)[0])
+        );
+      // To undo an older command instead could delete a whole site.
+      const how = changesContent ? undefined : howToTakeBack(what);
+      if (how !== undefined) {
+        // A private mirror closes its folder itself, and nobody should be told to open it.
+        if (lastSave !== undefined) break;
+        return refused(409, `The last command that is not undone yet is "${what}", ${how}`);
+      }
+      if (plan.steps.length === 0 && plan.status === 200) continue;
+      if (lastSave === undefined || lastSave.time - command.time <= skippedSavesMs) {
+        return { ...plan, ...await this.#findRival(command, client) };
+      }
+      return refused(409, `${mirrorSaveText(lastSave.id)}; for "${what}", \`ring undo ${command.id}\``);
+    }
+    if (lastSave !== undefined) {
+      return refused(409, `${mirrorSaveText(lastSave.id)}; \`ring log\` shows the others`);
+    }
+    if (stop !== undefined) return stop;
+    const keepsNone = !this.#source.read((store) => store.keepsVersions);
+    return refused(
+      404,
+      keepsNone
+        ? "This server keeps no older versions (--keep-versions 0)"
+        : `There is no command from this machine (${
+          client.computer ?? client.by
+        }) that could be undone; \`ring log\` shows all`,
+    );
+  }
+
+  /**
+   * Finds another command that an undo without an ID may mean. For a computer, that is a later write of a program at its
+   * address. If the `chosen` command is a program's itself, it is the last one that was typed there.
+   */
+  async #findRival(chosen: DatedCommand, client: Client): Promise<Pick<PlanAnswer, "rival">> {
+    const isOfComputer = client.computer !== undefined;
+    if (!isOfComputer && isTyped(chosen)) return {};
+    const since = isOfComputer ? chosen.time : chosen.time - searchMs;
+    for await (const command of this.#lastOf({ by: client.by }, since)) {
+      if (!isMirrorCommand(command) && (isOfComputer || isTyped(command))) return { rival: command.id };
+    }
+    return {};
+  }
+
+  /** A client's last `ring private` or `ring public` of a folder. The log lacks it, as markers have no versions. */
+  async #findLastMarking(client: Client): Promise<Pick<DatedCommand, "what" | "time"> | undefined> {
+    let last: FileRecord | undefined;
+    const turns = new Turns();
+    for (let after: string | undefined = ""; after !== undefined; await turns.share()) {
+      const query: ScanOptions = { prefix: ownNames.markers, after, limit: pageRecordsMax, tombstones: false };
+      const markers = this.#source.read((store) => store.scan(query));
+      for (const marker of markers) {
+        const origin = originOf(marker);
+        const { type } = commandKindOf(origin);
+        const isMarking = type === "public" || (type === "private" && !isMade(marker));
+        if (isMarking && isSameClient(origin, client)) last = newerOf(last, marker);
+      }
+      after = markers.at(-1)?.name;
+    }
+    return last && { ...originOf(last), time: stampMillis(last.stamp) };
+  }
+
+  /**
+   * The commands of a client that are not undone, or only partly, the newest first. The undos themselves are left out.
+   */
+  async *#lastOf(client: Client, since = 0): AsyncGenerator<DatedCommand> {
+    const undoneIds = new Set<string>();
+    for await (const command of this.#log.commands()) {
+      const { id, before, time, what } = command;
+      if (time < since) return;
+      const undone = undoneBy({ what });
+      if (undone !== undefined) {
+        if (!undoneIds.has(id)) undoneIds.add(undone);
+      } else if (isSameClient(command, client)) {
+        const counts = !undoneIds.has(id) || await this.#isPartlyUndone({ id, before });
+        if (counts) yield command;
+      }
+    }
+  }
+
+  /** Whether an undo of this command was interrupted: then some of its writes are still current. */
+  async #isPartlyUndone(command: FoundCommand): Promise<boolean> {
+    for await (const records of this.#log.writesOf(command)) {
+      const past = this.#pastOf(records);
+      for (const record of records) {
+        if (past.get(record.name)?.[0]?.stamp !== record.stamp) continue;
+        const step = this.#source.read((store) => undoStep(store, record, { command: command.id, past }));
+        if (step !== undefined && !step.lost) return true;
+      }
+    }
+    return false;
+  }
+
+  #pastOf(records: readonly FileRecord[]): ReturnType<HistoryStore["recordsOf"]> {
+    return this.#source.read((store) => store.recordsOf(records.map(({ name }) => name)));
+  }
+}
+
+/** Whether a person has given a command. A text of one word names a program. */
+function isTyped({ what = "" }: Origin): boolean {
+  return what.includes(" ");
+}
+
+/** Explains how to take back a command that has no steps for an undo; `undefined` for all others. */
+function howToTakeBack(what: string): string | undefined {
+  const kind = commandKindOf({ what });
+  if (kind.type === "purge") return "which cannot be undone; `ring log` shows the others";
+  if (kind.type !== "private" && kind.type !== "public") return undefined;
+  const opposite = kind.type === "private" ? "public" : "private";
+  return `which \`ring ${opposite} ${kind.names}\` takes back`;
+}
+
+/** The error for a command whose first writes may be missing in the log. */
+function cutText(id: string, cutAt: number): string {
+  return `The log is full, and has only the writes of ${id} since ${utcText(cutAt)}: ` +
+    "bring back the files of an earlier time with `ring restore`";
+}
