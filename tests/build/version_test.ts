@@ -20,10 +20,9 @@ Deno.test(
   needs("read"),
   () => {
     assertEquals(metadata.version, project.version);
-    assertEquals(
-      textsIn("lib/").filter(([, text]) => text.includes(project.version)).map(([path]) => path).toArray(),
-      [],
-    );
+    // The table of abilities lists all releases.
+    const sources = textsIn("lib/").filter(([path]) => path !== "lib/ring/abilities.ts");
+    assertEquals(sources.filter(([, text]) => text.includes(project.version)).map(([path]) => path).toArray(), []);
     const readme = ["README.md", Deno.readTextFileSync(new URL("README.md", root))];
     for (const [path, text = ""] of [readme, ...textsIn("docs/")]) {
       for (const [, number] of text.matchAll(/ring-server\S*?[-_:](\d+\.\d+\.\d+)/g)) {
