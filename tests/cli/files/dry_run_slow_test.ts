@@ -49,3 +49,14 @@ testAsOwner("--to names the ring's folder, and a moved file stays private", asyn
   await moveFiles(owner.context(), { from: "docs/a.txt", to: "site/c.txt" });
   await owner.assertFiles({ public: ["site/b.jpg"], private: ["docs/photos/b.jpg", "site/c.txt"] });
 });
+
+testAsOwner("the dry run of a deploy gives a script all files that would lose their password", async (owner) => {
+  // Together, the names are too long for the server's answer.
+  const names = Array.from({ length: 260 }, (_, index) => `club/${`${"x".repeat(200)}/`.repeat(4)}${index}`);
+  owner.save(Object.fromEntries(names.map((name) => [`site/${name}`, ""])));
+  owner.save({ "site/index.html": "", "site/_headers": "/club/*\n  Basic-Auth: ada:secret\n" });
+  await owner.run("sync ~/site/");
+  owner.save({ "site/_headers": "/club/*\n  ! Basic-Auth\n" });
+  const { json } = await owner.run("sync ~/site/ --dry-run --json");
+  assertEquals([json.opened].flat().sort(), names.map((name) => `www/${name}`).sort());
+}, { web: { site: "www/" } });
