@@ -39,6 +39,7 @@ import { stampMillis } from "../../ring/stamp.ts";
 import { logger } from "../../runtime/log.ts";
 import { randomId } from "../../storage/store.ts";
 import type { ServerBackend } from "../backend.ts";
+import type { Driver } from "../driver.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import type { RingSecrets } from "../ring_secrets.ts";
 import { Disclosures, type DisclosuresOptions } from "./disclosures.ts";
@@ -72,16 +73,21 @@ export class ComputerKeeper implements Job {
   readonly #files: OwnFiles;
   readonly #secrets: RingSecrets;
   readonly #jobs: Jobs;
+  readonly #driver: Driver;
   /** The computers that have sent requests since the last run, by their IDs. */
   readonly #used = new Map<string, Computer>();
   /** Settles when the last computer has its name. */
   #joining: Promise<unknown> = Promise.resolve();
 
-  constructor(backend: ServerBackend, options: Omit<DisclosuresOptions, "backend"> & { readonly jobs: Jobs }) {
+  constructor(
+    backend: ServerBackend,
+    options: Omit<DisclosuresOptions, "backend"> & { readonly jobs: Jobs; readonly driver: Driver },
+  ) {
     this.#backend = backend;
     this.#files = new OwnFiles(backend);
     this.#secrets = options.secrets;
     this.#jobs = options.jobs;
+    this.#driver = options.driver;
     this.computers = new Computers(backend);
     this.disclosures = new Disclosures({ ...options, backend });
   }
@@ -127,6 +133,8 @@ export class ComputerKeeper implements Job {
   async #findObstacle(): Promise<string | undefined> {
     const older = (await this.disclosures.askAll()).find(({ answer }) => answer === "older");
     if (older !== undefined) return describeAbsence("knowsComputers", localAddressOf(older.member.address));
+    const { writeRefusal } = this.#driver.node;
+    if (writeRefusal !== undefined) return `the ring cannot store one now (${writeRefusal})`;
     const { size } = await this.#files.list(ownNames.computers);
     return size < computersMax ? undefined : `${computersMax} computers have joined since the secret was changed`;
   }

@@ -99,6 +99,12 @@ testAsOwner("a join keeps the file of another ring that has a server at the same
   assertStringIncludes(laptop.saved, secret);
 });
 
+testAsOwner("a ring that refuses writes gives a joining computer the secret, with a warning", async (owner) => {
+  const laptop = new Laptop(owner, "ada");
+  assertMatch(await laptop.type(`join ${invitationOf(owner)}`), /no key of its own.*2 copies are asked for/);
+  assert(owner.secret?.is((await redeem(await laptop.invite())).reveal()));
+}, { server: { minCopies: 2 } });
+
 testAsOwner("a computer joins a full ring, invites to it, and is forgotten there", async (owner) => {
   await (await Laptop.join(owner, "laptop")).invite();
   await forget(owner, "laptop");
