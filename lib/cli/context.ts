@@ -205,7 +205,7 @@ export class CommandContext extends Remote implements Report {
   }
 
   /** Prints a warning or an error on stderr, after which the command continues. `--json` collects them in `notes`. */
-  override note(text: string): void {
+  override warn(text: string): void {
     this.#progress?.clear();
     if (!this.json) printNote(text);
     else if (this.#notes.length < notesMax) this.#notes.push(text);
@@ -213,7 +213,7 @@ export class CommandContext extends Remote implements Report {
 
   /** Prints a remark on stderr, so that stdout can have only the content of a file. `--quiet` hides it. */
   override remark(text: string): void {
-    if (!this.#options.quiet) this.note(text);
+    if (!this.#options.quiet) this.warn(text);
   }
 
   /** Prints a remark, unless it is the same as the last one of this method: `--watch` repeats a command. */

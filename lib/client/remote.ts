@@ -104,7 +104,7 @@ export class Remote {
     remote.#openedAt = this.#openedAt;
     remote.remark = (text) => this.remark(text);
     remote.noteConnection = (client) => this.noteConnection(client);
-    remote.note = (text) => this.note(text);
+    remote.warn = (text) => this.warn(text);
     remote.beginCommand(what);
     return remote;
   }
@@ -161,7 +161,7 @@ export class Remote {
   protected noteConnection(_client: RingClient): void {}
 
   /** Gets the sentences about links that a write has moved or ended. A subclass can print them. */
-  protected note(_text: string): void {}
+  protected warn(_text: string): void {}
 
   /**
    * Uses another server from now on if the server is full and lacks files: it cannot answer requests about older
@@ -221,7 +221,7 @@ export class Remote {
             ...options,
             ...optional("command", this.#command),
             madePrivate: this.madePrivate,
-            onLinkNews: (sentence) => this.note(printable(sentence)),
+            onLinkNews: (sentence) => this.warn(printable(sentence)),
             signal,
           }).catch((error) => {
             if (!signal.aborted) failed.add(address);

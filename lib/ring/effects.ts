@@ -83,7 +83,7 @@ export class Effects {
     this.add({ type: "answer", request, answer, ...body });
   }
 
-  note(level: "info" | "warning", text: string): void {
+  log(level: "info" | "warning", text: string): void {
     this.add({ type: "note", level, text });
   }
 

@@ -108,12 +108,12 @@ export class Jobs {
       entry.failing = undefined;
     } catch (error) {
       // The parts of a server that stops fail in many ways.
-      if (!this.#abort.signal.aborted) this.#noteFailure(entry, error);
+      if (!this.#abort.signal.aborted) this.#handleFailure(entry, error);
     }
     entry.pausedUntil = this.#clock.now() + ((entry.failing === undefined ? job.pauseMs : job.retryMs) ?? 0);
   }
 
-  #noteFailure(entry: Entry, error: unknown): void {
+  #handleFailure(entry: Entry, error: unknown): void {
     const now = this.#clock.now();
     const failing = entry.failing ??= { since: now, count: 0, isReported: false };
     const text = `Cannot ${entry.job.purpose}: ${error instanceof Error ? error.message : String(error)}`;

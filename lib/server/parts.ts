@@ -379,6 +379,6 @@ export class ServerParts {
     const isNewcomer = this.driver.node.members.length === 0;
     if (isNewcomer && address === this.#options.previous) {
       this.#onFatal(new ServerError("noPrevious", `Cannot join the ring of ${address}: ${reason}`));
-    } else this.#refusedHosts.note(address, reason);
+    } else this.#refusedHosts.reportRefused(address, reason);
   }
 }

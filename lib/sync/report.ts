@@ -8,8 +8,8 @@ export interface Report {
   /** A line about one of many files. A progress bar may replace it. */
   printFile(line: string): void;
   /** A warning or an error, after which the work goes on. */
-  note(text: string): void;
-  /** A note that the user may hide. */
+  warn(text: string): void;
+  /** A warning that the user may hide. */
   remark(text: string): void;
   /** A remark, unless it is the same as the last one of this method. */
   remarkOnce(text: string): void;

@@ -33,7 +33,7 @@ export class CollectingContext extends CommandContext {
     this.output += `${line}\n`;
   }
 
-  override note(text: string): void {
+  override warn(text: string): void {
     this.printExactly(text);
   }
 }

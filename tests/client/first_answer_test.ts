@@ -58,7 +58,7 @@ testWithNet("a command begins with the server that has answered the last one", a
     const options = { addresses, timeoutMs, json: false, verbose: false, quiet: false };
     const context = new CommandContext({ ...options, joined: { ...joined, answering: address } });
     const notes: string[] = [];
-    context.note = (text) => notes.push(text);
+    context.warn = (text) => notes.push(text);
     (await context.connect()).close();
     assertEquals([context.answering, notes], [address, []]);
     // A server that is not asked, as for `ring leave`, is not preferred.
@@ -77,7 +77,7 @@ testWithNet("a command says once which server it uses, and keeps to it", async (
     const joined = { addresses, secret: new Secret("x".repeat(43)), joinedAt: 0 };
     const context = new CommandContext({ addresses, joined, timeoutMs, json: false, verbose: false, quiet: false });
     const notes: string[] = [];
-    context.note = (text) => notes.push(text);
+    context.warn = (text) => notes.push(text);
     for (let n = 0; n < 3; n++) (await context.connect()).close();
     assertEquals(notes, [`${closed} does not answer, using ${address}`]);
   });
@@ -96,7 +96,7 @@ testWithNet("a server that is only slower than the next one is not said to be aw
     const joined = { addresses, secret: new Secret("x".repeat(43)), joinedAt: 0 };
     const context = new CommandContext({ addresses, joined, timeoutMs, json: false, verbose: false, quiet: false });
     const notes: string[] = [];
-    context.note = (text) => notes.push(text);
+    context.warn = (text) => notes.push(text);
     (await context.connect()).close();
     assertEquals(notes, [`${slow} has not answered within 300 ms, using ${address}`]);
   });

@@ -41,7 +41,7 @@ Deno.test("resume() throws if the type of the answer does not match the effect",
 Deno.test("end() returns the given effects before all others; the next step begins without effects", () => {
   const effects = new Effects();
   effects.begin({ monotonic: 1, wall: 2 });
-  effects.note("info", "second");
+  effects.log("info", "second");
   const first = { type: "note", level: "info", text: "first" } as const;
   assertEquals(effects.end([first]), [first, { type: "note", level: "info", text: "second" }]);
   effects.begin({ monotonic: 3, wall: 4 });

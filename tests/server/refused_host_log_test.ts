@@ -19,12 +19,12 @@ function logged(act: (log: RefusedHostLog) => void): string[] {
 Deno.test("a refused host is logged again after an hour, or after a minute for another reason", () => {
   const minuteMs = 60_000;
   const lines = logged((log) => {
-    log.note("10.0.0.1:1000", "no secret", 0);
-    for (let port = 1001; port < 1011; port++) log.note(`10.0.0.1:${port}`, "no secret", minuteMs);
-    log.note("10.0.0.2:1000", "no secret", minuteMs);
-    log.note("10.0.0.1:2000", "no TLS", 2 * minuteMs);
-    log.note("10.0.0.1:2001", "no secret", 2 * minuteMs);
-    log.note("10.0.0.1:2002", "no TLS", 62 * minuteMs);
+    log.reportRefused("10.0.0.1:1000", "no secret", 0);
+    for (let port = 1001; port < 1011; port++) log.reportRefused(`10.0.0.1:${port}`, "no secret", minuteMs);
+    log.reportRefused("10.0.0.2:1000", "no secret", minuteMs);
+    log.reportRefused("10.0.0.1:2000", "no TLS", 2 * minuteMs);
+    log.reportRefused("10.0.0.1:2001", "no secret", 2 * minuteMs);
+    log.reportRefused("10.0.0.1:2002", "no TLS", 62 * minuteMs);
   });
   assertEquals(lines, [
     "Refused 10.0.0.1:1000: no secret",
@@ -36,9 +36,9 @@ Deno.test("a refused host is logged again after an hour, or after a minute for a
 
 Deno.test("a refused host is logged once more when it is accepted", () => {
   const lines = logged((log) => {
-    log.noteAccepted("10.0.0.1:999");
-    log.note("10.0.0.1:1000", "no secret", 0);
-    for (let port = 1001; port < 1011; port++) log.noteAccepted(`10.0.0.1:${port}`);
+    log.reportAccepted("10.0.0.1:999");
+    log.reportRefused("10.0.0.1:1000", "no secret", 0);
+    for (let port = 1001; port < 1011; port++) log.reportAccepted(`10.0.0.1:${port}`);
   });
   assertEquals(lines, ["Refused 10.0.0.1:1000: no secret", "Accepted 10.0.0.1:1001, which was refused before"]);
 });
@@ -46,9 +46,9 @@ Deno.test("a refused host is logged once more when it is accepted", () => {
 Deno.test("refused connections from very many hosts fill neither the log nor the memory", () => {
   const lines = logged((log) => {
     for (let host = 0; host < 5000; host++) {
-      log.note(`10.0.${host >> 8}.${host & 255}:1`, "no secret", 0);
+      log.reportRefused(`10.0.${host >> 8}.${host & 255}:1`, "no secret", 0);
     }
-    log.note("10.1.0.1:1", "no secret", 60_000);
+    log.reportRefused("10.1.0.1:1", "no secret", 60_000);
   });
   assertEquals(lines.length, 1001);
   assertEquals(lines.at(-1), "Refused 10.1.0.1:1: no secret (and 4000 times before, not logged)");

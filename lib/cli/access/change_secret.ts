@@ -130,8 +130,8 @@ function confirmServers(
   context: CommandContext,
   { servers, left, isSure }: { servers: readonly ListedMember[]; left: readonly ListedMember[]; isSure: boolean },
 ): void {
-  context.note(`These servers get the new secret: ${namesOf(servers)}. To leave out a stolen one, add --without NAME`);
-  if (left.length > 0) context.note(`These do not: ${namesOf(left)}`);
+  context.warn(`These servers get the new secret: ${namesOf(servers)}. To leave out a stolen one, add --without NAME`);
+  if (left.length > 0) context.warn(`These do not: ${namesOf(left)}`);
   if (isSure) return;
   if (Deno.stdin.isTerminal() && confirm("Change the secret? All keys, links and logins end")) return;
   throw new LocalError("The secret was not changed. To change it without a question, add --yes");
@@ -206,7 +206,7 @@ function keepSecret(context: CommandContext, { change, given }: { change: Change
     if (!Deno.statSync(secretFile).isFile) return own;
     Deno.writeTextFileSync(secretFile, line);
   } catch (error) {
-    context.note(`Cannot write ${quoteText(secretFile)}: ${error instanceof Error ? error.message : error}`);
+    context.warn(`Cannot write ${quoteText(secretFile)}: ${error instanceof Error ? error.message : error}`);
     return own;
   }
   Deno.removeSync(own);
@@ -225,26 +225,26 @@ function report(
 ): void {
   context.print(`changed the secret of ${namesOf(servers)}`);
   if (secretPath !== undefined) {
-    context.note(`The new secret is in ${secretPath}: copy it to each --secret-file and RING_SECRET of this ring`);
+    context.warn(`The new secret is in ${secretPath}: copy it to each --secret-file and RING_SECRET of this ring`);
   }
-  context.note(
+  context.warn(
     "The former secret has stopped working, and so have all keys, links, logins and invitations. " +
       "Make keys and links again, and give programs for S3 and WebDAV the new ones",
   );
   if (mounts.length > 0) {
-    context.note(
+    context.warn(
       `A thief may know the keys of the buckets of ${mounts.join(", ")}: replace them, and mount them again`,
     );
   }
   if (left.length > 0) {
-    context.note(
+    context.warn(
       `${
         namesOf(left)
       }: to bring one back, type \`sudo ring service --install --join INVITATION\` there. If it is no ` +
         "service, stop it, and start it with --join INVITATION. If it is gone for good, type `ring forget NAME`",
     );
   }
-  context.note("On each other laptop, type `ring join INVITATION`. This invitation is valid for an hour:");
+  context.warn("On each other laptop, type `ring join INVITATION`. This invitation is valid for an hour:");
   context.printAnswer(invitation);
 }
 

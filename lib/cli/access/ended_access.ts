@@ -22,10 +22,10 @@ export async function removeEndedAccess(
 ): Promise<EndedAccess> {
   const [keyLines, computers] = [await listKeyLines(client), await listOtherComputers(client, kept)];
   if (keyLines.length > 0) {
-    context.note("These lines make the keys and links again. Leave out those that you do not know:");
+    context.warn("These lines make the keys and links again. Leave out those that you do not know:");
   }
-  for (const line of keyLines) context.note(`  ${printable(line)}`);
-  if (computers.length > 0) context.note(`These computers have to join again: ${computers.join(", ")}`);
+  for (const line of keyLines) context.warn(`  ${printable(line)}`);
+  if (computers.length > 0) context.warn(`These computers have to join again: ${computers.join(", ")}`);
   const { keys, logins, computerUses, invitations } = ownNames;
   for (const prefix of [keys, logins, ownNames.computers, computerUses, invitations]) {
     for (const { name } of await Array.fromAsync(client.list(prefix))) {

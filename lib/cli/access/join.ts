@@ -107,7 +107,7 @@ async function joinRing(context: CommandContext, invitation: NamedInvitation): P
   } else if ("secret" in invitation) context.print(`the key ${secret.user ?? "of the computer"} is saved in ${path}`);
   else {
     context.print(`the ring's secret is saved in ${path}`);
-    context.note(`This computer has no key of its own, as ${printable(obstacle)}. So \`ring forget\` cannot end it`);
+    context.warn(`This computer has no key of its own, as ${printable(obstacle)}. So \`ring forget\` cannot end it`);
   }
   return { json: { address, path, ...(computer && { computer: computer.name }) } };
 }

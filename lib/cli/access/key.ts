@@ -162,13 +162,13 @@ async function addKey(client: RingClient, context: CommandContext, given: GivenF
     );
   }
   const password = await storeKey(client, { rights: key, secret, replaces: former?.stamp ?? "" });
-  if (former !== undefined) context.note(`The former password of ${key.name} works no longer`);
+  if (former !== undefined) context.warn(`The former password of ${key.name} works no longer`);
   context.printAnswer(`name ${key.name}\npassword ${password}`);
   const status = await client.status();
   for (const folder of await findPublic(client, key.read)) {
-    context.note(describePublic(folder, { ...status, kind: "key" }));
+    context.warn(describePublic(folder, { ...status, kind: "key" }));
   }
-  for (const folder of [...key.write, ...key.read]) await noteIfMistyped(client, { context, folder });
+  for (const folder of [...key.write, ...key.read]) await reportIfMistyped(client, { context, folder });
   const urls = (status.outerSites ?? status.sites ?? []).map(({ url }) => url);
   warnIfPlain(context, { what: "From a browser or over WebDAV, this password", urls });
   if (!context.json && Deno.stdout.isTerminal()) {
@@ -180,7 +180,7 @@ async function addKey(client: RingClient, context: CommandContext, given: GivenF
 }
 
 /** Names a similar folder for one that does not exist. The key is made even so: a new folder may be meant. */
-async function noteIfMistyped(
+async function reportIfMistyped(
   client: RingClient,
   { context, folder }: { context: CommandContext; folder: string },
 ): Promise<void> {

@@ -127,7 +127,7 @@ export async function addLink(
   // Only the address, for scripts.
   context.printAnswer(url);
   if ((await findPublic(client, [folder])).length > 0) {
-    context.note(describePublic(folder, { ...status, kind: "link" }));
+    context.warn(describePublic(folder, { ...status, kind: "link" }));
   }
   warnIfPlain(context, { what: "This link", urls: [web] });
   return { name, url };

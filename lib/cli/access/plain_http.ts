@@ -10,7 +10,7 @@ export function warnIfPlain(
   const url = urls.find((url) => url?.startsWith("http:") && hasPublicHost(url));
   if (url === undefined) return;
   const { origin, hostname } = new URL(url);
-  report.note(
+  report.warn(
     `${what} would cross the internet unencrypted to ${origin}. For HTTPS, start that server with ` +
       `--domain ${hostname} --agree`,
   );

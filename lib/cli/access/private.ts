@@ -111,7 +111,7 @@ export async function listPrivate(client: RingClient, context: CommandContext): 
   if (status.isPrivate && status.withPrivateFlag !== undefined) context.print("private  /");
   const names = [...places.keys()].sort();
   for (const name of names) context.print(`${places.get(name)}  ${name}`);
-  for (const sentence of describePrivacy(status)) context.note(sentence);
+  for (const sentence of describePrivacy(status)) context.warn(sentence);
   if (!status.isPrivate && places.size === 0) {
     context.remark("Nothing is private by itself: `ring private photos/` makes a folder private");
   }
@@ -126,7 +126,7 @@ function listPublished({ site, published = [] }: Privacy, context: CommandContex
   const names = published.toSorted();
   context.print("private  /");
   for (const name of names) context.print(`public   ${name}`);
-  context.note(`The site is the folder ${site}. Only what is listed as public can be read without the secret or a key`);
+  context.warn(`The site is the folder ${site}. Only what is listed as public can be read without the secret or a key`);
   return { isRingPrivate: true, site, places: names.map((name) => ({ name, isPrivate: false })) };
 }
 
@@ -160,7 +160,7 @@ export async function setAcl(context: CommandContext, names: readonly string[], 
   const readers = await reportReaders(context, question);
   for (const opening of openings) reportSecrets(context, opening);
   const sentences = await context.ask((client) => Array.fromAsync(describePrivacyChange(client, change)));
-  for (const sentence of sentences) context.note(sentence);
+  for (const sentence of sentences) context.warn(sentence);
   return { ...readers, ...(meant.length > 0 && { meant }) };
 }
 
@@ -176,7 +176,7 @@ async function reportEmpty(
     const done = verb === "private" ? "closed" : "opened";
     const text = `${quoteText(folder)} has no files yet, so none was ${done}`;
     if (meant === undefined) context.remark(text);
-    else context.note(`${text}. Did you mean ${quoteText(meant)}? Then type: ring ${verb} ${shellWord(meant)}`);
+    else context.warn(`${text}. Did you mean ${quoteText(meant)}? Then type: ring ${verb} ${shellWord(meant)}`);
     if (meant !== undefined) found.push(meant);
   }
   return found;

@@ -95,8 +95,8 @@ export async function setSite(
   if (first === undefined) return printSite(context, await context.status());
   for (const line of describePlan(first.plan)) context.print(line);
   const needs = [...describeNeeds(first.plan, first)];
-  context.note("These need a change:");
-  for (const need of needs) context.note(`  ${need}`);
+  context.warn("These need a change:");
+  for (const need of needs) context.warn(`  ${need}`);
   if (dryRun) {
     const verdict = first.status.judges ? await context.ask((client) => client.judge(linesOfPlan(first.plan))) : {};
     return { ...resultOf(first.plan), dryRun, ...reportRefusal(context, verdict) };
@@ -125,7 +125,7 @@ export async function setSite(
   if (status.page !== undefined) context.remark(`The ring's page is at ${status.page}`);
   const late = findLate(files, { survey, status });
   if (late.length > 0) {
-    context.note(`These were put outside ${site} in the meantime, and are private${namesText(late)}`);
+    context.warn(`These were put outside ${site} in the meantime, and are private${namesText(late)}`);
   }
   return { ...resultOf(plan), late };
 }
@@ -220,7 +220,7 @@ export async function endSite(context: CommandContext, { yes, dryRun }: Consent)
   const { closed, ending } = await plan();
   for (const place of closed) context.print(`private  ${place}`);
   for (const folder of published) context.print(`public   ${folder}`);
-  context.note(`The site will be at /${site}, unless its servers have --domain NAME=${shellWord(site)}`);
+  context.warn(`The site will be at /${site}, unless its servers have --domain NAME=${shellWord(site)}`);
   if (dryRun) {
     const verdict = await judge(context, ending, { mode: "whole", status });
     return { site, published, private: closed, dryRun, ...reportRefusal(context, verdict) };
@@ -235,8 +235,8 @@ export async function endSite(context: CommandContext, { yes, dryRun }: Consent)
   });
   await noteLastCommand(context, "site --off");
   context.print(`${site} is no longer the site`);
-  context.note(`The ring stays private, and visitors read ${published.join(" and ")}`);
-  context.note(`Deploy with \`ring sync --to ${shellWord(site)}\`: without --to, it changes the whole ring`);
-  context.note("Remove --site and RING_SITE from all servers: with them, a server stops at its next start");
+  context.warn(`The ring stays private, and visitors read ${published.join(" and ")}`);
+  context.warn(`Deploy with \`ring sync --to ${shellWord(site)}\`: without --to, it changes the whole ring`);
+  context.warn("Remove --site and RING_SITE from all servers: with them, a server stops at its next start");
   return { site: null, published, private: marked, ...await reportReaders(context, { before, ruled: published }) };
 }

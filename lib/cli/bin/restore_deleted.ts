@@ -32,7 +32,7 @@ export async function restoreDeleted(
   const planMs = performance.now() - began;
   const { steps, skipped } = planUndelete(files, prefix);
   if (skipped[0] !== undefined) {
-    context.note(
+    context.warn(
       `Rule files and compressed copies stay deleted, as they would affect other files${namesText(skipped)}. ` +
         `To get one back: ring restore ${shellWord(skipped[0])} --deleted`,
     );

@@ -111,7 +111,7 @@ export async function deleteFiles(
   try {
     await carryOut(removals, { mode: "together", status, deploy: status && deployOf(status, names) });
   } catch (error) {
-    if (error instanceof Error && lacksRoom(error)) context.note(fullText);
+    if (error instanceof Error && lacksRoom(error)) context.warn(fullText);
     throw error;
   }
   const others = files.filter(({ record }) => record === undefined);
@@ -154,7 +154,7 @@ async function deleteFile(context: CommandContext, name: string): Promise<Record
     } catch (error) {
       const isMissing = error instanceof RingError && error.kind === "notFound";
       if (isMissing && isHashedName(name) && (await findDeleted(client, name)).length > 0) {
-        context.note(stillSentText([name]));
+        context.warn(stillSentText([name]));
       }
       if (!await isFolder(client, { name, error })) throw await withWhereabouts(client, { name, error });
       const text = `Cannot delete ${quoteText(name)}: it is a folder; use ring delete ${name}/`;

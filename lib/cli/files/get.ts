@@ -234,10 +234,10 @@ export async function getFiles(
   const left = count - tally.files.length;
   if (left > 0) {
     const missing = countText(left, ["file is", "files are"]);
-    context.note(`The connection has ended, and ${missing} missing: run the command again`);
+    context.warn(`The connection has ended, and ${missing} missing: run the command again`);
   }
   if (legacyCount > 0) {
-    context.note(
+    context.warn(
       `${countText(legacyCount, ["object of S3 is", "objects of S3 are"])} left out: no file can have ` +
         `their keys, and a server of ${releasesWithout("namesObjects")} has stored them. ` +
         "Update all servers, and run the command again",

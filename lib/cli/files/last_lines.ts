@@ -50,7 +50,7 @@ export async function printLastLines(
     });
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
-    context.note(error.message);
+    context.warn(error.message);
     return outcome;
   }
 }
@@ -102,7 +102,7 @@ async function showUndo(context: CommandContext, client: RingClient, change: Cha
     return true;
   }
   const files = countText(lost.length, ["file", "files"]);
-  context.note(`There was no room for the older versions of ${files}${namesText(lost)}`);
+  context.warn(`There was no room for the older versions of ${files}${namesText(lost)}`);
   context.print(`to take back the rest: ring undo ${commandId}`);
   return false;
 }

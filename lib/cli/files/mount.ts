@@ -153,7 +153,7 @@ async function mount(context: CommandContext, { folder, location }: Wanted): Pro
   });
   context.print(`mounted ${folder} at ${formatBucketLocation(location)}`);
   if (habits?.checksConditions === false) {
-    context.note(
+    context.warn(
       "This store does not check the conditions of writes. If two people write one file at the same " +
         "moment at different servers, both may be confirmed, and only the last write stays",
     );

@@ -134,7 +134,7 @@ export function showPreview(context: CommandContext, { outcome, sha256, folder, 
   const urls = previewUrls(sha256, { folder, status, hasWorker });
   const mayShowLiveSite = (url: URL) => runsWorkers(url) && !isPreviewHost(url.host);
   if (hasWorker && urls.some((url) => mayShowLiveSite(new URL(url)))) {
-    context.note(
+    context.warn(
       "This site has a service worker, which can show the live site in place of the preview: " +
         "open the address in a private window",
     );
@@ -145,7 +145,7 @@ export function showPreview(context: CommandContext, { outcome, sha256, folder, 
     const reason = status.site === undefined
       ? `The server at ${status.address} shows no sites`
       : `This folder is outside the site's folder ${status.site}`;
-    context.note(`${reason}, so there is no address`);
+    context.warn(`${reason}, so there is no address`);
   }
   const [preview] = urls;
   return { ...outcome, json: { ...outcome.json, id, preview, address: status.address } };

@@ -135,7 +135,7 @@ async function foresee(
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
     if (error.kind !== "unavailable") return reportVerdict(context, { refusal: error.message });
-    context.note(`The ring has not checked this. ${context.explain(error)}`);
+    context.warn(`The ring has not checked this. ${context.explain(error)}`);
     return {};
   }
 }
@@ -199,12 +199,12 @@ async function findTasks(
   for (const { path, error } of found.wrong) uploads.fail(error, { path });
   // If a path is mistyped, others may be, too: uploads nothing. If a file exists but cannot be put, uploads the others.
   if (found.wrong.some(({ error }) => isMissing(error))) {
-    if (paths.length > 1) context.note("Nothing was uploaded: correct the paths, and try again");
+    if (paths.length > 1) context.warn("Nothing was uploaded: correct the paths, and try again");
     return [];
   }
-  uploads.noteFound(found);
+  uploads.reportFound(found);
   if (found.files.length + found.failures.length + found.wrong.length === 0) {
-    context.note("There are no files to upload");
+    context.warn("There are no files to upload");
   }
   return found.files.map((file) => ({ type: "upload", ...file }));
 }

@@ -113,7 +113,7 @@ async function syncFolder(context: CommandContext, wanted: SyncOptions): Promise
     } catch (error) {
       if (error instanceof UsageError || error instanceof ArgumentError) throw error;
       const failure = describeFailure(error);
-      if (failure.message !== reported) context.note(failure.message);
+      if (failure.message !== reported) context.warn(failure.message);
       reported = failure.message;
       canRetry = isOfRing(error);
     }
@@ -123,9 +123,9 @@ async function syncFolder(context: CommandContext, wanted: SyncOptions): Promise
 }
 
 async function watch(context: CommandContext, { folder, all }: SyncOptions): Promise<WatchedFolder> {
-  const note = (text: string) => context.note(text);
+  const warn = (text: string) => context.warn(text);
   try {
-    return await WatchedFolder.watch(folder, { scope: all ? "all" : "site", note });
+    return await WatchedFolder.watch(folder, { scope: all ? "all" : "site", warn });
   } catch (cause) {
     throw localFailure(cause, `watch ${quoteText(folder)}`);
   }

@@ -63,9 +63,9 @@ export async function printSync(context: CommandContext, sync: PlannedSync): Pro
   );
   const [put, deleted] = [steps.filter(isUpload).length, steps.filter(isDeletion).length];
   context.print(planSummary(wanted.folder, { put, deleted, same }));
-  for (const line of exclusionLines(found.excluded)) context.note(line);
-  for (const { error } of found.failures) context.note(describeFailure(error).message);
-  for (const sentence of findIgnoredLines(found.files)) context.note(sentence);
+  for (const line of exclusionLines(found.excluded)) context.warn(line);
+  for (const { error } of found.failures) context.warn(describeFailure(error).message);
+  for (const sentence of findIgnoredLines(found.files)) context.warn(sentence);
   const others = await reportOtherFiles(context, { ...sync, isDone: false });
   const json = { ...planned, same, ...others, ...await reportForeseen(context, sync) };
   const outcome = { exitCode: found.failures.length === 0 ? exitCodeFor(found.excluded) : exitCode.failed, json };
@@ -81,7 +81,7 @@ export async function previewSync(context: CommandContext, sync: PlannedSync): P
       : `files in a bucket, such as ${prefix}, cannot change at one moment`;
     throw new RingError("failed", `Cannot make a preview: ${reason}`);
   }
-  uploads.noteFound(found);
+  uploads.reportFound(found);
   const isBack = (name: string) => isInFolder(wanted, name);
   const facts = { folder: prefix, files: found.files.length, ...optional("since", status.deployed) };
   const { sha256, putCount } = await uploads.keepPreview(stepsOf(sync), { path: folder, status, isBack, facts });
@@ -99,7 +99,7 @@ export async function previewSync(context: CommandContext, sync: PlannedSync): P
 /** Makes the change, and prints what it has done. */
 export async function carryOutSync(context: CommandContext, sync: PlannedSync): Promise<Outcome> {
   const { wanted, wanted: { folder, prefix }, seen: { found, status }, plan, forecast, uploads } = sync;
-  uploads.noteFound(found);
+  uploads.reportFound(found);
   if (!wanted.yes) await confirmSync(context, sync);
   const question = forecast?.question ?? await prepareQuestion(context, sync);
   await uploads.change(stepsOf(sync), {

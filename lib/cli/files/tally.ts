@@ -26,7 +26,7 @@ export class Tally {
     const failure = describeFailure(error);
     this.failures.push(failure);
     this.files.push({ ...file, error: failureJson(failure) });
-    this.#report.note(start + failure.message);
+    this.#report.warn(start + failure.message);
   }
 
   /** Passes on the results of the steps that were tried. At the end, says how many were not. */
@@ -38,7 +38,7 @@ export class Tally {
     }
     if (left === 0) return;
     const files = countText(left, ["file stays as it is", "files stay as they are"]);
-    this.#report.note(`Because of these errors, ${files}. Run the command again`);
+    this.#report.warn(`Because of these errors, ${files}. Run the command again`);
   }
 
   /** The exit code of a command about `count` files. If all have failed for the same reason, it names that reason. */

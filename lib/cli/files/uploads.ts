@@ -112,7 +112,7 @@ export class Uploads {
     });
     const isWhole = mode === "whole" && status !== undefined && canChange(status, steps);
     for await (const { step, answer } of this.#succeeded(results, { path, isWhole })) {
-      if (isUpload(step)) this.#notePut(step, answer);
+      if (isUpload(step)) this.#handlePut(step, answer);
       else if (isDeletion(step)) {
         this.#deleted.push(step.name);
         context.print(`deleted ${step.name}`);
@@ -176,13 +176,13 @@ export class Uploads {
     }
     if (isWhole && this.canRetry) {
       const changed = doneCount === 0 ? "Nothing was changed" : `Only ${countText(doneCount, fileWords)} changed`;
-      this.#context.note(`${changed} because of these errors. Run the command again`);
+      this.#context.warn(`${changed} because of these errors. Run the command again`);
     } else if (left.length > 0) {
-      this.#context.note(`Not done yet because of these errors: ${leftText(left)}. Run the command again`);
+      this.#context.warn(`Not done yet because of these errors: ${leftText(left)}. Run the command again`);
     }
   }
 
-  #notePut({ name, path }: Upload, { size = 0, status, copies, sha256, stamp, hasReplaced }: Changed): void {
+  #handlePut({ name, path }: Upload, { size = 0, status, copies, sha256, stamp, hasReplaced }: Changed): void {
     this.#hasReplaced ||= hasReplaced === true;
     this.#putNames.push(name);
     this.#putBytes += size;
@@ -192,12 +192,12 @@ export class Uploads {
   }
 
   /** Reports the problems that were found in folders, and the rules of a site that will not work. */
-  noteFound({ files, failures, skipped, excluded, places, moved = [] }: LocalFiles): void {
+  reportFound({ files, failures, skipped, excluded, places, moved = [] }: LocalFiles): void {
     this.#listed = { files, places, moved };
     this.warn([...findIgnoredLines(files), ...findUnmatched({ files, places })]);
     for (const sentence of skipped) {
       this.#skipped.push(sentence);
-      this.#context.note(sentence);
+      this.#context.warn(sentence);
     }
     for (const { path, error } of failures) this.fail(error, { path });
     this.#excluded = excluded;
@@ -207,7 +207,7 @@ export class Uploads {
   /** Prints warnings, and adds them to the result. */
   warn(sentences: readonly string[]): void {
     this.#warnings = [...this.#warnings, ...sentences];
-    for (const sentence of sentences) this.#context.note(sentence);
+    for (const sentence of sentences) this.#context.warn(sentence);
   }
 
   /** Reports that a file was not uploaded. */
@@ -228,12 +228,12 @@ export class Uploads {
           return findPublished(client, unwanted);
         });
       } catch (error) {
-        if (isReached) this.#context.note(describeFailure(error).message);
+        if (isReached) this.#context.warn(describeFailure(error).message);
         else this.#unreachable = describeFailure(error);
       }
     }
     if (this.#excluded.length === 0) return;
-    for (const line of exclusionLines(this.#excluded, this.#published)) this.#context.note(line);
+    for (const line of exclusionLines(this.#excluded, this.#published)) this.#context.warn(line);
   }
 
   /** Prints the last line, and returns the result. `summary` makes that line from the number of uploaded files. */
@@ -247,7 +247,7 @@ export class Uploads {
     const last = summary?.(putCount) ?? (putCount > 1 ? `${put}, ${sizeText(this.#putBytes)}` : undefined);
     if (last !== undefined) this.#context.print(last);
     if (unreachable !== undefined) {
-      this.#context.note(unreachable.message);
+      this.#context.warn(unreachable.message);
       const { exitCode } = unreachable;
       return { exitCode, json: { ...json, error: failureJson(unreachable) }, canRetry: true };
     }

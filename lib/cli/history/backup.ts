@@ -141,14 +141,14 @@ function reportRotation(
 ): { readonly heldBackups?: readonly string[] } {
   if (rotation === undefined) return {};
   if (rotation.retention === undefined) {
-    context.note(
+    context.warn(
       "No older backup is deleted, as this folder has not recorded which ones to keep. " +
         "Give both --keep and --keep-monthly once; --keep-monthly 0 keeps no monthly backups",
     );
   }
   if (rotation.held.length === 0) return {};
-  for (const path of rotation.held) context.note(heldText(path));
-  context.note("That backup stays. If the deletion was right, run this command once with --yes");
+  for (const path of rotation.held) context.warn(heldText(path));
+  context.warn("That backup stays. If the deletion was right, run this command once with --yes");
   return { heldBackups: rotation.held };
 }
 
@@ -166,13 +166,13 @@ function reportLack(
     const lacking = lackOf(next);
     const others = uncompared.join(", ");
     if (lacking > 0) {
-      context.note(
+      context.warn(
         `${server} lacks about ${countText(lacking, ["file", "files"])} of ${others}; the backup may lack them, too`,
       );
     } else context.remark(`${server} has not caught up with ${others} since it was away; the backup may lack files`);
   }
   if (kept.length > 0) {
-    context.note(
+    context.warn(
       `The backup keeps ${countText(kept.length, ["file", "files"])} that ${server} lacks, or has only in an older ` +
         `version${namesText(kept)}. If no other server has them: ring restore / --from ${shellWord(folder)}`,
     );

@@ -11,7 +11,7 @@ export async function noteLastCommand(context: CommandContext, what: string): Pr
     });
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
-    context.note(
+    context.warn(
       `The ring could not note this command, so \`ring undo\` would take back an earlier one. ${error.message}`,
     );
   }

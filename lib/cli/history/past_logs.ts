@@ -17,10 +17,10 @@ interface PastName {
 const startBytes = 16;
 
 /** Prints a line for each log that the file had, if it is a database. */
-export async function nameLogs(report: Pick<Report, "note">, past: PastName): Promise<void> {
+export async function nameLogs(report: Pick<Report, "warn">, past: PastName): Promise<void> {
   for (const name of [`${past.name}-wal`, `${past.name}-journal`]) {
     if (await findContent({ ...past, name }) === undefined || !await wasDatabase(past)) continue;
-    report.note(
+    report.warn(
       `This database had the log ${quoteText(name)} then. Get that with the same --at, or rows may be missing`,
     );
   }

@@ -68,10 +68,10 @@ export async function purge(
   const isFolder = isFolderName(name);
   const names = isFolder ? await context.askPast((client) => listPurged(client, name)) : [name];
   const mirrors = await findMirrors(context, names);
-  const noteMirrors = () => mirrorLines(mirrors, name).forEach((line) => context.note(line));
+  const noteMirrors = () => mirrorLines(mirrors, name).forEach((line) => context.warn(line));
   const earlierNames = await listEarlierNames(context, names);
   if (earlierNames.length > 0) {
-    context.note(`Earlier names keep a copy until you purge them, too${namesText(earlierNames)}`);
+    context.warn(`Earlier names keep a copy until you purge them, too${namesText(earlierNames)}`);
   }
   const remaining = {
     mirrors: mirrors.map(({ machine, path, folder }) => ({ machine, path, folder })),
@@ -99,10 +99,10 @@ export async function purge(
   const away = members.filter((member) => !isLive(member)).map(({ address }) => address);
   if (away.length > 0) {
     const what = isFolder ? "files" : "file";
-    context.note(`These servers are not running, and will delete the ${what} when they return: ${away.join(", ")}`);
+    context.warn(`These servers are not running, and will delete the ${what} when they return: ${away.join(", ")}`);
   }
   noteMirrors();
-  context.note(copiesElsewhere);
+  context.warn(copiesElsewhere);
   const json = { name, ...(isFolder ? { files } : files[0]), away, ...remaining };
   return { json };
 }

@@ -185,7 +185,7 @@ async function confirmChoice(
 ): Promise<void> {
   const other = Deno.stdin.isTerminal() ? await context.askPast((client) => findCommand(client, rival)) : undefined;
   if (other === undefined) return;
-  context.note(`Also from this machine is ${rival}, ${formatAgo(Date.now() - other.until)}: ${describeCommand(other)}`);
+  context.warn(`Also from this machine is ${rival}, ${formatAgo(Date.now() - other.until)}: ${describeCommand(other)}`);
   if (!asks || confirm(`Take back ${command}?`)) return;
   throw new LocalError(`Nothing was undone. For the other one, type \`ring undo ${rival}\``);
 }
@@ -252,7 +252,7 @@ async function confirmEarlierName(
   if (status.site === undefined || isPublished(status, earlier) || !isPublished(status, name)) return;
   const warning = `That version was private, and ${quoteText(name)} is in a public folder`;
   if (asks && Deno.stdin.isTerminal()) confirmPublic(warning);
-  else context.note(warning);
+  else context.warn(warning);
 }
 
 /** Asks whether to go on after a warning about readers. Throws a {@linkcode LocalError} if the user declines. */
@@ -283,7 +283,7 @@ function confirmMirrors(
     return count === 0 ? [] : [`  ${folder}: ${files}, mirrored at ${mirrors.map(nameMirror).join(", ")}`];
   });
   if (lines.length === 0) return;
-  for (const line of ["This restore also takes back the work in mirrored folders:", ...lines]) context.note(line);
+  for (const line of ["This restore also takes back the work in mirrored folders:", ...lines]) context.warn(line);
   if (!asks || !Deno.stdin.isTerminal() || confirm("Restore these folders, too?")) return;
   throw new LocalError(
     "Nothing was restored. Name a folder or a file instead, or take back one command: `ring log` shows them",
@@ -372,7 +372,7 @@ async function suggestOtherServers(context: CommandContext): Promise<void> {
   const others = members.filter((member) => member.id !== id && member.status === "alive");
   if (others.length === 0) return;
   const flags = others.map(({ address }) => `--ip ${localAddressOf(address).replace(/:(\d+)$/, " --port $1")}`);
-  context.note(`A server with more room may still have that version. To ask it, add ${flags.join(", or ")}`);
+  context.warn(`A server with more room may still have that version. To ask it, add ${flags.join(", or ")}`);
 }
 
 function summary(
@@ -442,13 +442,13 @@ export async function carryOut(
       }
     }
   } catch (error) {
-    if (error instanceof Error && lacksRoom(error)) context.note(fullText);
+    if (error instanceof Error && lacksRoom(error)) context.warn(fullText);
     throw error;
   }
   const hasChanged = counts.restored + counts.deleted > 0;
   if (hasChanged || steps.length === 0) context.print(summary(counts));
   if (!hasChanged) {
-    context.note(
+    context.warn(
       failures.some(lacksRoom)
         ? fullText
         : "Nothing was changed. `ring log` shows all commands: `ring undo` and --at take their IDs",

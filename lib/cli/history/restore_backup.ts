@@ -74,7 +74,7 @@ export async function restoreBackup(
   });
   const whole = chosen.files.filter(({ path }) => !damaged.has(join(folder, path)));
   const newer = whole.map(({ name }) => name).filter((name) => chosen.newer.has(name));
-  for (const name of newer) context.note(`${quoteText(name)} is newer in the ring than in the backup`);
+  for (const name of newer) context.warn(`${quoteText(name)} is newer in the ring than in the backup`);
   const keepsNewer = newer.length > 0 && !dryRun && !yes && Deno.stdin.isTerminal() && !confirm(newerQuestion(newer));
   const files = keepsNewer ? whole.filter(({ name }) => !chosen.newer.has(name)) : whole;
   const taskOf = (file: BackedFile) => {
@@ -85,7 +85,7 @@ export async function restoreBackup(
   const tasks = files.map(taskOf);
   const same = chosen.all.length - chosen.files.length;
   const uploads = new Uploads(context);
-  uploads.noteFound({ files: [], wrong: [], skipped: [], excluded: [], failures, places: chosen.places });
+  uploads.reportFound({ files: [], wrong: [], skipped: [], excluded: [], failures, places: chosen.places });
   const conclude = (summary: (putCount: number) => string) => {
     const { json, ...outcome } = uploads.conclude(checked.length, { summary });
     return {

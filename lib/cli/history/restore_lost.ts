@@ -29,7 +29,7 @@ export async function restoreLost(
   const byHash = Map.groupBy(backed, ({ sha256 }) => sha256);
   const lost = await context.ask((client) => listLost(client, name));
   if (lost.length === 0) {
-    context.note("The server has found no lost files here: `ring verify` looks for them");
+    context.warn("The server has found no lost files here: `ring verify` looks for them");
   }
   const restored: string[] = [];
   const missing: string[] = [];
@@ -41,7 +41,7 @@ export async function restoreLost(
     for (const { name, size } of records) {
       if (file === undefined) {
         missing.push(name);
-        context.note(`Cannot restore ${quoteText(name)}: ${folder} does not have its content`);
+        context.warn(`Cannot restore ${quoteText(name)}: ${folder} does not have its content`);
       } else {
         restored.push(name);
         context.print(`${dryRun ? "would restore" : "restored"} ${name} ${sizeText(size)}`);
@@ -55,7 +55,7 @@ export async function restoreLost(
   const json = { name, from: folder, dryRun, restored, lost: missing };
   if (missing.length === 0) return { json };
   const message = "Some files are still lost: use another backup, upload them again, or delete them";
-  context.note(message);
+  context.warn(message);
   const error = failureJson({ kind: "failed", message, exitCode: exitCode.failed });
   return { exitCode: exitCode.failed, json: { ...json, error } };
 }
@@ -77,11 +77,11 @@ async function findWhole(
     const path = join(folder, file.path);
     try {
       if (await hashFile(path) === file.sha256) return file;
-      context.note(`${quoteText(path)} was damaged or changed since the backup`);
+      context.warn(`${quoteText(path)} was damaged or changed since the backup`);
     } catch (error) {
       const failure = localFailure(error, `read ${quoteText(path)}`);
       if (!(failure instanceof Error)) throw failure;
-      context.note(failure.message);
+      context.warn(failure.message);
     }
   }
   return undefined;

@@ -28,7 +28,7 @@ async function forget(context: CommandContext, name: string): Promise<Outcome> {
   } catch (error) {
     // A ring may be unable to list its files until this very server is forgotten.
     if (!(isServer && error instanceof RingError)) throw error;
-    context.note(`If a computer has this name, too, repeat the command. ${error.message}`);
+    context.warn(`If a computer has this name, too, repeat the command. ${error.message}`);
   }
   const computers = first === undefined ? [] : [first];
   for (const other of first?.sameMachine ?? []) {
@@ -46,7 +46,7 @@ async function forgetComputer(context: CommandContext, name: string): Promise<Fo
   const { names, verdict, lines } = forgotten;
   context.print(`forgot the computer ${names.join(", also called ")}: its key, logins and invitations have ended`);
   for (const line of lines) {
-    if (context.isQuiet && verdict !== "enough") context.note(line);
+    if (context.isQuiet && verdict !== "enough") context.warn(line);
     else context.print(line);
   }
   return forgotten;

@@ -77,10 +77,10 @@ async function showStatus(
     ];
     for (const line of lines) context.print(line);
     for (const address of answer.site === undefined ? [] : answer.older ?? []) {
-      context.note(`${describeAbsence("keepsSite", address)}: update it`);
+      context.warn(`${describeAbsence("keepsSite", address)}: update it`);
     }
     const exposed = await findExposed(client, answer);
-    for (const place of exposed) context.note(exposedText(place, answer));
+    for (const place of exposed) context.warn(exposedText(place, answer));
     for (const line of ["", ...health ? verdictLines(health) : [`${needsSecretText}.`]]) context.print(line);
     const { type: _type, status: _status, mirrorDigest: _digest, condition: _condition, ...fields } = answer;
     const mirrors = { mirroredFolders: list.mirrors, mirrorEvents: list.events, backups: list.backups };
@@ -93,7 +93,7 @@ async function showStatus(
     };
     const titles = check ? health?.problems.map(({ title }) => title) ?? [] : [];
     if (titles.length === 0) return { json };
-    if (context.isQuiet) { for (const title of titles) context.note(title); }
+    if (context.isQuiet) { for (const title of titles) context.warn(title); }
     const error = failureJson({ kind: "failed", message: titles.join("; "), exitCode: exitCode.failed });
     return { exitCode: exitCode.failed, json: { ...json, error } };
   });

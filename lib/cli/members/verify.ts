@@ -54,7 +54,7 @@ async function verifyRing(context: CommandContext): Promise<Outcome> {
     context.print(line);
   }
   if (problems.length === 0) return { json };
-  for (const problem of problems) context.note(problem);
+  for (const problem of problems) context.warn(problem);
   const message = problems.join("; ");
   const error = failureJson({ kind: "failed", message, exitCode: exitCode.failed });
   return { exitCode: exitCode.failed, json: { ...json, error } };

@@ -107,12 +107,12 @@ async function serve(context: CommandContext, command: ServeCommand): Promise<vo
   using systemd = new Systemd();
   // Somebody may have edited the settings by hand.
   if (systemd.isService) assertNoDataLeft(command, { isStarting: true });
-  if (isNewcomer(command)) systemd.noteWaiting(`Waiting for the ring of ${awaitedServers(command)}`);
+  if (isNewcomer(command)) systemd.reportWaiting(`Waiting for the ring of ${awaitedServers(command)}`);
   const server = await start(command, { accessLog, systemd, output: new ServerOutput(context) });
   context.printResult({ address: server.address, web: server.web });
   reload?.begin(server);
   const signal = await Promise.race([server.finished, signals.first]);
-  if (signal === undefined) return systemd.noteLeft();
+  if (signal === undefined) return systemd.reportLeft();
   log.info(`${signal}: leaving the ring, and finishing open requests; repeat it to stop at once`);
   await server.stop();
   // Rejects if the server has failed in the meantime.
@@ -199,7 +199,7 @@ async function startWith(
         onCircle: (members) => {
           if (members.length > 0) trial.noteRing();
           output.printRing(members.map(({ address }) => address));
-          if (members.length > 0) systemd.noteReady(folder);
+          if (members.length > 0) systemd.reportReady(folder);
         },
       },
       {

@@ -67,7 +67,7 @@ export class Systemd implements Disposable {
   }
 
   /** Says in `systemctl status` what the server waits for, until it is ready. */
-  noteWaiting(text: string): void {
+  reportWaiting(text: string): void {
     this.#send(`STATUS=${text}`);
   }
 
@@ -75,7 +75,7 @@ export class Systemd implements Disposable {
    * Ends the start of the service, and tells the commands of root where its data is. From now on, systemd restarts a
    * server that stops sending.
    */
-  noteReady(folder: string | undefined): void {
+  reportReady(folder: string | undefined): void {
     if (this.#isReady) return;
     this.#isReady = true;
     if (folder !== undefined) this.#write(runningFile, `${folder}\n`);
@@ -86,7 +86,7 @@ export class Systemd implements Disposable {
   }
 
   /** Keeps the server from returning to its ring at the next boot. */
-  noteLeft(): void {
+  reportLeft(): void {
     if (!this.isService) return;
     this.#write(leftFile, "");
     log.info("This server stays away, also after a reboot. To bring it back: sudo ring service --install");

@@ -117,7 +117,7 @@ export function installBackup(units: Files, { folder, report }: { folder: string
     assertDiskMounted(folder);
   } catch (error) {
     if (!(error instanceof LocalError)) throw error;
-    report.note(error.message);
+    report.warn(error.message);
   }
   writeFiles(new Map([...units].map(([name, text]) => [`${unitFolder}/${name}`, text])));
   if (!systemctl("enable", "--now", "--quiet", "ring-backup.timer")) {

@@ -124,9 +124,9 @@ function printServer(
   context.printAnswer(unit.replace(/\n$/, ""));
   if (host.os !== "linux") return unit;
   const problem = findPrivateProgram(host.program);
-  if (problem !== undefined) context.note(problem);
+  if (problem !== undefined) context.warn(problem);
   if (command.invitation !== undefined) {
-    context.note(
+    context.warn(
       "All users of this machine can read the invitation in a unit, and get the ring's secret until it ends. " +
         "`sudo ring service --install` keeps it from them",
     );
@@ -151,7 +151,7 @@ function keepSecret(context: CommandContext, line: string): string {
   // Another service may have another webhook.
   const path = resolve(folder, "ring", `webhook-${hash("sha256", line, "hex").slice(0, 4)}.env`);
   writePrivateFile(path, `${line}\n`);
-  context.note(`The webhook's URL is in ${path}, as everybody can read a unit. Keep that file`);
+  context.warn(`The webhook's URL is in ${path}, as everybody can read a unit. Keep that file`);
   return path;
 }
 

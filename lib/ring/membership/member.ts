@@ -318,7 +318,7 @@ export class Membership {
     assert(id !== this.#parts.self, `a server declared itself ${status}`);
     const member = this.get(id);
     if (member === undefined || !this.merge([{ ...member, status }])) return;
-    this.#parts.effects.note("warning", `${member.address} is ${status}`);
+    this.#parts.effects.log("warning", `${member.address} is ${status}`);
     this.announce();
   }
 
@@ -363,7 +363,7 @@ export class Membership {
   #cutOff(): void {
     const { address, effects } = this.#parts;
     this.#isCutOff = true;
-    effects.note(
+    effects.log(
       "warning",
       `The other servers cannot connect to ${address}, so this server takes no part in the ring: open TCP port ` +
         `${parseAddress(address)?.port} in its firewall`,

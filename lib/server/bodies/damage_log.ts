@@ -31,7 +31,7 @@ export class DamageLog {
   readonly #versions = new Map<string, { readonly name: string; readonly outcome: VersionOutcome }>();
 
   /** Logs the repair of a file. Without a record, a backup can only bring it back by its name. */
-  noteFile(name: string, { isLost, hasRecord }: { isLost: boolean; hasRecord: boolean }): void {
+  logFile(name: string, { isLost, hasRecord }: { isLost: boolean; hasRecord: boolean }): void {
     const text = `${JSON.stringify(name)} was damaged or missing on this disk`;
     if (!isLost) {
       this.#lostNames.delete(name);
@@ -47,7 +47,7 @@ export class DamageLog {
   }
 
   /** Logs the repair of a version, unless the last one had the same outcome. */
-  noteVersion({ name, stamp }: FileRecord, outcome: VersionOutcome): void {
+  logVersion({ name, stamp }: FileRecord, outcome: VersionOutcome): void {
     const key = `${stamp} ${name}`;
     const known = this.#versions.get(key);
     if (known === undefined && this.#versions.size >= versionsMax) return;

@@ -131,7 +131,7 @@ export class LostBodies {
     for (const name of damaged) {
       const sha256 = lost.includes(name) ? store.look(name)?.sha256 : undefined;
       if (sha256 !== undefined) this.#noteFailure(sha256);
-      this.damage.noteFile(name, { isLost: lost.includes(name), hasRecord: sha256 !== undefined });
+      this.damage.logFile(name, { isLost: lost.includes(name), hasRecord: sha256 !== undefined });
       if (lost.includes(name)) await this.#options.onLost?.(name, sha256);
     }
     return lost;
@@ -206,7 +206,7 @@ export class LostBodies {
     // If a file has the body, its report stands for the versions, too.
     for (const { record } of names.length === 0 ? versions : []) {
       if (!isStaged(record.name)) {
-        this.damage.noteVersion(record, isRepaired ? "repaired" : outcome);
+        this.damage.logVersion(record, isRepaired ? "repaired" : outcome);
       }
     }
     return isRepaired;

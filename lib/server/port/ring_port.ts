@@ -262,7 +262,7 @@ export class RefusedHostLog {
   #notLogged = 0;
 
   /** Logs that a host was refused, and why; or only counts it. */
-  note(remote: string, text: string, now = performance.now()): void {
+  reportRefused(remote: string, text: string, now = performance.now()): void {
     const host = parseAddress(remote)?.host ?? remote;
     this.#forget(now);
     const noted = this.#hosts.get(host);
@@ -281,7 +281,7 @@ export class RefusedHostLog {
   }
 
   /** Notes that a host has proved to belong to the ring. If its refusal was logged, logs this, too. */
-  noteAccepted(remote: string): void {
+  reportAccepted(remote: string): void {
     const noted = this.#hosts.get(parseAddress(remote)?.host ?? remote);
     if (noted === undefined || noted.isAccepted) return;
     noted.isAccepted = true;

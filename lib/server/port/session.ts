@@ -253,7 +253,7 @@ export class Session {
     const admitted = await welcome(connection, party);
     if (key !== undefined) this.#access = accessWith(key, backend);
     this.#provenBy = 0;
-    refusedHosts.noteAccepted(remote);
+    refusedHosts.reportAccepted(remote);
     if (admitted === "key" && computer !== undefined) this.#access = accessOfComputer(computer, backend);
     if (admitted === "key" || admitted === "member") return undefined;
     return { invitation, inviter: computer, wantsKey: admitted === "applicant" };
@@ -613,7 +613,7 @@ export class Session {
   #noteRefused(bound: Bound, error: Error): void {
     const { remote, refusedHosts, refusals } = this.#options;
     refusals.note(bound);
-    if (!(error instanceof IncompleteError)) refusedHosts.note(remote, error.message);
+    if (!(error instanceof IncompleteError)) refusedHosts.reportRefused(remote, error.message);
   }
 
   /**

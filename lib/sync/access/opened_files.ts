@@ -73,8 +73,8 @@ function closing(client: RingClient, record: FileRecord): Step {
 }
 
 /** Lists the secrets that were made private when their folder was opened. */
-export function reportSecrets(context: Pick<Report, "note">, { secrets }: Opening): void {
+export function reportSecrets(context: Pick<Report, "warn">, { secrets }: Opening): void {
   if (secrets.length === 0) return;
-  context.note("These stay private, as they may be secrets; `ring public NAME` opens one:");
-  for (const name of secrets) context.note(`  ${name}`);
+  context.warn("These stay private, as they may be secrets; `ring public NAME` opens one:");
+  for (const name of secrets) context.warn(`  ${name}`);
 }

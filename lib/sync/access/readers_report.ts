@@ -162,11 +162,11 @@ export async function reportReaders(context: Remote & Report, question: ReadersQ
     const after = await askReaders(context, [...places, ...ruled]);
     if (after.isKnown) return { ...kept, ...describe(context, { ...question, places, after }) };
     if (ruled.length > 0) {
-      context.note("A _headers has changed, and this server cannot say who reads the files now");
+      context.warn("A _headers has changed, and this server cannot say who reads the files now");
     }
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
-    context.note(`Cannot ask who reads the files now: ${context.explain(error)}`);
+    context.warn(`Cannot ask who reads the files now: ${context.explain(error)}`);
   }
   return kept;
 }
@@ -177,7 +177,7 @@ function describe(report: Report, question: ReadersQuestion & { readonly after: 
   if (closed.length > 0) report.remark(`Closed ${filesText(closed)}`);
   reportOpened(report, { opened, formerNames });
   if (stillPublic.length > 0) {
-    report.note(`Everybody can still read ${filesText(stillPublic)}${namesText(stillPublic)}`);
+    report.warn(`Everybody can still read ${filesText(stillPublic)}${namesText(stillPublic)}`);
   }
   if (password.length > 0) {
     report.remark(`A password in _headers protects ${filesText(password)}${namesText(password)}`);
@@ -185,7 +185,7 @@ function describe(report: Report, question: ReadersQuestion & { readonly after: 
   if (nobody.length > 0) {
     report.remark(`No visitor can read ${filesText(nobody)}${namesText(nobody)}`);
   }
-  if (advice !== undefined && password.length + nobody.length > 0) report.note(advice);
+  if (advice !== undefined && password.length + nobody.length > 0) report.warn(advice);
   return {
     ...(closed.length > 0 && { closed: closed.length }),
     ...(opened.length > 0 && { opened }),
@@ -202,13 +202,13 @@ export function reportOpened(
     readonly formerNames?: ReadersQuestion["formerNames"];
   },
 ): void {
-  if (opened.length > 0) report.note(`Everybody can now read ${filesText(opened)}:`);
+  if (opened.length > 0) report.warn(`Everybody can now read ${filesText(opened)}:`);
   for (const name of opened.slice(0, printedMax)) {
     const former = formerNames?.get(name);
-    report.note(`  ${name}${former === undefined ? "" : `, which was closed as ${former}`}`);
+    report.warn(`  ${name}${former === undefined ? "" : `, which was closed as ${former}`}`);
   }
   if (opened.length > printedMax) {
-    report.note(`  and ${numberText(opened.length - printedMax)} more; --json lists all`);
+    report.warn(`  and ${numberText(opened.length - printedMax)} more; --json lists all`);
   }
 }
 

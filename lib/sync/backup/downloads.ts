@@ -90,7 +90,7 @@ export class Downloads {
         if (diskError("write", error) instanceof StoreFullError) return;
         continue;
       }
-      this.#note(file);
+      this.#handleSaved(file);
       progress.add(bytes.length, 1);
     }
   }
@@ -126,7 +126,7 @@ export class Downloads {
           ? file
           : { ...file, text: new TextDecoder().decode(Deno.readFileSync(part)) };
         if (file.text === undefined) this.#folder.place(file);
-        if (sha256 === file.sha256) this.#note(saved);
+        if (sha256 === file.sha256) this.#handleSaved(saved);
         else {
           changed.push({ ...saved, sha256, stamp });
           this.#folder.files.set(file.name, { ...file, stamp, isPending: true });
@@ -167,7 +167,7 @@ export class Downloads {
         else {
           const path = this.#folder.pathOf(file.path);
           if (file.text === undefined) Deno.utimeSync(path, new Date(), new Date(file.modified));
-          this.#note(file);
+          this.#handleSaved(file);
         }
       }
       return wanted;
@@ -175,7 +175,7 @@ export class Downloads {
   }
 
   /** Notes that a file is in the backup now. */
-  #note(file: BackedFile): void {
+  #handleSaved(file: BackedFile): void {
     this.#folder.files.set(file.name, file);
     const { name, path, size, sha256, text } = file;
     if (text !== undefined) return;

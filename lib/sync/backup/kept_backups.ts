@@ -57,7 +57,7 @@ export function nextOrder(folder: string): number {
  *
  * @throws {LocalError} If the folder itself is a backup.
  */
-export async function beginBackup(folder: string, report: Pick<Report, "note">): Promise<string> {
+export async function beginBackup(folder: string, report: Pick<Report, "warn">): Promise<string> {
   if (await readBackupList(folder) !== undefined) {
     throw new LocalError(
       `Cannot keep earlier backups in ${quoteText(folder)}: it is a backup without --keep; use ` + "another folder",
@@ -72,7 +72,7 @@ export async function beginBackup(folder: string, report: Pick<Report, "note">):
   closeFolder(incomplete);
   const canLink = hasHardLinks(folder);
   if (!canLink) {
-    report.note(
+    report.warn(
       `The disk with ${quoteText(folder)} has no hard links, so each backup downloads all files, ` +
         "and takes their full room",
     );

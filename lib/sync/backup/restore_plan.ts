@@ -39,13 +39,13 @@ interface Chosen {
 /** Reads the list of a backup; of several backups in a folder, that of the newest. Names the held ones. */
 export async function openBackup(
   given: string,
-  report: Pick<Report, "note">,
+  report: Pick<Report, "warn">,
 ): Promise<{ readonly folder: string; readonly backed: readonly BackedFile[] }> {
   // A backup may have folders of the ring that look like kept backups.
   const own = await readBackupList(given);
   const folder = own === undefined ? listBackups(given).at(-1) ?? given : given;
   const backed = own ?? await readBackupList(folder);
-  for (const held of folder === given ? [] : await findHeld(listBackups(given), folder)) report.note(heldText(held));
+  for (const held of folder === given ? [] : await findHeld(listBackups(given), folder)) report.warn(heldText(held));
   if (backed !== undefined) return { folder, backed };
   throw new LocalError(
     `Cannot find a backup in ${quoteText(folder)}: \`ring backup\` makes one. To upload the ` +

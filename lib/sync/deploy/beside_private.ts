@@ -35,14 +35,14 @@ export async function reportBesidePrivate(
   if (open.length === 0) return {};
   const files = countText(open.length, ["file", "files"]);
   const undo = isDone ? `ring undo ${context.commandId}, and then ` : "";
-  context.note(
+  context.warn(
     `This ${isDone ? "has put" : "would put"} ${files} outside the private folder ${missed.folder}` +
       `${namesText(open)}. To upload into that folder: ${undo}${missed.command}`,
   );
   const readers = isDone ? await askReaders(context, open) : undefined;
   const exposed = open.filter((name) => readers?.files.get(name.normalize()) === "everybody");
   if (exposed.length > 0) {
-    context.note(`Everybody can read ${countText(exposed.length, ["file", "files"])}${namesText(exposed)}`);
+    context.warn(`Everybody can read ${countText(exposed.length, ["file", "files"])}${namesText(exposed)}`);
   }
   return { public: open };
 }

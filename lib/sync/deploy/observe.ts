@@ -87,10 +87,10 @@ export async function observeDeploy(context: Remote & Report, wanted: Observing)
     return { status, ...list, markers: await listMarkers(client, prefix) };
   });
   const { status, listed } = ring;
-  notePlace(context, { prefix, status });
+  reportPlace(context, { prefix, status });
   const files = withoutMounted(context, { files: found.files, prefix, status });
-  for (const sentence of findMisplacedRules(files, { folder: prefix, sites: status.sites })) context.note(sentence);
-  if (!wanted.keep) noteUnusable(context, { listed, prefix });
+  for (const sentence of findMisplacedRules(files, { folder: prefix, sites: status.sites })) context.warn(sentence);
+  if (!wanted.keep) reportUnusable(context, { listed, prefix });
   const incomplete = new Set(files.filter(({ name }) => watched?.isWriting(name.slice(prefix.length))));
   const complete = only(files, (file) => !incomplete.has(file));
   const missing = findMissing({ files: complete, records: listed, isKept: () => false });
@@ -138,7 +138,7 @@ function assertIsPlace(prefix: string, { site }: StatusAnswer): void {
 }
 
 /** In a ring with a site folder, tells the user if visitors cannot read a folder. */
-function notePlace(
+function reportPlace(
   report: Report,
   { prefix, status }: { readonly prefix: string; readonly status: StatusAnswer },
 ): void {
@@ -158,7 +158,7 @@ function keepRule(wanted: WantedDeploy): (name: string) => boolean {
 }
 
 /** Tells the user about the files of the ring that stay because no folder of this system can have their names. */
-function noteUnusable(
+function reportUnusable(
   report: Report,
   { listed, prefix }: { readonly listed: readonly FileRecord[]; readonly prefix: string },
 ): void {
@@ -198,7 +198,7 @@ function withoutMounted(
   const inside = mounts.filter((folder) => folder.startsWith(prefix) && folder !== prefix);
   const left = inside.filter((folder) => files.some(({ name }) => name.startsWith(folder)));
   for (const folder of left) {
-    report.note(`${folder} is left out, as it is in a bucket: sync it with --to ${folder}`);
+    report.warn(`${folder} is left out, as it is in a bucket: sync it with --to ${folder}`);
   }
   return only(files, ({ name }) => !left.some((folder) => name.startsWith(folder)));
 }

@@ -62,7 +62,7 @@ export interface FolderWatcherOptions extends Omit<WatchedTreeOptions, "onEvent"
   /** Receives each event. `isComplete` is false if it only says that a file is being written. */
   readonly onEvent: (event: FolderEvent, facts: { readonly isComplete: boolean }) => void;
   /** Tells the user that changes are noticed late. */
-  readonly note: (text: string) => void;
+  readonly warn: (text: string) => void;
   /** Shortens the pause after which an open file is complete, in milliseconds. */
   readonly pauseMs?: number;
 }
@@ -235,7 +235,7 @@ export class FolderWatcher implements Disposable {
     const delay = pauseMs > quietMsMax
       ? countText(Math.ceil(pauseMs / 60_000), ["minute", "minutes"])
       : countText(Math.ceil(pauseMs / 1000), ["second", "seconds"]);
-    this.#options.note(
+    this.#options.warn(
       failure === undefined && withPipe !== undefined
         ? `${withPipe} has a named pipe, and cannot be watched: changes there are noticed after about ${delay}`
         : failure === undefined

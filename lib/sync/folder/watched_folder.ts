@@ -21,7 +21,7 @@ const lookMs = 250;
 /** The settings of a {@linkcode WatchedFolder}. */
 export interface WatchedFolderOptions extends Pick<SelectionOptions, "scope"> {
   /** Tells the user that changes are noticed late. */
-  readonly note: (text: string) => void;
+  readonly warn: (text: string) => void;
   readonly clock?: Clock;
   readonly watchFs?: WatchFs;
 }

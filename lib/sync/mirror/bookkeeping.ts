@@ -233,7 +233,7 @@ export class Bookkeeping {
     const { bodies, tree, notes } = this.#parts;
     if (!bodies.sharesBlocks) return;
     bodies.shareFile(tree.pathOf(name), { sha256, size }).catch((error) => {
-      notes.noteFailure(name, localFailure(error, `share the blocks of ${name} with the server`));
+      notes.reportFailure(name, localFailure(error, `share the blocks of ${name} with the server`));
     });
   }
 
@@ -312,7 +312,7 @@ export class Bookkeeping {
     const before = this.of(name).failure?.ms;
     const ms = before === undefined ? postponedMsMin : Math.min(2 * before, postponedMsMax);
     this.note(name, { failure: { at: this.#parts.clock.now(), ms, reason } });
-    this.#parts.notes.note(reason);
+    this.#parts.notes.warn(reason);
   }
 
   /** The files that wait after a failure or are left in the ring, and the reasons. */

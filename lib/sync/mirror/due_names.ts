@@ -79,8 +79,8 @@ export class DueNames {
     const turn = await this.#beginTurn(now);
     const names = await this.#observeAll(changed, turn);
     const { contents, budget: { isCrowded } } = turn;
-    notes.noteNotFetched(turn.missed);
-    notes.noteLinks(turn.links);
+    notes.reportNotFetched(turn.missed);
+    notes.reportLinks(turn.links);
     const goneCount = names.filter(({ type }) => type === "gone").length;
     this.#hasGone = goneCount > 0;
     const isEmpty = goneCount >= emptiedMin && !this.#hasVisibleFile("");
@@ -309,7 +309,7 @@ export class DueNames {
     if (!isInRing) return;
     const text = `${name} stays only in the ring: ${obstacles.reserved}`;
     this.#books.note(name, { progress: { type: "leftInRing", reason: text } });
-    this.#parts.notes.note(text);
+    this.#parts.notes.warn(text);
   }
 
   /** Skips a file that the ring cannot have. `stuck_files.ts` tells the user. */
@@ -377,7 +377,7 @@ export class DueNames {
     if (reason === undefined) return false;
     const file = { name, reason };
     const lines = reason === "key" ? exclusionLines([file]) : [exclusionSentence(file)];
-    for (const line of lines) notes.note(line);
+    for (const line of lines) notes.warn(line);
     return true;
   }
 

@@ -63,7 +63,7 @@ export async function receiveFolders(parts: MirrorParts): Promise<void> {
         if (outermost !== undefined && entered.has(outermost)) continue;
         const obstacle = writer.makeFolders(`${name}/`);
         if (obstacle === "reserved") {
-          notes.note(`The folder ${name}/ stays only in the ring: ${obstacles.reserved}`);
+          notes.warn(`The folder ${name}/ stays only in the ring: ${obstacles.reserved}`);
         } else if (obstacle === undefined) {
           if (isNew) await writer.syncFolder(parentOf(name));
           state.noteFolder(name, { stamp: marker.stamp, isOwn: false });
@@ -72,7 +72,7 @@ export async function receiveFolders(parts: MirrorParts): Promise<void> {
         }
       }
     } catch (error) {
-      notes.noteFailure(name, error);
+      notes.reportFailure(name, error);
     }
     ring.settleMarker(name, marker);
   }
@@ -240,7 +240,7 @@ async function mark(names: readonly string[], parts: MirrorParts): Promise<void>
   if (names.length === 0) return;
   // Even the name of a folder may be private. A folder in `.ringprivate` becomes private only with its first file.
   if (place.isPrivate && !await remote.ask((client) => keepPrivate(client, place.prefix))) {
-    return parts.notes.note(publicText(place.prefix));
+    return parts.notes.warn(publicText(place.prefix));
   }
   const { places } = place.isPrivate ? { places: [] } : await selection.findListed(names.map((name) => `${name}/`));
   const isListed = (name: string) => places.some((place) => isWithin(ring.nameInRing(`${name}/`), place));
@@ -262,7 +262,7 @@ async function mark(names: readonly string[], parts: MirrorParts): Promise<void>
       state.noteFolder(name, onlyHere);
       // A file of this name waits for its place. A change after its last try ends that wait.
       if (ring.changed.has(name)) parts.folder.noteChanged(name, parts.clock.now() + 1);
-      parts.notes.note(`The empty folder ${name}/ stays only here: ${refusalTexts[error.kind] ?? error.message}`);
+      parts.notes.warn(`The empty folder ${name}/ stays only here: ${refusalTexts[error.kind] ?? error.message}`);
     }
   });
 }
@@ -291,7 +291,7 @@ async function unmark(names: readonly string[], parts: MirrorParts): Promise<rea
       if (!isRefusal(error)) throw error;
       // Otherwise somebody has changed the marker, which the ring reports.
       if (error.kind !== "conflict" && error.kind !== "notFound") {
-        return parts.notes.note(`The folder ${name}/ stays in the ring: ${refusalTexts[error.kind] ?? error.message}`);
+        return parts.notes.warn(`The folder ${name}/ stays in the ring: ${refusalTexts[error.kind] ?? error.message}`);
       }
     }
     state.forgetFolder(name);

@@ -156,7 +156,7 @@ export class Evidence {
   }
 
   /** Tells the user which of these steps a doubt has decided. Call this before they are carried out. */
-  noteSteps(steps: readonly FolderStep[]): void {
+  reportSteps(steps: readonly FolderStep[]): void {
     const { report, path } = this.#parts;
     const fresh = steps.filter(({ name, doubt }) => doubt !== undefined && !this.#books.of(name).failure);
     for (const [doubt, group] of Map.groupBy(fresh, ({ doubt }) => doubt)) {
@@ -168,7 +168,7 @@ export class Evidence {
       const files = countText(group.length, ["file stays", "files stay"]);
       const names = namesText(group.map(({ name }) => name));
       const advice = missing.length > 0 ? "; to delete them, use ring delete" : "";
-      report.note(`${path} ${sentences[doubt]}, so ${files} as in the ring${names}${advice}`);
+      report.warn(`${path} ${sentences[doubt]}, so ${files} as in the ring${names}${advice}`);
     }
   }
 

@@ -98,7 +98,7 @@ export class FolderChanges {
       }
     } catch (error) {
       // The files are moved one by one.
-      this.#parts.notes.noteFailure(this.#parts.path, error);
+      this.#parts.notes.reportFailure(this.#parts.path, error);
     }
     return hasChanged;
   }
@@ -110,7 +110,7 @@ export class FolderChanges {
       const copy = await this.#copies.keepDatabase(name);
       if (copy === undefined) return;
       const what = ring.find(name)?.deleted ? "it was deleted or renamed in the ring" : "that of the ring stays";
-      report.note(`Conflict in the database ${name}: ${what}. Yours is kept: ${copy}`);
+      report.warn(`Conflict in the database ${name}: ${what}. Yours is kept: ${copy}`);
     } catch (error) {
       this.#books.postpone(name, error);
     }
@@ -268,7 +268,7 @@ export class FolderChanges {
   /** Finishes a step whose content is at its name already. */
   #changeMode(step: Get, before: FileFacts): boolean {
     const facts = this.#parts.writer.changeMode(step.record, { name: step.name, facts: before });
-    return facts !== undefined && this.#noteGot(step, facts);
+    return facts !== undefined && this.#handleGot(step, facts);
   }
 
   /** Downloads files, and calls `use` for each. After a failure, waits for all connections: the next plan must not overlap with them. */
@@ -329,7 +329,7 @@ export class FolderChanges {
     const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, { name, path, replaces });
     // Somebody has changed the file meanwhile. The ring still has the other content.
     if (facts === undefined) throw new FileChangedError(name);
-    return this.#noteGot(step, facts);
+    return this.#handleGot(step, facts);
   }
 
   /** Ends a step if the folder has gone since the plan, or if a program has opened or written the database of this name. */
@@ -349,7 +349,7 @@ export class FolderChanges {
   }
 
   /** Notes that the folder has the file of the ring, and prints it. */
-  #noteGot(step: Get, facts: FileFacts): true {
+  #handleGot(step: Get, facts: FileFacts): true {
     const { report, state } = this.#parts;
     const { name, record, keep } = step;
     const wasOwn = state.findFile(name)?.isOwn === true;
@@ -364,7 +364,7 @@ export class FolderChanges {
     );
     if (names.some((name) => hasWonConflict(what, name))) {
       // The mirror of the winner has made the copy.
-      this.#noteConflict(step, `ring versions ${record.name}`);
+      this.#reportConflict(step, `ring versions ${record.name}`);
     }
     return true;
   }
@@ -375,7 +375,7 @@ export class FolderChanges {
     const { name, record } = step;
     const here = contents.get(name);
     if (here === undefined || here.facts.size === 0) {
-      return notes.note(`${name} is empty here, as after a power failure: it comes back from the ring`);
+      return notes.warn(`${name} is empty here, as after a power failure: it comes back from the ring`);
     }
     const copy = await this.#copies.keepLocal(name, {
       source: tree.pathOf(name),
@@ -389,12 +389,12 @@ export class FolderChanges {
       // With a key that may only read, the copy has to do.
       if (!(error instanceof RingError && error.kind === "forbidden")) throw error;
     });
-    this.#noteConflict(step, copy);
+    this.#reportConflict(step, copy);
   }
 
-  #noteConflict({ name, record }: Get, kept: string): void {
+  #reportConflict({ name, record }: Get, kept: string): void {
     const { by = "somebody else" } = originOf(record);
-    this.#parts.report.note(`Conflict in ${name}: that of ${by} is newer. Yours is kept: ${kept}`);
+    this.#parts.report.warn(`Conflict in ${name}: that of ${by} is newer. Yours is kept: ${kept}`);
   }
 
   #erase(
@@ -426,13 +426,13 @@ export class FolderChanges {
         return { text: aside, path: aside };
       },
     );
-    report.note(lateWriteText(name, kept.text));
+    report.warn(lateWriteText(name, kept.text));
     const { size } = Deno.statSync(kept.path);
     const before = winner.stamp;
     const upload = { type: "upload", name: winner.name, path: kept.path, size, before } as const;
     const run = () =>
       sendAll(remote.another(`mirror ${folder}`), [upload], { mode: "alone", report }).catch((error) =>
-        notes.noteFailure(name, error)
+        notes.reportFailure(name, error)
       );
     this.#transfers.add([{ to: "ring", steps: [], bytes: size, run }]);
   }
@@ -443,9 +443,9 @@ export class FolderChanges {
     for (const [path, winner] of writer.findLateWrites()) {
       const name = ring.localName(winner);
       try {
-        notes.note(lateWriteText(name, await this.#copyLateWrite(path, winner)));
+        notes.warn(lateWriteText(name, await this.#copyLateWrite(path, winner)));
       } catch (error) {
-        notes.noteFailure(name, error);
+        notes.reportFailure(name, error);
       }
     }
   }

@@ -21,6 +21,6 @@ export async function tellLinked(
   for (const { name: link, places } of readers.keys?.filter(({ isLink }) => isLink) ?? []) {
     const reaches = (name: string) => places.some((place) => isWithin(name, place));
     const names = moves.filter(({ from, to }) => reaches(to) && !reaches(from)).map(({ to }) => to);
-    if (names.length > 0) notes.note(`The link ${quoteText(link)} now opens what was moved${namesText(names)}`);
+    if (names.length > 0) notes.warn(`The link ${quoteText(link)} now opens what was moved${namesText(names)}`);
   }
 }

@@ -87,13 +87,13 @@ export async function regainState(
   const isSameFolder = () => identifyFolder(path) === belonging.folderId;
   if (isSameFolder()) await waitForRest(parts, signal);
   if (isSameFolder()) {
-    report.note(
+    report.warn(
       `The state of ${path} was restored or deleted: comparing all files again. ` +
         "Older ones get their newer contents; to take the ring back instead, use ring restore",
     );
     return beginState(path, belonging);
   }
-  report.note(`${path} is gone, perhaps with its disk: nothing changes until it is back`);
+  report.warn(`${path} is gone, perhaps with its disk: nothing changes until it is back`);
   const gone = { root: belonging.root, prefix: belonging.place.prefix, since: clock.date(), signal };
   let reportAt = clock.now() + reportMs.first;
   while (!signal.aborted && !exists(MirroredFolder.statePath(path))) {
@@ -115,7 +115,7 @@ export async function regainState(
         `delete ${MirroredFolder.statePath(path)}, and start the mirror with --to NAME/ or --private`,
     );
   }
-  report.note(`The state of ${path} is damaged: comparing all files again`);
+  report.warn(`The state of ${path} is damaged: comparing all files again`);
   beginState(path, belonging);
 }
 

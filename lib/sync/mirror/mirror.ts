@@ -99,7 +99,7 @@ export class Mirror {
     const fail = (error: unknown) => {
       // The command has closed the state meanwhile, or a backup has overwritten it.
       if (signal.aborted || !folder.isThere) return alarm.ring();
-      notes.noteFailure(path, error);
+      notes.reportFailure(path, error);
       this.#toldExceptions = undefined;
     };
     folder.open();
@@ -285,7 +285,7 @@ export class Mirror {
   /** Says which files were set aside, and which of those were given up. */
   #tellSetAside(): void {
     const { report, path, writer } = this.#parts;
-    for (const line of writer.aside.takeLines(path)) report.note(line);
+    for (const line of writer.aside.takeLines(path)) report.warn(line);
   }
 
   async #carryOut({ plan: whole, entries, contents: read }: Planned): Promise<void> {
@@ -325,7 +325,7 @@ export class Mirror {
       }
     }
     this.#evidence.noteWithheld(plan.withheld);
-    this.#evidence.noteSteps(plan.folder);
+    this.#evidence.reportSteps(plan.folder);
     await turns.share();
     await tellPublished(plan.ring, this.#parts);
     await tellLinked(plan.ring, this.#parts);

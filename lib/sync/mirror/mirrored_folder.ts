@@ -126,7 +126,7 @@ export class MirroredFolder implements Disposable {
       pauseMs,
       takesPart: (path) => this.#isWatched(path),
       onEvent: (event) => this.#handleEvent(event),
-      note: (text) => notes.note(text),
+      warn: (text) => notes.warn(text),
     });
   }
 
@@ -315,7 +315,7 @@ export class MirroredFolder implements Disposable {
   async #finish(search: Search): Promise<void> {
     await forEachInTurns(search.added, ([name, at]) => this.#changed.getOrInsert(name, at));
     this.#admitRenamed(search);
-    this.#options.notes.noteLeftOut(search.leftOut);
+    this.#options.notes.reportLeftOut(search.leftOut);
   }
 
   /** Finds the files and folders of the state below a folder that a search has not seen. */
@@ -389,7 +389,7 @@ export class MirroredFolder implements Disposable {
       }
     } catch (error) {
       if (selection.reasonForFile(name) !== undefined) return;
-      notes.noteFailure(name, error);
+      notes.reportFailure(name, error);
       this.#passedOver.add(name);
     }
   }
@@ -400,7 +400,7 @@ export class MirroredFolder implements Disposable {
     const { tree, selection, state, notes } = this.#options;
     try {
       const found = folder === "" ? undefined : tree.look(folder);
-      if (found?.type === "otherDisk") notes.note(`Left out ${folder}/: it is on another disk`);
+      if (found?.type === "otherDisk") notes.warn(`Left out ${folder}/: it is on another disk`);
       if (found !== undefined && found.type !== "folder") return;
       const entries = tree.list(folder);
       for (const { name } of entries) selection.noteName(name);
@@ -424,7 +424,7 @@ export class MirroredFolder implements Disposable {
       }
     } catch (error) {
       // One unreadable folder does not stop the scan of the others.
-      notes.noteFailure(folder, error);
+      notes.reportFailure(folder, error);
       this.#passedOver.add(`${folder}/`);
     }
   }

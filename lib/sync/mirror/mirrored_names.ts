@@ -93,7 +93,7 @@ export class MirroredNames {
     const found = this.#readVersion();
     const isKept = found === "" && this.#ignored !== "" && isInRepository(root);
     if (isKept) {
-      this.#notes.note(
+      this.#notes.warn(
         `${ignoreFileName} is gone, perhaps through git, so its rules still count. To end them, create an empty one`,
       );
     }

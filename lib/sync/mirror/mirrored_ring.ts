@@ -312,7 +312,7 @@ export class MirroredRing {
     const forbidden = await findForbidden(client, [...missing].map((name) => this.nameInRing(name)));
     for (const name of forbidden) missing.delete(this.localName({ name }));
     if (forbidden.length > 0) {
-      this.#notes.note(
+      this.#notes.warn(
         `The key may no longer read ${countText(forbidden.length, ["file, which stays", "files, which stay"])} here${
           namesText(forbidden)
         }`,
@@ -334,7 +334,7 @@ export class MirroredRing {
     // A server that is away may have these changes, but it may never return.
     if (lost.length === 0) return;
     state.noteFact("ringRestored", "true");
-    this.#notes.note(
+    this.#notes.warn(
       `The ring lacks the last changes of ${countText(lost.length, ["file", "files"])}, ` +
         `as after the loss or the restore of a server, and gets them again${namesText(lost)}`,
     );

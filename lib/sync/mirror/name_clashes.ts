@@ -16,7 +16,7 @@ export async function resolveClash(
 ): Promise<boolean> {
   const { remote, ring, report, path } = parts;
   const tell = (name: string, copy: string) =>
-    report.note(`Conflict in ${name}: a file and a folder have this name. The file is kept: ${copy}`);
+    report.warn(`Conflict in ${name}: a file and a folder have this name. The file is kept: ${copy}`);
   const above = foldersOf(name).find((folder) => ring.hasNew(folder));
   const record = above === undefined ? undefined : ring.find(above);
   if (above !== undefined && record !== undefined) {

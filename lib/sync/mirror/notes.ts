@@ -51,12 +51,12 @@ export class Notes {
   }
 
   /** Prints a note, unless it was printed a short time ago. */
-  note(text: string): void {
+  warn(text: string): void {
     if (this.#isClosed) return;
     const now = this.#clock.now();
     if (now - (this.#noted.get(text) ?? -Infinity) < againMs) return;
     this.#noted.set(text, now);
-    this.#report.note(text);
+    this.#report.warn(text);
   }
 
   /** Why a file or a folder could not be mirrored. */
@@ -67,22 +67,22 @@ export class Notes {
     return this.#report.explain(localFailure(error, `mirror ${name}`));
   }
 
-  noteFailure(name: string, error: unknown): void {
-    this.note(this.explain(name, error));
+  reportFailure(name: string, error: unknown): void {
+    this.warn(this.explain(name, error));
   }
 
   /** Prints the names of files and folders that take no part, each of them once. Those of folders end in a slash. */
-  noteLeftOut(names: readonly string[]): void {
-    this.#noteOnce(names, (count) => `Left out ${count}${this.#reason}`, adviceFor);
+  reportLeftOut(names: readonly string[]): void {
+    this.#reportOnce(names, (count) => `Left out ${count}${this.#reason}`, adviceFor);
   }
 
   /** Prints the names of links, pipes and devices, each of them once. */
-  noteLinks(names: readonly string[]): void {
-    this.#noteOnce(names, (count) => `Left out ${count}, as links and special files are not mirrored`);
+  reportLinks(names: readonly string[]): void {
+    this.#reportOnce(names, (count) => `Left out ${count}, as links and special files are not mirrored`);
   }
 
   /** Prints the names of files of the ring that the folder does not get, each of them once. */
-  noteNotFetched(files: readonly LeftOut[]): void {
+  reportNotFetched(files: readonly LeftOut[]): void {
     for (const [reason, group] of Map.groupBy(files, ({ reason }) => reason)) {
       const why = reason === "ignored"
         ? ", ignored on this machine"
@@ -90,17 +90,21 @@ export class Notes {
         ? " of a system or an editor"
         : this.#reason;
       const names = group.map(({ name }) => name);
-      this.#noteOnce(names, (count) => `Left ${count} in the ring${why}`, reason === "ignored" ? undefined : adviceFor);
+      this.#reportOnce(
+        names,
+        (count) => `Left ${count} in the ring${why}`,
+        reason === "ignored" ? undefined : adviceFor,
+      );
     }
   }
 
-  #noteOnce(names: readonly string[], begin: (count: string) => string, advise = (_name: string) => ""): void {
+  #reportOnce(names: readonly string[], begin: (count: string) => string, advise = (_name: string) => ""): void {
     const fresh = [...new Set(names).difference(this.#leftOut)];
     const [first] = fresh;
     if (first === undefined) return;
     for (const name of fresh) this.#leftOut.add(name);
     const count = countText(fresh.length, ["file or folder", "files or folders"]);
-    this.#report.note(`${begin(count)}${namesText(fresh)}${advise(first)}`);
+    this.#report.warn(`${begin(count)}${namesText(fresh)}${advise(first)}`);
   }
 
   /** Notes an event. Those of one type become one until they are taken. */

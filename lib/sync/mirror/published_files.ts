@@ -21,7 +21,7 @@ export async function tellPublished(steps: readonly RingStep[], parts: MirrorPar
   ).map(({ name }) => name);
   const [name] = names;
   if (name === undefined) return;
-  report.note(`Everybody can read what was moved or copied into a public folder${namesText(names)}`);
+  report.warn(`Everybody can read what was moved or copied into a public folder${namesText(names)}`);
   notes.noteEvent({ type: "exposure", name, count: names.length });
 }
 

@@ -158,7 +158,7 @@ export class RenamedFolders {
       ((this.#entries.get(name) ?? this.#books.of(name)).doubt !== undefined || this.#books.is(name, "withheld"));
     if (this.#entries.keys().some(isHeldBack) || this.#books.pending.keys().some(isHeldBack)) return false;
     if (await staysLeftOut(renaming, this.#parts)) return true;
-    this.#parts.notes.note(
+    this.#parts.notes.warn(
       `${from}/ was renamed to ${to}/. Its files that are not mirrored stay in ${from}/, ` +
         `as ${ignoreFileName} would not leave out all of them under the new name`,
     );

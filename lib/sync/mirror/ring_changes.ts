@@ -150,7 +150,7 @@ export class RingChanges {
       const { by = "somebody else" } = originOf(record);
       try {
         const kept = record.size === 0 ? "was empty" : `is kept: ${await this.#copies.keepRemote(name, record)}`;
-        notes.note(`Conflict in ${name}: yours is newer. That of ${by} ${kept}`);
+        notes.warn(`Conflict in ${name}: yours is newer. That of ${by} ${kept}`);
       } catch (error) {
         // The old name of a renamed file waits, too, so that the next plan still finds it.
         for (const one of new Set([name, oldName ?? name])) {
@@ -241,7 +241,7 @@ export class RingChanges {
           failed.set(step.name, new RingError("conflict", `${step.name} was changed in the ring`));
         } else {
           if (step.type === "put" || !isBesideDatabase(step)) done.push(step);
-          this.#noteChanged(step, { answer: result.answer, contents });
+          this.#handleChanged(step, { answer: result.answer, contents });
         }
         if (areRenamed && step.type === "put") this.#finishRenamed(step, failed);
       }
@@ -261,11 +261,11 @@ export class RingChanges {
     }
     await this.#reconsider(steps, failed);
     await tellAdded(done, this.#parts);
-    if (done.length > 0) await this.#noteReverted(replacing.splice(0), remote);
+    if (done.length > 0) await this.#reportReverted(replacing.splice(0), remote);
   }
 
   /** Reports the files to which a command gives the contents of older versions. A backup may have been copied by mistake. */
-  async #noteReverted(puts: readonly Put[], remote: Remote): Promise<void> {
+  async #reportReverted(puts: readonly Put[], remote: Remote): Promise<void> {
     const { ring, notes, report } = this.#parts;
     if (puts.length < revertedMin) return;
     const findOlder = (client: RingClient, { name, sha256, replaces }: Put) =>
@@ -280,7 +280,7 @@ export class RingChanges {
     if (count < revertedMin || names.every((name) => hasSwitchedBranch(name, this.#parts))) return;
     const command = remote.commandId;
     notes.noteEvent({ type: "revert", name, count, ...optional("command", command) });
-    report.note(
+    report.warn(
       `${numberText(count)} files have got the contents of older versions${namesText(names)}; ` +
         `to take this back: ${undoText(command, this.#parts)}`,
     );
@@ -310,7 +310,7 @@ export class RingChanges {
   }
 
   /** Notes a step that the ring has carried out, and prints it. */
-  #noteChanged(step: RingStep, { answer: { stamp = "" }, contents }: { answer: Changed; contents: Contents }): void {
+  #handleChanged(step: RingStep, { answer: { stamp = "" }, contents }: { answer: Changed; contents: Contents }): void {
     const { report, writer, tree, ring, state } = this.#parts;
     const { name } = step;
     ring.noteOwnChange();

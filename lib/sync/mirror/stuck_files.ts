@@ -48,7 +48,7 @@ export class StuckFiles {
       else if (verdict === "undecided") this.hasUndecided = true;
       else found.set(name, verdict.reason);
     }
-    for (const reason of found.values()) notes.note(reason);
+    for (const reason of found.values()) notes.warn(reason);
     // The user was told about the others when they were found.
     this.reasons = new Map([...found, ...this.#books.reasons()]);
   }

@@ -59,7 +59,7 @@ export class UnsentFiles {
     this.#searched = { lines, named, status: this.#statusOf(named) };
     this.report = names.length === 0 ? undefined : { count: names.length, names: named.map(fitText) };
     if (names.length === 0) return;
-    notes.note(
+    notes.warn(
       `${ignoreFileName} leaves out ${
         countText(names.length, ["file", "files"])
       } whose content is not in the ring yet` +

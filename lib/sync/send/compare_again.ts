@@ -20,7 +20,7 @@ export async function compareAndChange<Result>(report: Report, change: () => Pro
     } catch (error) {
       if (!(error instanceof ChangedError) || comparisons === comparisonsMax) throw error;
       const names = namesText(error.changed);
-      report.note(`Somebody else has changed files in the meantime${names}: comparing again`);
+      report.warn(`Somebody else has changed files in the meantime${names}: comparing again`);
     }
   }
 }

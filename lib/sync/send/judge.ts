@@ -76,9 +76,9 @@ export function reportVerdict(
 ): VerdictResult {
   if (refusal !== undefined) return reportRefusal(report, { refusal });
   const opened = mergeFiles(verdict.opened, opensNew ? verdict.added : undefined);
-  if (opened.count > 0) report.note(`Everybody could then read ${filesText(opened)}`);
+  if (opened.count > 0) report.warn(`Everybody could then read ${filesText(opened)}`);
   if (closed) report.remark(`This would close ${filesText(closed)}`);
-  if (otherPasswords) report.note(`This would change the passwords of ${filesText(otherPasswords)}`);
+  if (otherPasswords) report.warn(`This would change the passwords of ${filesText(otherPasswords)}`);
   return {
     ...(opened.count > 0 && { opened: opened.names }),
     ...(closed && { closed: closed.count }),
@@ -89,7 +89,7 @@ export function reportVerdict(
 /** Prints only the refusal of a verdict, for a command that lists the readers itself. */
 export function reportRefusal(report: Report, { refusal }: Verdict): VerdictResult {
   if (refusal === undefined) return {};
-  report.note(`The ring would refuse this. ${refusal}`);
+  report.warn(`The ring would refuse this. ${refusal}`);
   return { refusal };
 }
 
@@ -101,7 +101,7 @@ export function assertAccepted({ refusal }: Verdict): void {
 /** Says that a restore or an undo with this verdict has brought other passwords back. */
 export function reportOlderPasswords(report: Report, { otherPasswords }: Verdict): VerdictResult {
   if (otherPasswords === undefined) return {};
-  report.note(
+  report.warn(
     `The passwords of an older _headers work again for ${filesText(otherPasswords)}. ` +
       "If a former member knows one, change it",
   );

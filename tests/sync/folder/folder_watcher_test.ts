@@ -48,7 +48,7 @@ class Watched implements Disposable {
       watchFs,
       clock: { now: () => this.now },
       takesPart: (path) => this.takesAll || !path.endsWith("/ignored"),
-      note: (text) => this.notes.push(text),
+      warn: (text) => this.notes.push(text),
       onEvent: ({ paths }) => {
         for (const path of paths) this.#reported.add(path);
         this.#event.resolve();

@@ -29,7 +29,7 @@ Deno.test("a synced folder finds changes without events, unless they are ignored
     date: () => now,
     sleep: () => new Promise<void>((resolve) => (wake = resolve, slept.resolve())),
   };
-  const options = { scope: "site", note: () => {}, clock, watchFs: silentWatchFs } as const;
+  const options = { scope: "site", warn: () => {}, clock, watchFs: silentWatchFs } as const;
   using folder = await WatchedFolder.watch(root, options);
   const isNoticed = async (change: () => void) => {
     change();
@@ -51,7 +51,7 @@ Deno.test("a watched folder is not synced while its .ringignore is gone", onDisk
   const root = stack.adopt(Deno.makeTempDirSync(), (path) => {
     Deno.removeSync(path, { recursive: true });
   });
-  using folder = await WatchedFolder.watch(root, { scope: "site", note: () => {}, watchFs: silentWatchFs });
+  using folder = await WatchedFolder.watch(root, { scope: "site", warn: () => {}, watchFs: silentWatchFs });
   folder.assertKeepsRules();
   Deno.writeTextFileSync(`${root}/.ringignore`, "drafts/\n");
   folder.assertKeepsRules();

@@ -161,9 +161,9 @@ export function reportForecast(
 ): { readonly opened?: readonly string[] } {
   if (losingPassword.length > 0) {
     const files = countText(losingPassword.length, ["file", "files"]);
-    report.note(`This would remove a password from _headers for ${files}${namesText(losingPassword)}`);
+    report.warn(`This would remove a password from _headers for ${files}${namesText(losingPassword)}`);
   }
-  if (renamed.size > 0) report.note(`This would publish ${describeRenamed(renamed)}`);
+  if (renamed.size > 0) report.warn(`This would publish ${describeRenamed(renamed)}`);
   const opened = [...new Set([...losingPassword, ...renamed.keys()])];
   return opened.length === 0 ? {} : { opened };
 }

@@ -76,7 +76,7 @@ export async function placesToClose(
   const places = await remote.ask((client) => findPublic(client, wanted.map((name) => ring.nameInRing(name))));
   const [first] = places;
   if (first === undefined) return [];
-  notes.note(
+  notes.warn(
     `Something private is missing, and may have been renamed. So for an hour, all that is new is stored as private${
       namesText(places)
     }; to open it: ring public ${shellWord(first)}`,
