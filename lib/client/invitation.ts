@@ -1,4 +1,5 @@
 /** Makes invitations to a ring, and accepts them. An invitation is a short text that gives access for a limited time. */
+import { messageOf } from "../runtime/errors.ts";
 import { RingError } from "./ring_error.ts";
 import { ConnectionError } from "../protocol/wire/byte_stream.ts";
 import { HandshakeError } from "../protocol/wire/handshake.ts";
@@ -39,6 +40,6 @@ export async function acceptInvitation(
 function reasonOf(cause: unknown): string {
   if (cause instanceof HandshakeError) return cause.message;
   const isTimeout = cause instanceof Error && cause.name === "TimeoutError" || cause instanceof ConnectionError;
-  const reason = isTimeout ? "no answer" : cause instanceof Error ? cause.message : String(cause);
+  const reason = isTimeout ? "no answer" : messageOf(cause);
   return `${reason}; check that the server is running, and that no firewall blocks this port`;
 }

@@ -1,23 +1,24 @@
 /** Describes connection errors for messages. */
 import { ConnectionError } from "../protocol/wire/connection.ts";
 import { ProtocolError } from "../protocol/wire/protocol_error.ts";
+import { messageOf } from "../runtime/errors.ts";
 
 /** Explains in a few words why a connection could not be opened. */
 export function connectReason(error: unknown): string {
   if (error instanceof Deno.errors.ConnectionRefused) return "nobody listens there";
-  return messageOf(error);
+  return clauseOf(error);
 }
 
 /** Explains in a few words why a connection has failed. */
 export function reasonOf(error: unknown): string {
   if (error instanceof ProtocolError) return `its answer is invalid: ${error.message}`;
-  if (error instanceof ConnectionError && error.cause !== undefined) return messageOf(error.cause);
-  return messageOf(error);
+  if (error instanceof ConnectionError && error.cause !== undefined) return clauseOf(error.cause);
+  return clauseOf(error);
 }
 
 /** The message of an error in lower case, without the system's error number. */
-function messageOf(error: unknown): string {
-  const message = error instanceof Error ? error.message : String(error);
+function clauseOf(error: unknown): string {
+  const message = messageOf(error);
   const text = message.replace(/ \(os error \d+\)/, "");
   return text.charAt(0).toLowerCase() + text.slice(1);
 }

@@ -15,6 +15,7 @@ import { longAddress, parseInvitation } from "../protocol/wire/invitation.ts";
 import { HandshakeError } from "../protocol/wire/protocol_error.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import { type Address, isHidden } from "../ring/address.ts";
+import { messageOf } from "../runtime/errors.ts";
 import { checkContent, checkOptions, checkText } from "./arguments.ts";
 import { JoinedRings } from "./joined_rings.ts";
 import type { Change, ConnectOptions, Ring, RingFile } from "./library.d.ts";
@@ -255,7 +256,7 @@ function within<Result>(promise: Promise<Result>, { ms, error }: { ms: number; e
 
 /** Gives every failure one of the documented kinds. */
 function asRingError(error: unknown): RingError {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   if (!(error instanceof RingError)) return new RingError("failed", message, { cause: error });
   const isRefused = error.kind === "failed" && error.cause instanceof HandshakeError;
   return isRefused ? new RingError("forbidden", message, { cause: error.cause }) : error;

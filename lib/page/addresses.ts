@@ -3,8 +3,9 @@
  * the ring below a path.
  */
 
+import { topOf } from "../protocol/records/name.ts";
 import { isIp } from "../status/members.ts";
-import { encodeName, lastPart, topOf } from "./files/names.ts";
+import { encodeName, lastPart } from "./files/names.ts";
 import { linkQuery, senderQuery } from "./login/link.ts";
 import type { OwnStatus } from "./servers/ring.ts";
 

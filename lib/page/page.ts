@@ -3,6 +3,7 @@
  * page.
  */
 import { firstList } from "./files/first_list.ts"; // first, as it sends a request
+import { countText } from "../runtime/counts.ts";
 import { home, lacksFiles, publicUrl, ringUrl } from "./addresses.ts";
 import { announce } from "./controls/announcer.ts";
 import { Circle } from "./servers/circle.ts";
@@ -36,7 +37,6 @@ import { StateView } from "./servers/state_view.ts";
 import { startTheme } from "./shared/theme.ts";
 import { confirmStart } from "./shared/too_old.ts";
 import { Toast } from "./controls/toast.ts";
-import { formatCount } from "../status/units.ts";
 import type { Uploads } from "./uploads/uploads.ts";
 import { bringBack } from "./history/versions.ts";
 
@@ -350,7 +350,7 @@ function showRing(): void {
   const isStopped = facts.silentSince !== undefined && !facts.isGuest && !ring.hasLostLogin && !uploads?.left;
   document.body.classList.toggle("stopped", isStopped);
   for (const id of ["view", "rail"]) find(id, HTMLElement).inert = isStopped;
-  setText(find("server-count", HTMLElement), formatCount(servers.length, "server"));
+  setText(find("server-count", HTMLElement), countText(servers.length, "server"));
   serverParts?.show(servers);
   const isEqual = facts.health?.problems.length === 0 &&
     servers.every(({ state, equality }) => state === "alive" && equality === "equal");

@@ -8,6 +8,7 @@
  * 3. At the end it aborts the runs that are under way, and waits for them.
  */
 import { type Clock, systemClock } from "../runtime/clock.ts";
+import { messageOf } from "../runtime/errors.ts";
 import { logger } from "../runtime/log.ts";
 
 /** How often the jobs are asked, in milliseconds. Other checks share this timer, so it does not wake an idle server. */
@@ -116,7 +117,7 @@ export class Jobs {
   #handleFailure(entry: Entry, error: unknown): void {
     const now = this.#clock.now();
     const failing = entry.failing ??= { since: now, count: 0, isReported: false };
-    const text = `Cannot ${entry.job.purpose}: ${error instanceof Error ? error.message : String(error)}`;
+    const text = `Cannot ${entry.job.purpose}: ${messageOf(error)}`;
     const goesOn = ++failing.count >= warnedAfter.failures && now - failing.since >= warnedAfter.ms;
     if (!goesOn || failing.isReported) return log.debug(text);
     failing.isReported = true;

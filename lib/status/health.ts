@@ -90,7 +90,7 @@ export function healthOf(facts: HealthFacts): Health {
   const answered = servers.filter(hasAnswered);
   const found = [
     ...servers.filter((server) => !hasAnswered(server)).map((server) => findGone(server, servers)),
-    ...answered.flatMap((server) => [...findLacks(server, servers), ...findConditions(server, facts)]),
+    ...answered.flatMap((server) => [...findLacks(server, servers), ...findReportedProblems(server, facts)]),
     ...findDifference(facts),
     ...findUnwatched(servers),
     ...backups.flatMap((backup) => findBackup(backup, now)),
@@ -262,7 +262,7 @@ function findLacks(about: Answered, servers: readonly SeenServer[]): Found[] {
 }
 
 /** The problems that a server reports about itself. */
-function findConditions(about: Answered, { servers, now }: HealthFacts): Found[] {
+function findReportedProblems(about: Answered, { servers, now }: HealthFacts): Found[] {
   const { member, status: { condition, dropped, members, readOnly, id, bytes } } = about;
   if (id !== member.id) return [];
   const name = nameOf(member);

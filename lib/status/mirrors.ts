@@ -1,8 +1,9 @@
 /** Describes mirrors, their events, and backups in words: for the page, `ring status`, and `--notify`. */
 import { type ListedBackup, troubleOf } from "../protocol/own_files/backup_states.ts";
 import type { ListedEvent, ListedMirror } from "../protocol/own_files/mirror_list.ts";
+import { countText } from "../runtime/counts.ts";
 import type { State } from "./state.ts";
-import { formatCount, formatPast } from "./units.ts";
+import { formatPast } from "./units.ts";
 
 /** The machine of a mirror, and its key. */
 export function nameMirror({ machine, key }: Pick<ListedMirror, "machine" | "key">): string {
@@ -14,13 +15,13 @@ export function describeMirror(mirror: ListedMirror): string {
   if (mirror.unsent === undefined) return describeProgress(mirror);
   const { count, names } = mirror.unsent;
   const named = [...names, ...count > names.length ? ["…"] : []].join(", ");
-  return `${describeProgress(mirror)}; ${formatCount(count, "ignored file")} only there, never sent: ${named}`;
+  return `${describeProgress(mirror)}; ${countText(count, "ignored file")} only there, never sent: ${named}`;
 }
 
 function describeProgress({ state, waiting, stuckCount, seenAt, folderGoneAt }: ListedMirror): string {
   if (folderGoneAt !== undefined) return `its folder is gone, noticed ${formatPast(folderGoneAt)}`;
   const counts = [
-    ...(waiting === 0 ? [] : [`${formatCount(waiting, "file")} to transfer`]),
+    ...(waiting === 0 ? [] : [`${countText(waiting, "file")} to transfer`]),
     ...(stuckCount === 0 ? [] : [`${stuckCount.toLocaleString("en")} stuck`]),
   ];
   switch (state) {
@@ -56,11 +57,11 @@ export function describeForWebhook(event: ListedEvent): State {
 
 function wordsOf(event: ListedEvent): { title: string; advice: string } {
   const mirror = `The mirror on ${nameMirror(event)}`;
-  const files = formatCount(event.count, "file");
+  const files = countText(event.count, "file");
   switch (event.type) {
     case "conflict":
       return {
-        title: `${mirror} found ${formatCount(event.count, "conflict")}`,
+        title: `${mirror} found ${countText(event.count, "conflict")}`,
         advice: 'The other change is a file beside the newer one, with "conflict" in its name',
       };
     case "deletion":

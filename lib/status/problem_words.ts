@@ -13,8 +13,9 @@ import {
   type WebhookState,
 } from "../ring/health_answer.ts";
 import type { DroppedEarly } from "../ring/status_answer.ts";
+import { countText } from "../runtime/counts.ts";
 import { nameMirror } from "./mirrors.ts";
-import { formatCount, formatDuration, formatSize } from "./units.ts";
+import { formatDuration, formatSize } from "./units.ts";
 
 export type Words = Pick<Problem, "title" | "risk" | "steps">;
 
@@ -62,7 +63,7 @@ export function gone(
 
 /** For example `has lost 30 files`. */
 export function lostText(count: number): string {
-  return `has lost ${count >= lostFilesMax ? "at least " : ""}${formatCount(count, "file")}`;
+  return `has lost ${count >= lostFilesMax ? "at least " : ""}${countText(count, "file")}`;
 }
 
 export function lost({ name, count, isAnyGone }: { name: string; count: number; isAnyGone: boolean }): Words {
@@ -80,7 +81,7 @@ export function lost({ name, count, isAnyGone }: { name: string; count: number; 
 
 export function missing(count: number): Words {
   return {
-    title: `About ${formatCount(count, "file")} never came from a server that is forgotten now`,
+    title: `About ${countText(count, "file")} never came from a server that is forgotten now`,
     risk: "No server of the ring has them, unless one that was off at that time had a copy.",
     steps: ["Start that server again, or bring them back from a backup: `ring restore / --from BACKUP`"],
   };
@@ -130,7 +131,7 @@ export function full({ name, withRoom, all }: { name: string; withRoom: number; 
     title: `${name} is full, and takes no new files`,
     risk: withRoom === 0
       ? "Nothing can be uploaded until there is room."
-      : `New files are on ${formatCount(withRoom, "server")} instead of ${all} until there is room.`,
+      : `New files are on ${countText(withRoom, "server")} instead of ${all} until there is room.`,
     steps: roomSteps,
   };
 }
@@ -197,7 +198,7 @@ export function port(name: string, { usual, used }: NonNullable<Condition["port"
 
 export function droppedFiles(name: string, count: number): Words {
   return {
-    title: `${name} has dropped ${formatCount(count, "deleted file")} early to make room`,
+    title: `${name} has dropped ${countText(count, "deleted file")} early to make room`,
     risk: `This server cannot bring ${count === 1 ? "it" : "them"} back any more.`,
     steps: [
       "A backup, or a server with more room, may still have a copy: `ring restore NAME --from BACKUP`",
@@ -245,7 +246,7 @@ export function unwatched(name: string): Words {
 export function dropped(name: string, { versions, bytes }: DroppedEarly): Words {
   return {
     title: `${name} has dropped older versions of files to make room`,
-    risk: `Since its start it has dropped ${formatCount(versions, "older version")} (${formatSize(bytes)}) early. ` +
+    risk: `Since its start it has dropped ${countText(versions, "older version")} (${formatSize(bytes)}) early. ` +
       "It cannot bring these back with ring undo.",
     steps: ["To keep them all, give it a larger disk, or a higher `--max-bytes`"],
   };
@@ -265,7 +266,7 @@ export function backup(
       ],
     };
   }
-  const days = formatCount(Math.floor((now - (doneAt ?? triedAt)) / 86_400_000), "day");
+  const days = countText(Math.floor((now - (doneAt ?? triedAt)) / 86_400_000), "day");
   return {
     title: `The backup on ${machine} ${trouble === "failed" ? "has failed" : `has not succeeded for ${days}`}`,
     risk: doneAt === undefined ? "That folder has no complete backup." : "Newer files are not in that backup.",
@@ -277,7 +278,7 @@ export function backup(
 
 export function stuckMirror(mirror: ListedMirror): Words {
   return {
-    title: `The mirror on ${nameMirror(mirror)} cannot transfer ${formatCount(mirror.stuckCount, "file")}`,
+    title: `The mirror on ${nameMirror(mirror)} cannot transfer ${countText(mirror.stuckCount, "file")}`,
     risk: "Their changes are only on one side.",
     steps: ["The lines `stuck` of `ring status` have the names and the reasons"],
   };
@@ -305,7 +306,7 @@ export function mirrorWithoutSecret(mirror: ListedMirror): Words {
 }
 
 export function silentMirror(mirror: ListedMirror, now: number): Words {
-  const days = formatCount(Math.floor((now - mirror.seenAt) / 86_400_000), "day");
+  const days = countText(Math.floor((now - mirror.seenAt) / 86_400_000), "day");
   return {
     title: `The mirror on ${nameMirror(mirror)} has not connected for ${days}`,
     risk: unmirrored,

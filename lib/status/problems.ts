@@ -1,7 +1,8 @@
 /** Prints the health of a ring (`health.ts`): for the page, a webhook, and the terminal. */
 import type { Health, Problem } from "../ring/health_answer.ts";
+import { countText } from "../runtime/counts.ts";
 import type { Part, State } from "./state.ts";
-import { formatCount, formatMoment } from "./units.ts";
+import { formatMoment } from "./units.ts";
 
 /** The kinds of problems that put files at risk now. */
 const urgentKinds: readonly string[] = ["lost", "gone", "left", "missing", "apart", "certificate"];
@@ -22,7 +23,7 @@ export function stateOfProblem({ kind, title, risk, steps, since }: Problem, now
 
 /** The sentence for a ring without problems. */
 export function describeWell({ servers: { length }, dismissed }: Health): string {
-  if (dismissed > 0) return `All is well, apart from ${formatCount(dismissed, "problem")} that you have dismissed.`;
+  if (dismissed > 0) return `All is well, apart from ${countText(dismissed, "problem")} that you have dismissed.`;
   if (length === 1) return "All is well, but this is the only server: no file has a second copy.";
   return `All is well: every file is on ${length === 2 ? "both" : `all ${length}`} servers.`;
 }

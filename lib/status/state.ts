@@ -6,8 +6,9 @@
  * sentence more prominent: `late` if something needs attention, `warn` if a server or a file is gone, and `alarm` if at
  * least half of the ring is gone.
  */
+import { countText } from "../runtime/counts.ts";
 import { type Health, type Problem, stateOfProblem } from "./problems.ts";
-import { formatCount, formatMoment, formatPast, formatSize } from "./units.ts";
+import { formatMoment, formatPast, formatSize } from "./units.ts";
 
 /** A text, a heading, a command, a link, or a button. */
 export type Part =
@@ -116,7 +117,7 @@ export function describeState(facts: RingFacts): PageState {
   }
   if (facts.silentSince !== undefined) return describeOwnGone(facts, live);
   const [worst, ...more] = health?.problems.map((problem) => describeProblem(problem, now)) ?? [];
-  const title = `${live.length} of ${formatCount(members.length, "server")} answer${live.length === 1 ? "s" : ""}`;
+  const title = `${live.length} of ${countText(members.length, "server")} answer${live.length === 1 ? "s" : ""}`;
   const why = [`${nameAll(silent)} ${silent.length === 1 ? "is" : "are"} silent.`];
   if (silent.length > 1 && silent.length * 2 >= members.length) {
     const told = worst && { why: [`${worst.title}. `, ...worst.why], names: worst.names, more: [worst, ...more] };
@@ -184,7 +185,7 @@ function describeOwnGone({ servers, silentSince = 0, now }: RingFacts, live: rea
 
 function describePast({ at, folder, files }: NonNullable<RingFacts["past"]>, now?: number): State {
   const place = folder === "" ? "" : ` in ${folder}`;
-  const count = files === undefined ? "" : `${formatCount(files, "file")}${place} then. `;
+  const count = files === undefined ? "" : `${countText(files, "file")}${place} then. `;
   return {
     tone: "past",
     title: `As it was ${formatPast(at, now)}`,
@@ -236,8 +237,8 @@ function describeCalm(
     return calm(`Copying files to ${count === 2 ? "both" : `all ${count}`} servers`);
   }
   const size = bytes === undefined ? "" : `, ${formatSize(bytes)}`;
-  const stored = files === 0 ? "No files" : files !== undefined && `${formatCount(files, "file")}${size}`;
-  const dismissed = !!health?.dismissed && `You have dismissed ${formatCount(health.dismissed, "problem")}`;
+  const stored = files === 0 ? "No files" : files !== undefined && `${countText(files, "file")}${size}`;
+  const dismissed = !!health?.dismissed && `You have dismissed ${countText(health.dismissed, "problem")}`;
   // The events of the servers may be newer than the health, and a dismissed problem may be a lack of files.
   if (health === undefined || members.some(({ state, equality }) => state !== "alive" || equality === "differs")) {
     return calm(`${count} of ${count} servers answer`, stored, dismissed);

@@ -1,4 +1,4 @@
-/** Formats sizes, times and counts for users. */
+/** Formats sizes and times briefly, for the page and the status. `lib/sync/words.ts` has the exact forms of commands. */
 
 const sizeUnits = ["B", "kB", "MB", "GB", "TB"];
 
@@ -103,11 +103,6 @@ export function formatDuration(ms: number): string {
   const minutes = Math.ceil(seconds / 60);
   if (minutes < 60) return `${minutes} min`;
   return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
-}
-
-/** For example `12 files`. */
-export function formatCount(count: number, noun: string): string {
-  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 export function capitalize(text: string): string {

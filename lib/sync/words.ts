@@ -1,6 +1,7 @@
-/** Formats numbers, sizes, dates and names for the user. */
+/** Formats sizes, dates and names exactly, for the output of commands. `lib/status/units.ts` has the rounded forms. */
 import { format as formatBytes } from "@std/fmt/bytes";
 import { quoteText } from "../protocol/records/name.ts";
+import { numberText } from "../runtime/counts.ts";
 import { system } from "../runtime/system/system.ts";
 
 /** How many names of a long list are shown. */
@@ -9,16 +10,6 @@ const namesShownMax = 5;
 /** Formats a size: `1.23 kB`. */
 export function sizeText(bytes: number): string {
   return formatBytes(bytes);
-}
-
-/** Formats a whole number: `1,204`. The first call of `toLocaleString` would take 15 ms. */
-export function numberText(number: number): string {
-  return String(number).replace(/\B(?=(\d{3})+$)/g, ",");
-}
-
-/** Formats a number with its noun: `1 copy`, `3 copies`, `1,204 files`. */
-export function countText(count: number, [one, many]: readonly [string, string]): string {
-  return `${numberText(count)} ${count === 1 ? one : many}`;
 }
 
 /** Quotes a word of a command that the user may copy into a shell. */

@@ -6,7 +6,7 @@ import { colourPainter, plainPainter } from "../../lib/cli/output.ts";
 import { ringLine } from "../../lib/cli/server/server.ts";
 import { printable, quoteText } from "../../lib/protocol/records/name.ts";
 import type { StatusAnswer } from "../../lib/ring/request.ts";
-import { countText } from "../../lib/sync/words.ts";
+import { countText } from "../../lib/runtime/counts.ts";
 
 const id = "a".repeat(32);
 const member = { id, incarnation: 1, address: "10.0.0.1:4043", position: "00" };

@@ -3,9 +3,10 @@ import { collectFiles } from "../../client/files_limit.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { folderAbove, foldersAbove, quoteText } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, quoteText, topOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { countText } from "../../runtime/counts.ts";
 import { askReaders, reportReaders } from "../../sync/access/readers_report.ts";
 import { describeNeeds, describePlan } from "../../sync/access/no_site_folder/site_advice.ts";
 import {
@@ -15,17 +16,17 @@ import {
   planSite,
   type RingSurvey,
   type SitePlan,
-  topOf,
 } from "../../sync/access/no_site_folder/site_plan.ts";
-import { askDomains, listMarkers, surveyRing } from "../../sync/access/no_site_folder/site_survey.ts";
+import { askDomains, surveyRing } from "../../sync/access/no_site_folder/site_survey.ts";
 import { findUnguarded, planWayBack } from "../../sync/access/no_site_folder/site_way_back.ts";
+import { listMarkers } from "../../sync/deploy/spared_files.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
 import { deleteMarked } from "../../sync/send/marked_folders.ts";
 import { assertHasSecret } from "../../sync/send/private_places.ts";
 import { judge, reportRefusal } from "../../sync/send/judge.ts";
 import { sendAll } from "../../sync/send/send.ts";
-import { countText, namesText, shellWord } from "../../sync/words.ts";
+import { namesText, shellWord } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import { assertNoKey } from "../connection/credential_files.ts";
 import type { CommandContext, JsonFields } from "../context.ts";
@@ -120,7 +121,7 @@ export async function setSite(
   const files = await context.ask((client) => collectFiles(client.list()));
   await removeEmptied(context, { plan, survey, files });
   await noteLastCommand(context, `site ${site}`);
-  context.print(`${site} is the site: ${countText(plan.moved.length, ["file", "files"])} moved`);
+  context.print(`${site} is the site: ${countText(plan.moved.length, "file")} moved`);
   const status = await context.status();
   if (status.page !== undefined) context.remark(`The ring's page is at ${status.page}`);
   const late = findLate(files, { survey, status });

@@ -5,7 +5,8 @@ import { isFolderName } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { DeletedFile } from "../../ring/bin_request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { countText, dateText, shellWord, sizeText } from "../../sync/words.ts";
+import { countText } from "../../runtime/counts.ts";
+import { dateText, shellWord, sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { columns } from "../history/log.ts";
 
@@ -31,7 +32,7 @@ export async function listDeleted(context: CommandContext, given: string): Promi
   context.remark(
     files.length === 0
       ? `There are no deleted files ${prefix === "" ? "in the ring" : `at ${prefix}`}`
-      : `${countText(files.length, ["deleted file", "deleted files"])}, ${sizeText(bytes)}; ` +
+      : `${countText(files.length, "deleted file")}, ${sizeText(bytes)}; ` +
         `to get all back: ring restore ${shellWord(prefix || "/")} --deleted`,
   );
   return { json: { prefix, files } };

@@ -2,7 +2,8 @@
 import type { EmptyOptions } from "../../client/bin.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import type { PurgedName } from "../../ring/bin_request.ts";
-import { countText, namesText, sizeText } from "../../sync/words.ts";
+import { countText } from "../../runtime/counts.ts";
+import { namesText, sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { confirmDeletion } from "../files/delete.ts";
 import { noteLastCommand } from "../history/last_command.ts";
@@ -41,7 +42,7 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
 }
 
 function countDeleted(count: number): string {
-  return countText(count, ["deleted file", "deleted files"]);
+  return countText(count, "deleted file");
 }
 
 /** Collects all pages, and shows the progress. */

@@ -15,6 +15,7 @@ import { optional } from "../../protocol/field.ts";
 import { computerPassword } from "../../protocol/own_files/computer.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, formatAddress, isLoopback, localAddressOf, portDefault } from "../../ring/address.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { isReplaced } from "../../server/ring_secrets.ts";
 import { isInUse } from "../../storage/disk/data_directory.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -28,6 +29,9 @@ import {
   readWithSecret,
   type SavedSettings,
 } from "../server/server_folder.ts";
+
+/** The errors if the folder of a server belongs to another user. */
+const unreadable = [Deno.errors.PermissionDenied, Deno.errors.NotADirectory, LocalError];
 
 /** The server that the flags name. */
 export interface Target {
@@ -78,11 +82,11 @@ const nothing: KnownRings = { settingsIn: () => undefined, joined: () => [] };
 /** Looks in the current folder, and in the user's configuration. */
 export const thisMachine: KnownRings = {
   settingsIn: (folder) => isServerFolder(folder) ? readSettings(folder) : undefined,
-  withSecretFileIn: (folder) => isServerFolder(folder) ? ifReadable(() => readWithSecret(folder)) : undefined,
+  withSecretFileIn: (folder) => isServerFolder(folder) ? ignoring(unreadable, () => readWithSecret(folder)) : undefined,
   joined: () => JoinedRings.ofUser().read(),
   service: readServiceSettings,
   successorIn: (folder, former) =>
-    ifReadable(() => isReplaced(folder, former) ? readSettings(folder).secret : undefined),
+    ignoring(unreadable, () => isReplaced(folder, former) ? readSettings(folder).secret : undefined),
 };
 
 /** Finds the ring to connect to. */
@@ -142,20 +146,9 @@ export function otherRingWarning({ joined }: FoundRing, root = "."): string | un
     // The password of another key cannot be compared with a secret.
     return !held?.is(joined.secret.reveal()) && !addresses.includes(formatAddress({ host: ip, port }));
   };
-  const port = ifReadable(() => portsWithData(root).find(isOther));
+  const port = ignoring(unreadable, () => portsWithData(root).find(isOther));
   if (port === undefined) return undefined;
   return `Using the ring of ${addresses[0]}, which you have joined. For the server in this folder, add --port ${port}`;
-}
-
-/** The result of `read`; `undefined` if the folder of a server belongs to another user. */
-function ifReadable<Result>(read: () => Result): Result | undefined {
-  try {
-    return read();
-  } catch (error) {
-    const isClosed = error instanceof Deno.errors.PermissionDenied || error instanceof Deno.errors.NotADirectory;
-    if (isClosed || error instanceof LocalError) return undefined;
-    throw error;
-  }
 }
 
 /** Remembers the server that has answered, so that the next command tries it first. */

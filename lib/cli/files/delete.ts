@@ -6,6 +6,7 @@ import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import { askBeforeRules } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { areInBucket, canUndo } from "../../sync/places.ts";
@@ -15,7 +16,7 @@ import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import { deleteMarked, hasMarker, listMarked, type MarkedFolder } from "../../sync/send/marked_folders.ts";
 import { send, type SendOptions } from "../../sync/send/send.ts";
 import { type Deletion, deletionOf } from "../../sync/send/step.ts";
-import { countText, namesText, numberText } from "../../sync/words.ts";
+import { namesText } from "../../sync/words.ts";
 import { withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -174,7 +175,7 @@ async function findDeleted(client: RingClient, name: string): Promise<readonly F
 }
 
 function serversText(copies: number | undefined): string {
-  return copies === undefined ? "" : `, ${countText(copies, ["server", "servers"])}`;
+  return copies === undefined ? "" : `, ${countText(copies, "server")}`;
 }
 
 /** Asks the user to confirm what cannot be undone. */
@@ -182,7 +183,7 @@ function assertIntended(status: StatusAnswer, files: readonly RemoteFile[]): voi
   const records = files.flatMap(({ record }) => record ?? []);
   if (canUndo(status, records)) return;
   const names = files.map(({ name }) => name);
-  const what = `${countText(files.length, ["file", "files"])}${namesText(names)}`;
+  const what = `${countText(files.length, "file")}${namesText(names)}`;
   confirmDeletion(`${what}, which \`ring undo\` could not bring back`, "deleted");
 }
 
@@ -207,7 +208,7 @@ export function confirmDrastic(
   if (!isDrastic && !areInBucket(deleted, status.mounts)) return;
   // An empty folder is probably a disk that is not mounted. The site would be down until the sync is undone.
   if (localFiles > 0 && canUndo(status, deleted)) return;
-  const all = countText(ringFiles, ["file", "files"]);
+  const all = countText(ringFiles, "file");
   const what = `${numberText(deleted.length)} of ${all} in the ring, which ${source} does not have`;
   confirmDeletion(what, notDone);
 }

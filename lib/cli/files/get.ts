@@ -5,6 +5,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
 import { isFolderName, nameError, quoteText } from "../../protocol/records/name.ts";
 import { releasesWithout } from "../../ring/abilities.ts";
+import { countText } from "../../runtime/counts.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
 import { keptPathIn, partPathBeside, placePart, removeAtInterrupt, saveFile } from "../../sync/folder/part_files.ts";
 import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
@@ -16,7 +17,7 @@ import { currentVersion, receive } from "../../sync/receive.ts";
 import { type Bases, contentOf, prepareBases } from "../../sync/receive_pieces.ts";
 import { counted } from "../../sync/report.ts";
 import { countLegacyObjects, findRecord } from "../../sync/ring_files.ts";
-import { countText, sizeText } from "../../sync/words.ts";
+import { sizeText } from "../../sync/words.ts";
 import { withWhereabouts } from "../bin/whereabouts.ts";
 import { nameLogs } from "../history/past_logs.ts";
 import type { Command } from "../command.ts";
@@ -243,7 +244,7 @@ export async function getFiles(
         "Update all servers, and run the command again",
     );
   }
-  context.print(`${countText(tally.doneCount, ["file", "files"])}, ${sizeText(bytes)}, in ${folder}`);
+  context.print(`${countText(tally.doneCount, "file")}, ${sizeText(bytes)}, in ${folder}`);
   if (places.size > 0) {
     context.print(`some are private: ${join(folder, privateListName)} keeps them so for \`ring put\``);
   }

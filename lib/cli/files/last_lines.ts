@@ -4,10 +4,11 @@ import { BusyError, RingError } from "../../client/ring_error.ts";
 import { standInsOf } from "../../protocol/wire/stand_ins.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { countText } from "../../runtime/counts.ts";
 import { largeDeletionBytes } from "../../status/units.ts";
 import { type ReadersQuestion, reportReaders } from "../../sync/access/readers_report.ts";
 import { areInBucket, commonName, urlOf } from "../../sync/places.ts";
-import { countText, namesText, shellWord, sizeText } from "../../sync/words.ts";
+import { namesText, shellWord, sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 
 /** Ends a command about these files: prints how to undo it and their address, and adds both to the result. */
@@ -101,7 +102,7 @@ async function showUndo(context: CommandContext, client: RingClient, change: Cha
     context.print(`to take this back: ring undo ${commandId}`);
     return true;
   }
-  const files = countText(lost.length, ["file", "files"]);
+  const files = countText(lost.length, "file");
   context.warn(`There was no room for the older versions of ${files}${namesText(lost)}`);
   context.print(`to take back the rest: ring undo ${commandId}`);
   return false;

@@ -8,9 +8,10 @@ import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.
 import { foldersAbove, isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
 import type { Privacy } from "../../ring/request.ts";
+import { numberText } from "../../runtime/counts.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
-import { dateText, numberText, sizeText } from "../../sync/words.ts";
+import { dateText, sizeText } from "../../sync/words.ts";
 import { withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";

@@ -9,6 +9,7 @@ import { isFolderName, isHeadersFile, quoteText } from "../../protocol/records/n
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { countText } from "../../runtime/counts.ts";
 import { askReaders, reportReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { areInBucket } from "../../sync/places.ts";
@@ -18,7 +19,7 @@ import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import { listMarked, moveMarked } from "../../sync/send/marked_folders.ts";
 import { LeftOutError, send } from "../../sync/send/send.ts";
 import type { Move } from "../../sync/send/step.ts";
-import { countText, sizeText } from "../../sync/words.ts";
+import { sizeText } from "../../sync/words.ts";
 import { withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -145,7 +146,7 @@ export async function moveFiles(
   if (marked.length > 0 && tally.doneCount === steps.length && !areInBucket([{ name: to }], status.mounts)) {
     await context.ask((client) => moveMarked(client, marked, route));
   }
-  context.print(`${countText(tally.doneCount, ["file", "files"])} moved, ${sizeText(bytes)}`);
+  context.print(`${countText(tally.doneCount, "file")} moved, ${sizeText(bytes)}`);
   const formerNames = new Map(steps.map(({ name, from }) => [name.normalize(), from.name.normalize()]));
   const places = [...formerNames.keys()];
   const readers = await reportReaders(context, { before, places, ruled, formerNames });

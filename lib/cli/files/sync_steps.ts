@@ -7,6 +7,7 @@ import { isHashedName } from "../../protocol/records/hashed_name.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import type { Verdict } from "../../ring/request.ts";
+import { numberText } from "../../runtime/counts.ts";
 import { addMounted, type ReadersQuestion, ruledFolders } from "../../sync/access/readers_report.ts";
 import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
 import type { DeployPlan } from "../../sync/deploy/deploy_plan.ts";
@@ -32,7 +33,6 @@ import {
 import { canChange, type SendOptions } from "../../sync/send/send.ts";
 import { isDeletion, isUpload, type Step } from "../../sync/send/step.ts";
 import { joined } from "../../sync/shared_lists.ts";
-import { numberText } from "../../sync/words.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
 import { describeFailure, exitCodeFor } from "../failure.ts";

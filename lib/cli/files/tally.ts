@@ -1,7 +1,7 @@
 /** Collects the results of a command about many files: for `--json`, and for the exit code. */
+import { countText } from "../../runtime/counts.ts";
 import type { Report } from "../../sync/report.ts";
 import type { Result } from "../../sync/send/send.ts";
-import { countText } from "../../sync/words.ts";
 import type { ExitCode } from "../errors.ts";
 import { describeFailure, exitCodeOf, type Failure, failureJson } from "../failure.ts";
 

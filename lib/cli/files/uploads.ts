@@ -3,6 +3,7 @@ import { ChangedError } from "../../client/ring_error.ts";
 import type { PreviewFacts } from "../../protocol/change_list.ts";
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import type { StatusAnswer, Verdict } from "../../ring/request.ts";
+import { countText } from "../../runtime/counts.ts";
 import {
   type ExcludedFile,
   exclusionLines,
@@ -25,7 +26,7 @@ import {
 } from "../../sync/send/send.ts";
 import { isDeletion, isUpload, type Step, type Upload } from "../../sync/send/step.ts";
 import { joined, only } from "../../sync/shared_lists.ts";
-import { countText, sizeText } from "../../sync/words.ts";
+import { sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { describeFailure, exitCodeFor, type Failure, failureJson } from "../failure.ts";
 import { Tally } from "./tally.ts";

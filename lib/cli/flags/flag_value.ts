@@ -88,7 +88,9 @@ export class FlagValue {
     const duration = parseDuration(this.text);
     if (duration !== undefined && isAllowed(duration)) return duration;
     const examples = ["500ms", "30s", "5m", "12h", "7d"].filter((text) => isAllowed(parseDuration(text)));
-    throw this.mustBe(`a time from ${formatDuration(min)} to ${formatDuration(max)}, such as ${examples.join(" or ")}`);
+    throw this.mustBe(
+      `a time from ${formatDurationFlag(min)} to ${formatDurationFlag(max)}, such as ${examples.join(" or ")}`,
+    );
   }
 
   /** A time in the past, in milliseconds since 1970; or the ID of a command, for the time before it. */
@@ -200,7 +202,7 @@ export function parseDuration(text: string): number | undefined {
 }
 
 /** Writes a duration in the largest unit that needs no fraction: 90000 is `90s`. */
-export function formatDuration(milliseconds: number): string {
+export function formatDurationFlag(milliseconds: number): string {
   if (milliseconds === 0) return "0s";
   const units = [...unitMs].reverse();
   const [unit, size] = units.find(([, size]) => milliseconds % size === 0) ?? ["ms", 1];

@@ -1,13 +1,14 @@
 /** `ring backup`: makes a local folder equal to the ring (`lib/sync/backup/backup.ts`). */
 import { isOwnFile } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import { makeBackup } from "../../sync/backup/backup.ts";
 import { planBackup } from "../../sync/backup/backup_plan.ts";
 import { reportBackup } from "../../sync/backup/backup_report.ts";
 import type { NextFiles } from "../../sync/backup/next_files.ts";
 import { heldText, type Rotation } from "../../sync/backup/retention.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { countText, namesText, numberText, shellWord, sizeText } from "../../sync/words.ts";
+import { namesText, shellWord, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
@@ -110,7 +111,7 @@ async function backUp(
   });
   const { failures: { length: failed }, doneCount: got } = tally;
   const lacking = lackOf(backup.next);
-  const lacks = lacking === 0 ? undefined : `its server lacked about ${countText(lacking, ["file", "files"])}`;
+  const lacks = lacking === 0 ? undefined : `its server lacked about ${countText(lacking, "file")}`;
   const held = backup.rotation?.held.at(-1);
   await report(failed === 0 ? lacks : `${numberText(failed)} of its files could not be saved`, held);
   const { bytes, deleted, deletedBackups = [] } = backup;
@@ -124,7 +125,7 @@ async function backUp(
     ...(keptCount === 0 ? [] : [`${numberText(keptCount)} kept`]),
     ...(failed === 0 ? [] : [`${numberText(failed)} missing`]),
   ];
-  const older = countText(deletedBackups.length, ["older backup", "older backups"]);
+  const older = countText(deletedBackups.length, "older backup");
   context.print(`${backup.folder}: ${counts.join(", ")}${deletedBackups.length === 0 ? "" : `; ${older} deleted`}`);
   const rotation = reportRotation(context, backup.rotation);
   const error = held && { error: failureJson({ kind: "failed", message: heldText(held), exitCode: exitCode.failed }) };
@@ -167,13 +168,13 @@ function reportLack(
     const others = uncompared.join(", ");
     if (lacking > 0) {
       context.warn(
-        `${server} lacks about ${countText(lacking, ["file", "files"])} of ${others}; the backup may lack them, too`,
+        `${server} lacks about ${countText(lacking, "file")} of ${others}; the backup may lack them, too`,
       );
     } else context.remark(`${server} has not caught up with ${others} since it was away; the backup may lack files`);
   }
   if (kept.length > 0) {
     context.warn(
-      `The backup keeps ${countText(kept.length, ["file", "files"])} that ${server} lacks, or has only in an older ` +
+      `The backup keeps ${countText(kept.length, "file")} that ${server} lacks, or has only in an older ` +
         `version${namesText(kept)}. If no other server has them: ring restore / --from ${shellWord(folder)}`,
     );
   }

@@ -2,13 +2,14 @@
 import type { ListedMirror } from "../../protocol/own_files/mirror_list.ts";
 import { isFolderName, isWithin } from "../../protocol/records/name.ts";
 import { isLive } from "../../ring/membership/member.ts";
+import { countText } from "../../runtime/counts.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { asideDays, asideFolder } from "../../sync/mirror/aside_files.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { countVersions, listEarlierNames, listPurged, purgeFolder } from "../../sync/purge.ts";
 import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import type { Deletion } from "../../sync/send/step.ts";
-import { countText, namesText, shellWord, sizeText } from "../../sync/words.ts";
+import { namesText, shellWord, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { confirmDeletion } from "../files/delete.ts";
@@ -84,7 +85,7 @@ export async function purge(
   }
   if (isFolder && !yes) {
     noteMirrors();
-    const files = `${countText(names.length, ["file", "files"])}${namesText(names)}`;
+    const files = `${countText(names.length, "file")}${namesText(names)}`;
     confirmDeletion(`${files} with all older versions, for good`, "deleted");
   }
   const results = isFolder
@@ -92,7 +93,7 @@ export async function purge(
     : [{ ...await context.ask((client) => client.purge(name)), name }];
   const files: { name: string; copies: number }[] = [];
   for await (const { name, copies = 1 } of results) {
-    context.print(`purged ${name}, ${countText(copies, ["server", "servers"])}`);
+    context.print(`purged ${name}, ${countText(copies, "server")}`);
     files.push({ name, copies });
   }
   const { members } = await context.status();
@@ -138,7 +139,7 @@ async function showPurged(
   const counted = await Array.fromAsync(context.each(names, { act: countVersions }));
   const files = counted.filter(({ versions }) => versions > 0).sort((a, b) => a.name < b.name ? -1 : 1);
   for (const { name, versions, size } of files) {
-    context.print(`would purge ${name}: ${countText(versions, ["version", "versions"])}, ${sizeText(size)}`);
+    context.print(`would purge ${name}: ${countText(versions, "version")}, ${sizeText(size)}`);
   }
   if (files.length === 0) context.remark(`There is nothing to purge at ${name}`);
   const steps = files.map(({ name }): Deletion => ({ type: "delete", name }));

@@ -12,6 +12,7 @@ import { logsOf } from "../../protocol/records/sqlite_files.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { PlanAnswer, PlannedStep } from "../../ring/request.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -21,7 +22,7 @@ import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
 import { judge, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
 import type { Step } from "../../sync/send/step.ts";
-import { countText, numberText, sizeText } from "../../sync/words.ts";
+import { sizeText } from "../../sync/words.ts";
 import { withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -205,7 +206,7 @@ async function assertSiteStays(context: CommandContext, steps: readonly PlannedS
   const count = steps.filter((step) => obstacleTo(step) === undefined).length;
   const { files } = await context.ask((client) => client.status());
   if (count * 2 <= files) return;
-  confirmDeletion(`${numberText(count)} of ${countText(files, ["file", "files"])} in the ring`, "undone");
+  confirmDeletion(`${numberText(count)} of ${countText(files, "file")} in the ring`, "undone");
 }
 
 /** Brings files back as they were at a time. */
@@ -279,7 +280,7 @@ function confirmMirrors(
   const named = prefix.normalize();
   const lines = [...Map.groupBy(mirrors, ({ folder }) => folder.normalize())].flatMap(([folder, mirrors]) => {
     const count = named.startsWith(folder) ? 0 : names.filter((name) => name.startsWith(folder)).length;
-    const files = countText(count, ["file", "files"]);
+    const files = countText(count, "file");
     return count === 0 ? [] : [`  ${folder}: ${files}, mirrored at ${mirrors.map(nameMirror).join(", ")}`];
   });
   if (lines.length === 0) return;
@@ -380,8 +381,8 @@ function summary(
 ): string {
   const [toRestore, toDelete] = isPlan ? ["to restore", "to delete"] : ["restored", "deleted"];
   const parts = [
-    ...(restored === 0 ? [] : [`${countText(restored, ["file", "files"])} ${toRestore}`]),
-    ...(deleted === 0 ? [] : [`${countText(deleted, ["file", "files"])} ${toDelete}`]),
+    ...(restored === 0 ? [] : [`${countText(restored, "file")} ${toRestore}`]),
+    ...(deleted === 0 ? [] : [`${countText(deleted, "file")} ${toDelete}`]),
   ];
   return parts.join(", ") || "nothing to do";
 }

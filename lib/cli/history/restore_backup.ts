@@ -19,6 +19,7 @@ import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import { askBeforeRules } from "../../sync/access/readers_report.ts";
 import type { BackedFile } from "../../sync/backup/backup_list.ts";
 import { keepProtected } from "../../sync/backup/backup_passwords.ts";
@@ -28,7 +29,7 @@ import { checkRestored, chooseRestored, openBackup } from "../../sync/backup/res
 import { reportOlderPasswords, reportRefusal, reportVerdict } from "../../sync/send/judge.ts";
 import { sendAll } from "../../sync/send/send.ts";
 import { stepOfLine, type Upload } from "../../sync/send/step.ts";
-import { countText, numberText, sizeText } from "../../sync/words.ts";
+import { sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { printLastLines } from "../files/last_lines.ts";
 import { Uploads } from "../files/uploads.ts";
@@ -154,7 +155,7 @@ export async function restoreBackup(
 }
 
 function newerQuestion({ length }: readonly string[]): string {
-  return `Replace ${countText(length, ["newer file", "newer files"])}? If not, only the others are restored.`;
+  return `Replace ${countText(length, "newer file")}? If not, only the others are restored.`;
 }
 
 /** Stores files of the ring's own, such as the markers of empty folders. */

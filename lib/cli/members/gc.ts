@@ -1,6 +1,6 @@
 /** `ring gc`: removes the tombstones, which are the records of deleted files. */
 import { isLive } from "../../ring/membership/member.ts";
-import { countText } from "../../sync/words.ts";
+import { countText } from "../../runtime/counts.ts";
 import type { Command } from "../command.ts";
 
 /** `ring gc`. */
@@ -16,7 +16,7 @@ command needs all servers.
       const dropped = await client.collect();
       const servers = (await client.status()).members.filter(isLive).length;
       const where = servers === 1 ? "" : ` on each of ${servers} servers`;
-      context.print(`dropped ${countText(dropped, ["tombstone", "tombstones"])}${where}`);
+      context.print(`dropped ${countText(dropped, "tombstone")}${where}`);
       return { json: { dropped, servers } };
     }),
 };

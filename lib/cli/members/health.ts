@@ -7,9 +7,10 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import type { Health, Problem } from "../../ring/health_answer.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { countText } from "../../runtime/counts.ts";
 import { healthOfOlder, withoutDismissed } from "../../status/health.ts";
 import { describeWell } from "../../status/problems.ts";
-import { formatCount, formatMoment, formatSize } from "../../status/units.ts";
+import { formatMoment, formatSize } from "../../status/units.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 
 /** Why a client with a key gets no health: it would name files and machines. */
@@ -73,7 +74,7 @@ export function holdingLines({ servers, copies }: Health): string[] {
 export function verdictLines(health: Health): string[] {
   const { problems } = health;
   if (problems.length === 0) return [describeWell(health)];
-  return [`${formatCount(problems.length, "problem")}:`, ...problems.flatMap(problemLines)];
+  return [`${countText(problems.length, "problem")}:`, ...problems.flatMap(problemLines)];
 }
 
 function problemLines({ title, since, risk, names = [], steps }: Problem): string[] {

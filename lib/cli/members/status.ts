@@ -10,10 +10,11 @@ import { isHidden, localAddressOf } from "../../ring/address.ts";
 import type { Health } from "../../ring/health_answer.ts";
 import type { ListedComputer, ListedMember, StatusAnswer } from "../../ring/request.ts";
 import type { DroppedEarly } from "../../ring/status_answer.ts";
+import { countText } from "../../runtime/counts.ts";
 import { describeBackup, describeEvent, describeMirror, describeStuck, nameMirror } from "../../status/mirrors.ts";
 import { newestVersion, oldServers } from "../../status/releases.ts";
 import { formatDay } from "../../status/units.ts";
-import { countText, dateText, shellWord, sizeText } from "../../sync/words.ts";
+import { dateText, shellWord, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
@@ -152,10 +153,10 @@ export function statusLines(answer: StatusAnswer): string[] {
     ...(readOnly === undefined ? [] : [`disk     full: this server accepts no files until there is space${missing}`]),
     ...(compared === undefined || readOnly
       ? []
-      : [`joining  ${countText(compared, ["file", "files"])} compared with another server so far`]),
+      : [`joining  ${countText(compared, "file")} compared with another server so far`]),
     answer.hidesTotals
       ? "files    not counted for this key, as some are private"
-      : `files    ${countText(files, ["file", "files"])}, ${sizeText(bytes)}`,
+      : `files    ${countText(files, "file")}, ${sizeText(bytes)}`,
     ...(pastBytes === undefined
       ? []
       : [`older    ${sizeText(pastBytes.versions)} in older versions of files`, `log      ${sizeText(pastBytes.log)}`]),
@@ -176,7 +177,7 @@ export function statusLines(answer: StatusAnswer): string[] {
 }
 
 function droppedLine({ versions, bytes, lastAt }: DroppedEarly): string {
-  return `dropped  ${countText(versions, ["older version", "older versions"])} (${sizeText(bytes)}) ` +
+  return `dropped  ${countText(versions, "older version")} (${sizeText(bytes)}) ` +
     `early to make room, the last on ${dateText(new Date(lastAt))}`;
 }
 

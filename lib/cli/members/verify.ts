@@ -13,8 +13,9 @@ import { reachableAddresses } from "../../protocol/wire/entrances.ts";
 import type { Health } from "../../ring/health_answer.ts";
 import type { Member } from "../../ring/membership/member.ts";
 import type { DamagedVersions, StatusAnswer } from "../../ring/request.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import type { Progress, Report } from "../../sync/report.ts";
-import { countText, namesText, numberText } from "../../sync/words.ts";
+import { namesText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
@@ -141,7 +142,7 @@ export function verdictText(verdict: Verdict): string {
   if (verdict.outcome === "gone") return `${verdict.member.status}, not checked`;
   if (verdict.outcome === "failed") return "not checked";
   const { checked, damaged, damagedCount, lost, lostCount, missing, versions } = verdict.found;
-  const records = `${countText(checked, ["record", "records"])} checked`;
+  const records = `${countText(checked, "record")} checked`;
   if (damagedCount === 0 && !missing && versions === undefined) return `${records}, no damage`;
   const repaired = damaged.filter((name) => !lost.includes(name));
   const repairedCount = damagedCount - lostCount;
@@ -190,7 +191,7 @@ function verdictProblems(verdict: Verdict): string[] {
       return [`${address} was not checked, so run --verify again: ${verdict.reason}`];
     case "verified": {
       const { lost, lostCount, versions } = verdict.found;
-      const files = countText(lostCount, ["file", "files"]);
+      const files = countText(lostCount, "file");
       return [
         lostCount > 0 &&
         `${address} has lost ${files}, and no other server has a copy: run --verify again, ` +

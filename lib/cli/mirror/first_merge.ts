@@ -1,9 +1,10 @@
 /** The question before a first start merges two folders that both have files: they may be those of two people. */
 import { isOwnFile, printable } from "../../protocol/records/name.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import { Selection } from "../../sync/folder/selection.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { MirroredPlace } from "../../sync/mirror/mirrored_place.ts";
-import { countText, numberText, shellWord } from "../../sync/words.ts";
+import { shellWord } from "../../sync/words.ts";
 import type { CommandContext } from "../context.ts";
 
 /**
@@ -28,7 +29,7 @@ export async function confirmMerge(
     name.normalize().slice(prefix.normalize().length)
   );
   if (there.length === 0) return;
-  const files = (count: number) => countText(count, ["file", "files"]);
+  const files = (count: number) => countText(count, "file");
   const place = prefix === "" ? "the ring" : `the folder ${printable(prefix)} of the ring`;
   const command = `ring mirror ${shellWord(folder)} --to NAME/${isPrivate ? " --private" : ""}`;
   context.print(

@@ -12,6 +12,8 @@ import { describeAbsence } from "../../ring/abilities.ts";
 import { type Address, isHidden } from "../../ring/address.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { type Clock, systemClock } from "../../runtime/clock.ts";
+import { numberText } from "../../runtime/counts.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { realPath } from "../../runtime/system/files.ts";
 import { isDataDirectory } from "../../storage/disk/data_directory.ts";
 import type { WatchFs } from "../../sync/folder/folder_events.ts";
@@ -43,7 +45,7 @@ import { stepsToJudge } from "../../sync/mirror/ring_steps.ts";
 import { dropForeignLog, hasSeal, noteClosed } from "../../sync/mirror/seal.ts";
 import { MirrorState } from "../../sync/mirror/state.ts";
 import { judge, reportVerdict } from "../../sync/send/judge.ts";
-import { numberText, sizeText } from "../../sync/words.ts";
+import { sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import { thisMachine } from "../connection/find_ring.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -509,7 +511,7 @@ function openState(folder: string, { dryRun }: { dryRun: boolean }): MirrorState
     dropForeignLog(folder, path);
     return new MirrorState(dryRun && !exists(path) ? ":memory:" : path);
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     const text = reason.includes("locked")
       ? `Another ring mirror uses ${quoteText(folder)}`
       : `Cannot use ${quoteText(path)}: ${reason}; delete it, and both sides are compared again`;

@@ -107,7 +107,7 @@ async function serve(context: CommandContext, command: ServeCommand): Promise<vo
   using systemd = new Systemd();
   // Somebody may have edited the settings by hand.
   if (systemd.isService) assertNoDataLeft(command, { isStarting: true });
-  if (isNewcomer(command)) systemd.reportWaiting(`Waiting for the ring of ${awaitedServers(command)}`);
+  if (isNewcomer(command)) systemd.reportWaiting(`Waiting for the ring of ${awaitedServersText(command)}`);
   const server = await start(command, { accessLog, systemd, output: new ServerOutput(context) });
   context.printResult({ address: server.address, web: server.web });
   reload?.begin(server);
@@ -119,7 +119,7 @@ async function serve(context: CommandContext, command: ServeCommand): Promise<vo
   await server.finished;
 }
 
-function awaitedServers({ invitation, memberIps, previousIp }: ServeCommand): string {
+function awaitedServersText({ invitation, memberIps, previousIp }: ServeCommand): string {
   return invitation?.address ?? memberIps?.join(", ") ?? previousIp ?? "another server on this machine";
 }
 

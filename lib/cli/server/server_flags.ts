@@ -8,12 +8,12 @@ import type { Invitation } from "../../protocol/wire/invitation.ts";
 import { isServerName, serverNameRule } from "../../protocol/wire/server_name.ts";
 import { formatAddress, isLoopback, isWildcard, parseAddress, portDefault } from "../../ring/address.ts";
 import { membersMax } from "../../ring/membership/member.ts";
+import { numberText } from "../../runtime/counts.ts";
 import { type LogFormat, logFormats } from "../../runtime/log.ts";
 import type { StartFlags } from "../../server/health/lasting_flags.ts";
 import type { ServerOptions } from "../../server/options.ts";
 import { connectionsDefault } from "../../status/traffic/admission.ts";
 import { filesMaxDefault } from "../../storage/store_rules.ts";
-import { numberText } from "../../sync/words.ts";
 import type { Domain, WebOptions } from "../../web/web_options.ts";
 import {
   readEnvironment,

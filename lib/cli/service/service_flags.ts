@@ -1,7 +1,8 @@
 /** The flags of a command as a service needs them: it runs in another folder, and as another user. */
 import { dirname, resolve } from "node:path";
 import { quoteText } from "../../protocol/records/name.ts";
-import { ifFound, isDataDirectory } from "../../storage/disk/data_directory.ts";
+import { ignoring } from "../../runtime/errors.ts";
+import { isDataDirectory } from "../../storage/disk/data_directory.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Report } from "../../sync/report.ts";
 import { isStandardOutput } from "../../web/http/access_log.ts";
@@ -10,6 +11,9 @@ import { type Flag, flagsOf, type FlagTable, type GivenFlags, parseFlags } from 
 import type { Variables } from "../flags/variables.ts";
 import type { ServeCommand } from "../server/server_flags.ts";
 import type { WrittenFolders } from "./systemd_units.ts";
+
+/** The errors if a file is missing, or belongs to another user. */
+const unreadable = [Deno.errors.NotFound, Deno.errors.PermissionDenied];
 
 /** The values of a flag, with absolute paths; `undefined` if it is not given. The given ones are relative to `folder`. */
 export function textsOf(
@@ -69,7 +73,9 @@ export function writtenFolders({ data, accessLog }: ServeCommand, folder: string
  */
 export function checkFiles(command: ServeCommand, { folder, report }: { folder: string; report: Report }): void {
   const { dataFolder } = writtenFolders(command, folder);
-  const names = dataFolder === undefined ? [] : ifReadable(() => Array.from(Deno.readDirSync(dataFolder))) ?? [];
+  const names = dataFolder === undefined
+    ? []
+    : ignoring(unreadable, () => Array.from(Deno.readDirSync(dataFolder))) ?? [];
   const others = names.map(({ name }) => name).filter((name) => name !== "lost+found" && name !== "secret");
   if (dataFolder !== undefined && others.length > 0 && !isDataDirectory(others)) {
     const own = quoteText(`${dataFolder}/ring`);
@@ -78,18 +84,8 @@ export function checkFiles(command: ServeCommand, { folder, report }: { folder: 
     );
   }
   for (const path of [command.secretFile, command.tls?.key].filter((path) => path !== undefined)) {
-    const { mode, uid, gid } = ifReadable(() => Deno.statSync(resolve(folder, path))) ?? {};
+    const { mode, uid, gid } = ignoring(unreadable, () => Deno.statSync(resolve(folder, path))) ?? {};
     if (uid !== 0 || ((mode ?? 0) & (gid === 0 ? 0o004 : 0o044)) !== 0) continue;
     report.warn(`The service runs as the user ring, and cannot read ${quoteText(path)} until: sudo chown ring ${path}`);
-  }
-}
-
-/** The result of `read`; `undefined` if the file is missing, or belongs to another user. */
-function ifReadable<Content>(read: () => Content): Content | undefined {
-  try {
-    return ifFound(read);
-  } catch (error) {
-    if (error instanceof Deno.errors.PermissionDenied) return undefined;
-    throw error;
   }
 }

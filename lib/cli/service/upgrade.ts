@@ -16,6 +16,7 @@ import { dirname, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { quoteText } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
+import { countText } from "../../runtime/counts.ts";
 import { system } from "../../runtime/system/system.ts";
 import { isInUse, readLock } from "../../storage/disk/data_directory.ts";
 import {
@@ -27,7 +28,6 @@ import {
   tryData,
 } from "../../storage/disk/data_trial.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
-import { countText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { JsonFields } from "../context.ts";
 import { exitCode } from "../errors.ts";
@@ -191,7 +191,7 @@ async function upgrade(
     });
     const findings = examine(staged, { file, folder });
     const { version, files, converts } = findings;
-    say(`${version} opens the data: ${countText(files, ["file", "files"])}`);
+    say(`${version} opens the data: ${countText(files, "file")}`);
     keepOld(program);
     const outcome = { program, oldProgram: `${program}.old`, files, converts };
     if (service === undefined || !service.isActive) {

@@ -9,9 +9,13 @@
  * 2. The flags of `deno compile` are the same for all commands, and so allow all hosts. This module then starts itself
  *    again in a worker that has only the list (`worker.ts`). The worker costs about 10 MB.
  */
+import { ignoring } from "../../runtime/errors.ts";
 import { HostListError } from "./hosts.ts";
 import { type BuiltReach, type Reach, reachOf, type Surroundings } from "./reach.ts";
 import { connectToMainThread, isWorker, startWorker } from "./worker.ts";
+
+/** Any error: most files that the start reads are missing or not ours. A command that needs one reports the reason. */
+const unreadable = [Error];
 
 /** The commands that need the modules of the server. */
 const serverCommands = ["server", "lab", "grade", "upgrade", "help", "-h", "-help", "--help"];
@@ -81,15 +85,6 @@ function reachHere(words: readonly string[], built: BuiltReach): Reach {
 
 const thisMachine: Surroundings = {
   variable: (name) => Deno.env.get(name),
-  readText: (path) => ifReadable(() => Deno.readTextFileSync(path)),
-  namesIn: (folder) => ifReadable(() => [...Deno.readDirSync(folder)].map(({ name }) => name)) ?? [],
+  readText: (path) => ignoring(unreadable, () => Deno.readTextFileSync(path)),
+  namesIn: (folder) => ignoring(unreadable, () => [...Deno.readDirSync(folder)].map(({ name }) => name)) ?? [],
 };
-
-function ifReadable<Content>(read: () => Content): Content | undefined {
-  try {
-    return read();
-  } catch {
-    // Most of these files do not exist, or belong to other users. A command that needs one reports the reason.
-    return undefined;
-  }
-}

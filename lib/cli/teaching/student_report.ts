@@ -1,6 +1,6 @@
 /** Prints the results of one program for its student. Everything that a program has printed is untrusted text. */
 import { printable } from "../../protocol/records/name.ts";
-import { countText } from "../../sync/words.ts";
+import { countText } from "../../runtime/counts.ts";
 import { filmOf } from "../../teaching/grade/film.ts";
 import type { Result } from "../../teaching/grade/grade.ts";
 import type { SetupError } from "../../teaching/grade/languages.ts";
@@ -46,7 +46,7 @@ export class StudentReport {
     const title = heading(result.task);
     if (result.verdict === "skipped") return this.#context.printExactly(title + dim("skipped"));
     if (result.verdict === "holds") {
-      return this.#context.printExactly(title + green(`holds in ${countText(result.runs, ["run", "runs"])}`));
+      return this.#context.printExactly(title + green(`holds in ${countText(result.runs, "run")}`));
     }
     const { task, violation } = result;
     this.#context.printExactly(`${title}BROKEN in run ${result.runs}`);

@@ -1,6 +1,7 @@
 /** "Deleted files": a dialog with the deleted files of a folder, which restores or purges them. */
 import { isWithin } from "../../protocol/records/name.ts";
-import { formatCount, formatSize } from "../../status/units.ts";
+import { countText } from "../../runtime/counts.ts";
+import { formatSize } from "../../status/units.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { beginCommand, changeBack, type Done, send } from "../command.ts";
 import { icon } from "../controls/icon.ts";
@@ -84,7 +85,7 @@ class BinDialog {
     const bytes = this.#files.reduce((sum, { size }) => sum + size, 0);
     const totals = this.#files.length === 0
       ? ""
-      : `${formatCount(this.#files.length, "deleted file")}, ${formatSize(bytes)}`;
+      : `${countText(this.#files.length, "deleted file")}, ${formatSize(bytes)}`;
     this.#state.textContent = `${[sentence, totals].filter(Boolean).join(". ") || "There are no deleted files here"}.`;
     this.#list.show(this.#files);
     this.#close.focus();
@@ -104,7 +105,7 @@ class BinDialog {
       const answer = await send(ringUrl(home, `deleted.json?${new URLSearchParams({ name, after })}`), {});
       if ("error" in answer) return `Cannot list the deleted files: ${answer.error}`;
       const page: { files: Deleted[]; next?: string } = await answer.reply.json();
-      this.#state.textContent = `${formatCount(this.#files.push(...page.files), "file")} so far…`;
+      this.#state.textContent = `${countText(this.#files.push(...page.files), "file")} so far…`;
       after = page.next;
     }
     return "";
@@ -116,14 +117,14 @@ class BinDialog {
     this.#state.textContent = "Checking who could read the files…";
     const plan = await changeBack("undelete", { name, "dry-run": "" }, what);
     if ("error" in plan) return `Not restored: ${plan.error}`;
-    const [count, { opened }] = [formatCount(plan.done.restored, "file"), plan.done];
-    const text = `Everybody can then read ${formatCount(opened ?? 0, "file")}.`;
+    const [count, { opened }] = [countText(plan.done.restored, "file"), plan.done];
+    const text = `Everybody can then read ${countText(opened ?? 0, "file")}.`;
     if (opened && await ask({ title: `Restore ${count}?`, text, confirm: "Restore" }) === undefined) return "";
     this.#state.textContent = `Restoring ${count}…`;
     const result = await changeBack("undelete", { name }, what);
     if ("error" in result) return `Not restored: ${result.error}`;
     const { restored, kept } = result.done;
-    const done = `${formatCount(restored, "file")} restored${kept ? `, ${kept} could not come back` : ""}`;
+    const done = `${countText(restored, "file")} restored${kept ? `, ${kept} could not come back` : ""}`;
     if (restored > 0) this.#page.onDone({ text: done, command: result.id });
     // A database brings its logs along.
     const error = await this.#load(restored > 1 ? this.#folder : name);
@@ -134,14 +135,14 @@ class BinDialog {
   /** Purges the files that the dialog has listed. */
   async #purge(): Promise<string> {
     const [name, { length }] = [this.#folder, this.#files];
-    const title = `Delete ${formatCount(length, "file")} for good?`;
+    const title = `Delete ${countText(length, "file")} for good?`;
     const text = "Their older versions go, too. This cannot be undone. Files that are not deleted stay.";
     if (await ask({ title, text, confirm: "Delete for good" }) === undefined) return "";
     const { headers } = beginCommand(`purge ${name || "/"} --deleted`);
     const upTo = this.#files.map(({ deletion }) => deletion).sort().at(-1) ?? "";
     let [count, error] = [0, ""];
     for (let after: string | undefined = ""; after !== undefined;) {
-      this.#state.textContent = `${formatCount(count, "file")} deleted for good…`;
+      this.#state.textContent = `${countText(count, "file")} deleted for good…`;
       this.#progress.value = count / length;
       const query = new URLSearchParams({ name, after, "up-to": upTo });
       const answer = await send(ringUrl(home, `empty?${query}`), { method: "POST", headers });
@@ -150,6 +151,6 @@ class BinDialog {
       [count, after] = [count + page.purged, page.next];
     }
     const rest = count < length ? ". The others stay, as their names have the past of another file" : "";
-    return await this.#load(name) || error || `${formatCount(count, "file")} deleted for good${rest}`;
+    return await this.#load(name) || error || `${countText(count, "file")} deleted for good${rest}`;
   }
 }

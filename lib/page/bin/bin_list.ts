@@ -1,5 +1,6 @@
 /** The list in "Deleted files": by folder and day, the newest first. */
-import { daysBetween, formatCount, formatSize } from "../../status/units.ts";
+import { countText } from "../../runtime/counts.ts";
+import { daysBetween, formatSize } from "../../status/units.ts";
 import { fileIcon } from "../controls/icon.ts";
 import { lastPart, parentOf } from "../files/names.ts";
 import { authorOf } from "../history/authors.ts";
@@ -62,7 +63,7 @@ export class BinList {
     const header = element("div", { class: "deleted-folder" }, element("h3", {}, inner || "This folder"));
     if (inner !== "") header.append(this.#restoreButton(folder, "Restore folder"));
     const days = groupBy(files, ({ deleted }) => dayOf(deleted)).flatMap(([day, files]) => [
-      element("h4", { class: "soft" }, `${day} · ${formatCount(files.length, "file")}`),
+      element("h4", { class: "soft" }, `${day} · ${countText(files.length, "file")}`),
       ...this.#listOf(files, { key: folder + day, noun: "file", render: (file) => this.#row(file) }),
     ]);
     return element("li", {}, header, ...days);
@@ -106,7 +107,7 @@ export class BinList {
       this.#shown.set(key, count);
       list.append(...items.slice(list.children.length, count).map(render));
       more.hidden = count >= items.length;
-      more.textContent = more.hidden ? "" : `${formatCount(items.length - count, `more ${noun}`)}…`;
+      more.textContent = more.hidden ? "" : `${countText(items.length - count, `more ${noun}`)}…`;
     };
     more.addEventListener("click", () => showUpTo(list.children.length + shownLater));
     showUpTo(this.#shown.get(key) ?? shownAtFirst);

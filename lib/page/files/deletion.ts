@@ -1,13 +1,14 @@
 /**
  * Deletes files and folders. Asks for confirmation only if Undo is impossible, as the ring keeps no older versions.
  */
+import { countText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl } from "../addresses.ts";
 import { beginCommand, send } from "../command.ts";
 import { lastPart } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
 import { ask } from "../controls/question.ts";
-import { capitalize, formatCount, formatSize, largeDeletionBytes } from "../../status/units.ts";
+import { capitalize, formatSize, largeDeletionBytes } from "../../status/units.ts";
 
 /** The most names in the question for confirmation. */
 const namesMax = 5;
@@ -43,7 +44,7 @@ export async function deleteFiles(
   const deleted = names.length - failures.length;
   const command = deleted === 0 || loss !== "" ? {} : { command: id };
   if (failures.length > 0) {
-    const rest = failures.length === 1 ? failures[0] : formatCount(failures.length, "file");
+    const rest = failures.length === 1 ? failures[0] : countText(failures.length, "file");
     return { text: `Not deleted: ${rest}. ${capitalize(reason)}`, ...command };
   }
   const kept = loss === "" && bytes >= largeDeletionBytes
@@ -66,5 +67,5 @@ function describe(names: readonly string[]): string {
   if (names.length === 1) return lastPart(first);
   return names.some((name) => name.endsWith("/"))
     ? `${names.length.toLocaleString("en")} files and folders`
-    : formatCount(names.length, "file");
+    : countText(names.length, "file");
 }

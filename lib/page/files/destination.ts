@@ -8,11 +8,12 @@
  *
  * In a ring without a secret, everybody can use all files, and nothing is asked or said.
  */
+import { topOf } from "../../protocol/records/name.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl, home, isOutsideSite, ringUrl } from "../addresses.ts";
 import { send } from "../command.ts";
 import { ask, whenFree } from "../controls/question.ts";
-import { lastPart, overlap, parentOf, topOf } from "./names.ts";
+import { lastPart, overlap, parentOf } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
 import { readJson } from "../read_json.ts";
 import { nameAll } from "../../status/state.ts";

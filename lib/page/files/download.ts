@@ -1,8 +1,9 @@
 /** Downloads: one file as it is, several as one archive, which the server makes (`lib/files/photos/archives.ts`). */
+import { countText } from "../../runtime/counts.ts";
 import { downloadAttributes, fileUrl, home, ringUrl } from "../addresses.ts";
 import { reasonIn, send } from "../command.ts";
 import { element } from "../shared/element.ts";
-import { formatCount, formatSize } from "../../status/units.ts";
+import { formatSize } from "../../status/units.ts";
 
 /** The longest query that names the files itself, in characters. Such a download goes on after a restart of the server. */
 const queryLengthMax = 2000;
@@ -28,8 +29,8 @@ export async function startDownload(names: readonly string[]): Promise<string | 
   const query = `${named}`.length <= queryLengthMax ? named : new URLSearchParams({ selection });
   query.set("zone", Intl.DateTimeFormat().resolvedOptions().timeZone);
   if (files > 0) element("a", { href: ringUrl(home, `zip?${query}`), download: "" }).click();
-  const begun = `Downloading ${formatCount(files, "file")}, ${formatSize(bytes)}.`;
-  const left = `Left out: ${formatCount(refused, "file")} that may say where they were taken.`;
+  const begun = `Downloading ${countText(files, "file")}, ${formatSize(bytes)}.`;
+  const left = `Left out: ${countText(refused, "file")} that may say where they were taken.`;
   return [files > 0 && begun, refused > 0 && left].filter(Boolean).join(" ");
 }
 

@@ -2,6 +2,7 @@
  * The list of files: a folder, or the results of a search. This file sorts it, and shows the words around it.
  * `list_gallery.ts` chooses its look, `list_rows.ts` renders it, and `list_keys.ts` and `list_focus.ts` move through it.
  */
+import { countText } from "../../runtime/counts.ts";
 import { announce } from "../controls/announcer.ts";
 import { startDragging } from "./dragging.ts";
 import { element, find, setAttributes, setText } from "../shared/element.ts";
@@ -21,7 +22,7 @@ import { parentOf } from "./names.ts";
 import type { FileChange } from "../servers/ring.ts";
 import { fileRoute } from "../route.ts";
 import type { Selection } from "./selection.ts";
-import { formatCount, formatPast, formatSize } from "../../status/units.ts";
+import { formatPast, formatSize } from "../../status/units.ts";
 import type { ViewerActions } from "../photos/viewer.ts";
 
 type SortKey = "name" | "size" | "modified";
@@ -298,8 +299,8 @@ export class FileList {
     const size = this.shown.reduce((sum, { size = 0 }) => sum + size, 0);
     const isMore = this.#tiles.some((entry) => isFolder(entry) && (entry.isMore || entry.files === undefined));
     const count = isPartial
-      ? `The first ${formatCount(entriesMax, "file")}; search for the others`
-      : `${isMore ? "more than " : ""}${formatCount(files, "file")}`;
+      ? `The first ${countText(entriesMax, "file")}; search for the others`
+      : `${isMore ? "more than " : ""}${countText(files, "file")}`;
     const text = search !== "" ? `${count} found` : isMore ? count : `${count}, ${formatSize(size)}`;
     setText(this.#summary, !isLoaded || this.#tiles.length === 0 ? "" : text);
   }

@@ -1,4 +1,5 @@
 /** One entry of the list of files: a row of the table, or a tile. */
+import { countText } from "../../runtime/counts.ts";
 import { downloadAttributes } from "../addresses.ts";
 import { element } from "../shared/element.ts";
 import { isFilm, isFolder, isPicture } from "../../status/albums/file_kind.ts";
@@ -7,7 +8,7 @@ import { fileIcon, icon } from "../controls/icon.ts";
 import type { Lock } from "./locks.ts";
 import { lastPart, parentOf } from "./names.ts";
 import { fileRoute } from "../route.ts";
-import { formatAge, formatCount, formatExactly, formatSize, stampMillis } from "../../status/units.ts";
+import { formatAge, formatExactly, formatSize, stampMillis } from "../../status/units.ts";
 
 /** Deletes files and folders, and restores an older version of a file. */
 export interface RowActions {
@@ -138,7 +139,7 @@ function padlock({ owner, until }: Lock): HTMLSpanElement {
  */
 function countOf({ files, isMore }: Entry): string {
   if (files === undefined) return "";
-  return isMore ? `over ${formatCount(files, "file")}` : formatCount(files, "file");
+  return isMore ? `over ${countText(files, "file")}` : countText(files, "file");
 }
 
 /** How many letters at the end of a long name are always visible. */

@@ -1,5 +1,5 @@
 /** How many links open each folder and file. Only the owner may ask. */
-import { formatCount } from "../../status/units.ts";
+import { countText } from "../../runtime/counts.ts";
 import { readJson } from "../read_json.ts";
 
 /** A link or another key, as `shares.json` has it. */
@@ -54,7 +54,7 @@ export class LinkCounts {
     const { length } = this.#links.filter((link) =>
       isOpenFolder ? opens(link, name) : placeOf(link) === name.normalize()
     );
-    return length === 0 ? "" : formatCount(length, "link");
+    return length === 0 ? "" : countText(length, "link");
   }
 
   /** The names of the links that show a file or a folder. */

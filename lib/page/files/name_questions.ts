@@ -2,9 +2,9 @@
  * The questions for new names of files and folders. They are in the page's first script, so that they open at once, and
  * no typed letter is lost. Each returns `undefined` if the user has cancelled.
  */
+import { countText } from "../../runtime/counts.ts";
 import { lastPart, parentOf } from "./names.ts";
 import { ask, choose } from "../controls/question.ts";
-import { formatCount } from "../../status/units.ts";
 
 /** Asks for another name of a file or a folder, with the folder that it is in. */
 export async function askNewName(whole: string): Promise<string | undefined> {
@@ -35,7 +35,7 @@ export async function askTarget(
   folders: readonly string[],
 ): Promise<{ folder: string; isCopy: boolean } | undefined> {
   const [first = ""] = names;
-  const what = names.length === 1 ? lastPart(first) : formatCount(names.length, "file");
+  const what = names.length === 1 ? lastPart(first) : countText(names.length, "file");
   const answer = await choose({
     title: `Move or copy ${what}`,
     text: "To this folder, which is made if there is none. Leave it empty for all files.",

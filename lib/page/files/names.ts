@@ -17,11 +17,6 @@ export function commonFolder(names: readonly string[]): string {
   return folder;
 }
 
-/** The top folder that a name is in, or is; empty for a file at the top. */
-export function topOf(name: string): string {
-  return name.slice(0, name.indexOf("/") + 1);
-}
-
 /** Whether one of these files and folders is in one of the other folders, or contains one. */
 export function overlap(names: readonly string[], folders: readonly string[]): boolean {
   return names.some((name) =>

@@ -1,5 +1,6 @@
 /** Renames, moves and copies files and folders. A name includes the folder. */
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
+import { countText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl } from "../addresses.ts";
 import { beginCommand, send } from "../command.ts";
@@ -18,7 +19,6 @@ import { sideMovesOf } from "../photos/side_files.ts";
 import type { FileList } from "./file_list.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
-import { formatCount } from "../../status/units.ts";
 
 /**
  * The result as a sentence, the ID of the command, and the old and new names. Only the sentence if nothing had to be moved.
@@ -126,8 +126,8 @@ export async function moveTo(
   const done = arrived.size;
   const [error] = errors;
   const results = [
-    ...(done === 0 ? [] : [`${formatCount(done, "file")} ${past} to ${place}`]),
-    ...(error === undefined ? [] : [`${formatCount(errors.length, "file")} not ${past}: ${error}`]),
+    ...(done === 0 ? [] : [`${countText(done, "file")} ${past} to ${place}`]),
+    ...(error === undefined ? [] : [`${countText(errors.length, "file")} not ${past}: ${error}`]),
   ];
   const note = done === 0 ? "" : notes.filter(Boolean).slice(0, notesMax).join(" ");
   const text = [...results, note].filter(Boolean).join(". ");

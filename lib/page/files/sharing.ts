@@ -1,11 +1,12 @@
 /** The dialog in which a folder or a file is shared by links, and a folder is made private or public. */
+import { topOf } from "../../protocol/records/name.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { send } from "../command.ts";
 import { icon } from "../controls/icon.ts";
 import { linkLine } from "../controls/link_line.ts";
 import { element, setText } from "../shared/element.ts";
 import { placeOf, type Share } from "./link_counts.ts";
-import { lastPart, topOf } from "./names.ts";
+import { lastPart } from "./names.ts";
 import { readStored, store } from "../shared/stored.ts";
 import { codeOf, reachWarning } from "../login/phone.ts";
 import { ask, choose } from "../controls/question.ts";

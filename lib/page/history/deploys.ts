@@ -1,4 +1,5 @@
 /** Deploys: previews that are not live yet, and those that were made live, with Undo. */
+import { countText } from "../../runtime/counts.ts";
 import { home, isOutsideSite, publicUrl, ringUrl } from "../addresses.ts";
 import { authorOf } from "./authors.ts";
 import { beginCommand, send } from "../command.ts";
@@ -9,7 +10,7 @@ import { deedItem } from "./history_view.ts";
 import { icon } from "../controls/icon.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
-import { formatCount, formatExactly, formatMoment } from "../../status/units.ts";
+import { formatExactly, formatMoment } from "../../status/units.ts";
 
 /** A preview, as `previews.json` has it. */
 interface Preview {
@@ -91,7 +92,7 @@ export class Deploys {
   #item(preview: Preview): HTMLLIElement {
     const { folder, files, by, made, until } = preview;
     const place = folder === "" ? "All files" : folder;
-    const count = files === undefined ? "" : `, ${formatCount(files, "file")}`;
+    const count = files === undefined ? "" : `, ${countText(files, "file")}`;
     const open = { class: "button", target: "_blank", rel: "noopener" };
     const publish = element("button", { type: "button", class: "primary" }, "Make live");
     publish.addEventListener("click", () => this.#publish(preview, publish));

@@ -3,6 +3,7 @@
  * so the history survives a reload of the page.
  */
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
+import { countText } from "../../runtime/counts.ts";
 import { authorOf } from "./authors.ts";
 import { describeSharing, linksIn, type Sharing } from "./sharing_deeds.ts";
 import { isLive, shortNames } from "../../status/members.ts";
@@ -10,7 +11,6 @@ import { readJson } from "../read_json.ts";
 import { isGuest } from "../login/rights.ts";
 import type { MemberChange, Ring } from "../servers/ring.ts";
 import { serverName } from "../../status/state.ts";
-import { formatCount } from "../../status/units.ts";
 
 /** A command as `log.json` has it. */
 interface Command {
@@ -245,7 +245,7 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
  * @param names the old and the new one as they were typed, with `to` or only a space between them
  */
 function describeMove({ moved, move, names: files }: Command & { moved: number }, names: string): string {
-  const count = formatCount(moved, "file");
+  const count = countText(moved, "file");
   if (move?.files === moved) {
     return `moved ${moved === 1 ? "" : `${count} from `}${move.from || "/"} to ${move.to || "/"}`;
   }
@@ -264,7 +264,7 @@ function describeMove({ moved, move, names: files }: Command & { moved: number }
 export function describeTally({ added, pictures, deleted, moved, folder }: Tally): string {
   const place = folder === "" ? "" : ` ${deleted + moved === 0 ? "to" : "in"} ${folder}`;
   const deeds = Object.entries({ added, moved, deleted }).filter(([, count]) => count > 0)
-    .map(([verb, count]) => `${verb} ${formatCount(count, verb === "added" && pictures === added ? "photo" : "file")}`);
+    .map(([verb, count]) => `${verb} ${countText(count, verb === "added" && pictures === added ? "photo" : "file")}`);
   return new Intl.ListFormat("en-GB").format(deeds) + place;
 }
 

@@ -1,5 +1,6 @@
 /** Undoes commands and restores earlier states: asks where that is needed, and says what has come back. */
-import { formatCount, formatExactly } from "../../status/units.ts";
+import { countText } from "../../runtime/counts.ts";
+import { formatExactly } from "../../status/units.ts";
 import { restoreAll, undoCommand, type Undone } from "../command.ts";
 import { ask } from "../controls/question.ts";
 import type { Toast } from "../controls/toast.ts";
@@ -28,10 +29,10 @@ export class Undoing {
     const { names = [] } = this.#history.deeds.find(({ undo }) => undo === command) ?? {};
     const more = deleted > names.length ? " …" : "";
     const readers = describeReaders(plan.done);
-    const which = moved > 0 ? `It also moves ${formatCount(moved, "file")} back` : names.join(", ") + more;
+    const which = moved > 0 ? `It also moves ${countText(moved, "file")} back` : names.join(", ") + more;
     const deletion = `${which}. You can bring ${deleted === 1 ? "it" : "them"} back`;
     const answer = deleted + readers.length === 0 ? "" : await ask({
-      title: deleted === 0 ? "Undo this?" : `Undo this, and delete ${formatCount(deleted, "file")}?`,
+      title: deleted === 0 ? "Undo this?" : `Undo this, and delete ${countText(deleted, "file")}?`,
       text: `${[...deleted === 0 ? [] : [deletion], ...readers].join(". ")}.`,
       confirm: "Undo",
     });
@@ -59,9 +60,9 @@ export class Undoing {
       title: `Bring ${folder || "everything"} back to ${formatExactly(at)}?`,
       text: `This ${
         [
-          ...(restored === 0 ? [] : [`brings back ${formatCount(restored, "file")}`]),
-          ...(moved === 0 ? [] : [`moves ${formatCount(moved, "file")} back`]),
-          ...(deleted === 0 ? [] : [`deletes ${formatCount(deleted, "file")} that did not exist then`]),
+          ...(restored === 0 ? [] : [`brings back ${countText(restored, "file")}`]),
+          ...(moved === 0 ? [] : [`moves ${countText(moved, "file")} back`]),
+          ...(deleted === 0 ? [] : [`deletes ${countText(deleted, "file")} that did not exist then`]),
         ].join(", and ")
       }. ${[...describeReaders(plan.done), "You can undo it"].join(". ")}.`,
       confirm: "Bring it back",
@@ -76,12 +77,12 @@ export class Undoing {
     if ("error" in undone) return this.#toast.show(`Not taken back: ${undone.error}`);
     const { restored, deleted, moved, kept, names } = countApart(undone.done);
     const parts = [
-      ...(restored === 0 ? [] : [`${formatCount(restored, "file")} restored`]),
-      ...(moved === 0 ? [] : [`${formatCount(moved, "file")} moved back`]),
-      ...(deleted === 0 ? [] : [`${formatCount(deleted, "file")} deleted`]),
+      ...(restored === 0 ? [] : [`${countText(restored, "file")} restored`]),
+      ...(moved === 0 ? [] : [`${countText(moved, "file")} moved back`]),
+      ...(deleted === 0 ? [] : [`${countText(deleted, "file")} deleted`]),
       ...(kept === 0 ? [] : [
         `${
-          kept === 1 ? names[0] : formatCount(kept, "file")
+          kept === 1 ? names[0] : countText(kept, "file")
         } could not be taken back: changed since then, or the old version is gone`,
       ]),
     ];
@@ -101,7 +102,7 @@ function countApart({ restored, deleted, moved = 0, ...rest }: Undone): Undone &
 /** The sentences about the people who read files again after an undo or a restore. */
 function describeReaders({ opened, otherPasswords }: Undone): string[] {
   return [
-    ...opened ? [`Everybody can read ${formatCount(opened, "file")} again`] : [],
-    ...otherPasswords ? [`Older passwords work again for ${formatCount(otherPasswords, "file")}`] : [],
+    ...opened ? [`Everybody can read ${countText(opened, "file")} again`] : [],
+    ...otherPasswords ? [`Older passwords work again for ${countText(otherPasswords, "file")}`] : [],
   ];
 }

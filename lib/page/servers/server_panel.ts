@@ -1,4 +1,5 @@
 /** The panel of a server: its numbers, and the buttons to remove it from the ring. */
+import { countText } from "../../runtime/counts.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { send } from "../command.ts";
 import { copyLine } from "../controls/copy_line.ts";
@@ -9,7 +10,7 @@ import type { Panel } from "../controls/panel.ts";
 import { ask } from "../controls/question.ts";
 import { showDisk } from "./servers_view.ts";
 import { formatMs, serverName, startCommand } from "../../status/state.ts";
-import { capitalize, formatCount, formatDuration, formatSize } from "../../status/units.ts";
+import { capitalize, formatDuration, formatSize } from "../../status/units.ts";
 
 /** A clock counts as wrong if it differs by at least this time, in milliseconds. */
 const clockMs = 2000;
@@ -133,7 +134,7 @@ function known<Value>(term: string, value: Value | undefined, format: (value: Va
 
 function formatUptime(seconds: number): string {
   const days = Math.floor(seconds / 86_400);
-  return days > 1 ? formatCount(days, "day") : formatDuration(seconds * 1000);
+  return days > 1 ? countText(days, "day") : formatDuration(seconds * 1000);
 }
 
 function startHelp(): HTMLElement[] {

@@ -1,11 +1,11 @@
 /** Shows the state of the ring: the sentence at the top of the page, and the title and the icon of its tab. */
+import { countText } from "../../runtime/counts.ts";
 import { Circle } from "./circle.ts";
 import { copyLine } from "../controls/copy_line.ts";
 import { element, replaceContent, setAttributes, setText } from "../shared/element.ts";
 import type { ListedFacts as ServerFacts } from "./facts.ts";
 import { icon } from "../controls/icon.ts";
 import type { PageState, Part } from "../../status/state.ts";
-import { formatCount } from "../../status/units.ts";
 
 /** The red icon of the tab during an alarm, which is easy to find among many tabs. */
 const alarmIcon = `data:image/svg+xml,${
@@ -68,7 +68,7 @@ export class StateView {
     replaceContent(this.#help, ...helpFor(state), ...isAlarm ? steps : []);
     this.#steps.show("What to do", isAlarm ? [] : steps);
     this.#more.show(
-      formatCount(more.length, isAlarm ? "problem" : "more problem"),
+      countText(more.length, isAlarm ? "problem" : "more problem"),
       more.flatMap((other) => [
         element("h2", {}, other.title),
         element("p", {}, ...this.#explain(other)),

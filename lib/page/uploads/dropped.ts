@@ -1,7 +1,7 @@
 /** Dropped or selected files, with the names they will have in the ring. */
 import { exclusionReason } from "../../protocol/records/excluded_names.ts";
+import { topOf } from "../../protocol/records/name.ts";
 import { loadOnDemand } from "../load_on_demand.ts";
-import { topOf } from "../files/names.ts";
 import { nameAll } from "../../status/state.ts";
 
 /** `pathInLink` is the rest of the name after the folder of a link. It stays true when that folder is renamed. */

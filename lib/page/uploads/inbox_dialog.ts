@@ -1,10 +1,10 @@
 /** Asks what to do with the files that other apps have sent to the page: see `inbox.ts`. */
+import { countText } from "../../runtime/counts.ts";
 import { prepareFolders } from "../files/destination.ts";
 import { inboxName, readInbox } from "./inbox.ts";
 import { ask } from "../controls/question.ts";
 import type { Ring } from "../servers/ring.ts";
 import { readStored, store } from "../shared/stored.ts";
-import { formatCount } from "../../status/units.ts";
 
 /** The stored folder that the user has chosen last. */
 const folderKey = "ring-inbox-folder";
@@ -26,7 +26,7 @@ export async function takeInbox(ring: Ring): Promise<{ folder: string; files: Fi
   // People who were asked for files have only one folder.
   const hasChoice = rights === undefined || rights.add.length === 0;
   const answer = files.length === 0 ? undefined : await ask({
-    title: `Add ${formatCount(files.length, arePhotos ? "photo" : "file")}?`,
+    title: `Add ${countText(files.length, arePhotos ? "photo" : "file")}?`,
     text: hasChoice ? `${what} To this folder, which is made if there is none:` : what,
     confirm: "Add",
     ...(hasChoice && { input: readStored(folderKey) ?? rights?.write[0] ?? "photos/" }),

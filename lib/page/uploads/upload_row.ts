@@ -1,8 +1,8 @@
 /** A row in the list of uploads. */
+import { countText } from "../../runtime/counts.ts";
 import { element, setText } from "../shared/element.ts";
 import { words } from "../files/file_row.ts";
 import { lastPart } from "../files/names.ts";
-import { formatCount } from "../../status/units.ts";
 
 /** An upload shows a dot for each server, up to this number of servers. */
 const dotsMax = 8;
@@ -74,6 +74,6 @@ export class UploadRow {
     const all = Math.max(count, this.#servers);
     [...this.#copies.children].forEach((dot, index) => dot.classList.toggle("on", index < count));
     this.#copies.classList.toggle("all", count >= this.#servers);
-    this.say(this.#servers === 0 ? "added" : `on ${count} of ${formatCount(all, "server")}`);
+    this.say(this.#servers === 0 ? "added" : `on ${count} of ${countText(all, "server")}`);
   }
 }

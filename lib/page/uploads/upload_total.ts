@@ -1,5 +1,6 @@
 /** The total of all uploads: their progress, and the remaining time. */
-import { formatCount, formatDuration, formatSize } from "../../status/units.ts";
+import { countText } from "../../runtime/counts.ts";
+import { formatDuration, formatSize } from "../../status/units.ts";
 
 /** The fixed time that each file takes, expressed as the number of bytes that could be sent meanwhile. */
 const fileCostBytes = 50_000;
@@ -40,7 +41,7 @@ export class UploadTotal {
   get outcome(): string {
     const { stored, equal } = this.#ended;
     const there = equal === 0 ? "" : `, ${equal.toLocaleString("en")} already there`;
-    return `${formatCount(stored, "file")} added${there}${this.#failures}.`;
+    return `${countText(stored, "file")} added${there}${this.#failures}.`;
   }
 
   /**
@@ -72,7 +73,7 @@ export class UploadTotal {
     if (this.left === 0) return this.outcome;
     const done = (this.#files - this.left).toLocaleString("en");
     const bytes = `${formatSize(this.#sentBytes)} of ${formatSize(this.#bytes)}`;
-    return `${done} of ${formatCount(this.#files, "file")}, ${bytes}${this.#timeLeft(now)}${this.#failures}`;
+    return `${done} of ${countText(this.#files, "file")}, ${bytes}${this.#timeLeft(now)}${this.#failures}`;
   }
 
   get #failures(): string {

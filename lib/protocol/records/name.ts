@@ -69,6 +69,11 @@ export function folderAbove(place: string): string {
   return place.slice(0, place.lastIndexOf("/", place.length - 2) + 1);
 }
 
+/** The top folder that a name is in, or is; empty for a file at the top. */
+export function topOf(name: string): string {
+  return name.slice(0, name.indexOf("/") + 1);
+}
+
 /** Whether the name of a file in the ring stands for a folder, with all files in it. */
 export function isFolderName(name: string): boolean {
   return name.endsWith("/");

@@ -12,6 +12,7 @@ import { setImmediate } from "node:timers";
 import { assert } from "../../ring/assert.ts";
 export { ConnectionError, StalledError } from "./byte_stream.ts";
 export type { ByteStream } from "./byte_stream.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { type ByteStream, ConnectionError, readChunk, StalledError } from "./byte_stream.ts";
 import { frameBytesMax, FrameDecoder, type FrameEvent, type JsonObject, sendQueueBytesMax } from "./frame.ts";
 import { ProtocolError } from "./protocol_error.ts";
@@ -303,7 +304,7 @@ export class FrameConnection {
   }
 
   #failed(what: string, cause: unknown): ConnectionError {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     const error = new ConnectionError(`${what}: ${reason}`, { cause });
     this.#fail(error);
     return error;
@@ -604,7 +605,7 @@ function join(pieces: readonly Uint8Array[], bytes: number): Uint8Array {
 
 function asConnectionError(cause: unknown): ConnectionError {
   if (cause instanceof ConnectionError) return cause;
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = messageOf(cause);
   return new ConnectionError(`Cannot send: ${reason}`, { cause });
 }
 

@@ -5,6 +5,7 @@
  * read.
  */
 import { type Address, hiddenIdOf, isHidden } from "../../ring/address.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { type ByteStream, ConnectionError, FrameConnection } from "./connection.ts";
 import { type Attempt, firstSuccess } from "./first_success.ts";
 import { connectWithTicket, receiveLineAnswer, sendLineMessage } from "./line_messages.ts";
@@ -106,7 +107,7 @@ export async function connectToServer(
   } catch (error) {
     if (!(error instanceof AggregateError)) throw error;
     const last = error.errors.at(-1);
-    throw new ConnectionError(last instanceof Error ? last.message : String(last));
+    throw new ConnectionError(messageOf(last));
   }
 }
 

@@ -12,6 +12,7 @@ import type { Secret } from "../../protocol/wire/secret.ts";
 import { type ComputerAnswer, type Disclosure, disclosuresMax } from "../../ring/computer_request.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
 import { ifFound, replaceFile } from "../../storage/disk/data_directory.ts";
 import type { Job } from "../jobs.ts";
@@ -158,7 +159,7 @@ export class Disclosures implements Job {
     try {
       if (this.#path) replaceFile(this.#path, `${JSON.stringify({ keptFrom: this.#keptFrom, disclosures })}\n`);
     } catch (error) {
-      throw unsaved(error instanceof Error ? error.message : String(error));
+      throw unsaved(messageOf(error));
     }
     this.#all = disclosures;
   }

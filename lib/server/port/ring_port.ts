@@ -6,6 +6,7 @@
  * connection on which no valid message has arrived. So clients that only connect cannot lock others out.
  */
 import { setTimeout as delay } from "node:timers/promises";
+import { messageOf } from "../../runtime/errors.ts";
 import type { Admission } from "../../status/traffic/admission.ts";
 import { logger } from "../../runtime/log.ts";
 import { FrameConnection } from "../../protocol/wire/connection.ts";
@@ -237,10 +238,6 @@ function listenReason(error: Error): string {
   }
   if (error instanceof Deno.errors.PermissionDenied) return "the operating system forbids it";
   return error.message;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** The last log line about a refused host. */

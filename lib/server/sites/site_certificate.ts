@@ -17,6 +17,7 @@ import { fetchRenewalInfo } from "../../certificates/acme/renewal_info.ts";
 import { type DerivedKey, deriveKey, renewalIdOf } from "../../certificates/certificate.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import type { Backend } from "../../files/server_backend.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
 import { errorLengthMax } from "../../protocol/field.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
@@ -403,10 +404,6 @@ function saveKey(folder: string, key: string): void {
 
 function disposable(body: BodyReader | undefined) {
   return { body, [Symbol.dispose]: () => body?.close() };
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** How long before a certificate expires the warnings begin, and how often they are repeated, in milliseconds. */

@@ -1,5 +1,5 @@
 /** The line below the name of an album: when its photos were taken, and how many there are. */
-import { formatCount } from "../units.ts";
+import { countText } from "../../runtime/counts.ts";
 import { isFilm, isFolder, isPicture, type Named } from "./file_kind.ts";
 
 /** For example `14 – 15 July 2024 · 6 photos, 1 film`. `times` are those of `timesOf()`. */
@@ -24,5 +24,5 @@ export function formatDates(times: readonly number[], format: Intl.DateTimeForma
 /** For example `6 photos, 1 film`, from numbers by their nouns. A line does not break after a number. */
 export function formatCounts(counts: Readonly<Record<string, number>>): string {
   return Object.entries(counts).filter(([, count]) => count > 0)
-    .map(([noun, count]) => formatCount(count, noun).replace(" ", "\u00a0")).join(", ");
+    .map(([noun, count]) => countText(count, noun).replace(" ", "\u00a0")).join(", ");
 }

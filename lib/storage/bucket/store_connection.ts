@@ -6,6 +6,7 @@
  */
 import { Buffer } from "node:buffer";
 import { connectTcp } from "../../protocol/wire/opening.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { BucketError } from "./bucket_error.ts";
 import type { Patience } from "./bucket_types.ts";
 import { type BodyLength, bodyLengthOf, type ResponseHead, ResponseReader } from "./response_reader.ts";
@@ -311,7 +312,7 @@ const reasons: readonly (readonly [RegExp, string])[] = [
 /** The error for a broken connection to a store. A missing permission is for the caller. */
 function failureOf(cause: unknown, { host }: URL): Error {
   if (cause instanceof Deno.errors.NotCapable) return cause;
-  const message = cause instanceof Error ? cause.message : String(cause);
+  const message = messageOf(cause);
   const [, fault] = /^invalid peer certificate: (.*)/.exec(message) ?? [];
   if (fault !== undefined) {
     const text = `The certificate of the store at ${host} is not valid: ${fault}`;

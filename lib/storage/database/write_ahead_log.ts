@@ -19,6 +19,7 @@
  * Source: SQLite, "Write-Ahead Logging", section 2.1, and `wal.c`; Linux, `fdatasync(2)`.
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
+import { messageOf } from "../../runtime/errors.ts";
 import { timeAction } from "../disk/action_times.ts";
 import { changeMark, ifFound } from "../disk/data_directory.ts";
 import { ifRoom } from "../disk/disk_error.ts";
@@ -357,7 +358,7 @@ export class WriteAheadLog implements Disposable {
 
   /** Keeps the log for the next start, because the database file may be incomplete. SQLite would remove the log. */
   #fail(cause: unknown): void {
-    this.#failure ??= new StoreFailedError(`Cannot copy the log into the database: ${reasonOf(cause)}`, { cause });
+    this.#failure ??= new StoreFailedError(`Cannot copy the log into the database: ${messageOf(cause)}`, { cause });
     this.#failed.resolve(this.#failure);
     ifFound(() => Deno.renameSync(`${this.#path}-wal`, `${this.#path}${keptEnding}`));
   }
@@ -368,9 +369,5 @@ export class WriteAheadLog implements Disposable {
  * commits are durable.
  */
 function syncError(cause: unknown): StoreFailedError {
-  return new StoreFailedError(`Cannot make a transaction durable: ${reasonOf(cause)}`, { cause });
-}
-
-function reasonOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause);
+  return new StoreFailedError(`Cannot make a transaction durable: ${messageOf(cause)}`, { cause });
 }

@@ -8,12 +8,12 @@ import { isPublished, isPublishedAlone, isTopFolder, onlyTopFolders } from "../.
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import { isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { numberText } from "../../runtime/counts.ts";
 import { LocalError } from "../local_error.ts";
 import { findPrivateAbove, listPrivateFolders } from "../public_places.ts";
 import { findRecord } from "../ring_files.ts";
 import { assertHasSecret, assertKeepsPrivate } from "../send/private_places.ts";
 import { factsChangeOf, type Step, stepOfLine } from "../send/step.ts";
-import { numberText } from "../words.ts";
 import { findMeant } from "./meant_place.ts";
 import { type Opening, planOpening } from "./opened_files.ts";
 import { type AccessChange, canPublish, planPrivacy } from "./private_ring.ts";

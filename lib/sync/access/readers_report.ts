@@ -15,9 +15,10 @@ import {
   quoteText,
 } from "../../protocol/records/name.ts";
 import type { Visitors } from "../../ring/request.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import { commonName } from "../places.ts";
 import { type Report, reportPrivate } from "../report.ts";
-import { countText, namesText, numberText } from "../words.ts";
+import { namesText } from "../words.ts";
 
 /** How many places are listed one by one at a time. */
 const placesMax = 64;
@@ -281,5 +282,5 @@ function testOf(places: readonly string[]): (name: string) => boolean {
 }
 
 function filesText(names: readonly string[]): string {
-  return countText(names.length, ["file", "files"]);
+  return countText(names.length, "file");
 }

@@ -9,11 +9,11 @@ import { factsWithoutOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256, type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { stampZero } from "../../ring/stamp.ts";
+import { countText } from "../../runtime/counts.ts";
 import { type DiskRules, separatePaths } from "../folder/disk_paths.ts";
 import { isPartName } from "../folder/part_files.ts";
 import { privateListName } from "../folder/private_list.ts";
 import { countLegacyObjects } from "../ring_files.ts";
-import { countText } from "../words.ts";
 import { type BackedFile, backupListName } from "./backup_list.ts";
 import { recordsOfPrivacy } from "./backup_privacy.ts";
 

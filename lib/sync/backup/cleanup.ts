@@ -1,7 +1,7 @@
 /** Recognises a large cleanup between two backups. It may be a mistake, so the earlier backup must not go unasked. */
 import { isHashedName } from "../../protocol/records/hashed_name.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import { isDrasticDeletion } from "../plan.ts";
-import { countText, numberText } from "../words.ts";
 import type { BackedFile } from "./backup_list.ts";
 
 /** Fewer files may be replaced by others without a question, such as the daily dumps of a database. */
@@ -20,5 +20,5 @@ export function describeCleanup(before: readonly BackedFile[], after: readonly B
   const hasShrunk = isDrastic(old.length - files.length);
   if (!hasShrunk && !(lost.length >= replacedMin && isDrastic(lost.length))) return undefined;
   const loss = hasShrunk ? `only ${numberText(files.length)}` : `lacks ${numberText(lost.length)} of them`;
-  return `it has ${countText(old.length, ["file", "files"])}, and the ring ${loss}`;
+  return `it has ${countText(old.length, "file")}, and the ring ${loss}`;
 }

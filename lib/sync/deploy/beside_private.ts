@@ -4,10 +4,11 @@
  */
 import { basename, dirname, resolve, sep } from "node:path";
 import type { Remote } from "../../client/remote.ts";
+import { countText } from "../../runtime/counts.ts";
 import { askReaders } from "../access/readers_report.ts";
 import { findPublic } from "../public_places.ts";
 import type { Report } from "../report.ts";
-import { countText, namesText, shellWord } from "../words.ts";
+import { namesText, shellWord } from "../words.ts";
 
 /** A path from the command line. */
 export interface GivenPath {
@@ -33,7 +34,7 @@ export async function reportBesidePrivate(
   if (missed === undefined || outside.length === 0) return {};
   const open = await context.ask((client) => findPublic(client, outside));
   if (open.length === 0) return {};
-  const files = countText(open.length, ["file", "files"]);
+  const files = countText(open.length, "file");
   const undo = isDone ? `ring undo ${context.commandId}, and then ` : "";
   context.warn(
     `This ${isDone ? "has put" : "would put"} ${files} outside the private folder ${missed.folder}` +
@@ -42,7 +43,7 @@ export async function reportBesidePrivate(
   const readers = isDone ? await askReaders(context, open) : undefined;
   const exposed = open.filter((name) => readers?.files.get(name.normalize()) === "everybody");
   if (exposed.length > 0) {
-    context.warn(`Everybody can read ${countText(exposed.length, ["file", "files"])}${namesText(exposed)}`);
+    context.warn(`Everybody can read ${countText(exposed.length, "file")}${namesText(exposed)}`);
   }
   return { public: open };
 }

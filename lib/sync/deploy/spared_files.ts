@@ -20,11 +20,12 @@ import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
 import { repositoryOf, repositoryParts } from "../../protocol/records/program_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Privacy } from "../../ring/status_answer.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import type { Selection } from "../folder/selection.ts";
 import { deployFacts } from "../plan.ts";
 import type { Report } from "../report.ts";
 import { type Copy, factsChangeOf } from "../send/step.ts";
-import { countText, namesText, numberText } from "../words.ts";
+import { namesText } from "../words.ts";
 
 /** The folder of the ring that a deploy changes. */
 export interface DeployedFolder {
@@ -38,7 +39,7 @@ export interface DeployedFolder {
 }
 
 /** Lists the markers of a folder, of those in it, and of those above it; also the deleted ones. */
-export async function listMarkers(client: RingClient, prefix: string): Promise<readonly FileRecord[]> {
+export async function listMarkers(client: RingClient, prefix = ""): Promise<readonly FileRecord[]> {
   const markers = await Array.fromAsync(client.list(ownNames.markers + prefix, { tombstones: true }));
   for (const name of foldersAbove(prefix.normalize()).map(markerNameOf)) {
     const { value: first } = await client.list(name, { tombstones: true }).next();

@@ -7,7 +7,8 @@ import type { RingClient } from "../../client/client.ts";
 import { keyNameIn } from "../../protocol/own_files/access_key.ts";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
-import { countText, namesText } from "../words.ts";
+import { countText } from "../../runtime/counts.ts";
+import { namesText } from "../words.ts";
 import { decodeText, isBinary, textBytesMax } from "./read_file.ts";
 
 /** The file in which a user lists what to leave out, by the rules of `.gitignore`. */
@@ -78,7 +79,7 @@ function lineOf(excluded: readonly ExcludedFile[]): string {
 
 function keyLineOf(keys: readonly ExcludedFile[]): string {
   const [first] = keys;
-  const count = countText(keys.length, ["file", "files"]);
+  const count = countText(keys.length, "file");
   const names = namesText(keys.map(({ name }) => name));
   const hint = first === undefined ? "" : `; if everybody may read it, ${exampleOf(first)}`;
   return `Left out ${count} with a private key or a secret${names}${hint}`;

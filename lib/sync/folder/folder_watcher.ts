@@ -12,9 +12,10 @@
  *
  * The watcher has no timer: the loop of the command asks it when the next scan is due.
  */
+import { countText } from "../../runtime/counts.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { system } from "../../runtime/system/system.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import { countText } from "../words.ts";
 import { FolderActivity, isJustWritten } from "./folder_activity.ts";
 import type { FolderEvent } from "./folder_events.ts";
 import { infoOf } from "./folder_survey.ts";
@@ -233,8 +234,8 @@ export class FolderWatcher implements Disposable {
     if (this.#isDelayTold || ((failure ?? withPipe) === undefined && !isSlowShare)) return;
     this.#isDelayTold = true;
     const delay = pauseMs > quietMsMax
-      ? countText(Math.ceil(pauseMs / 60_000), ["minute", "minutes"])
-      : countText(Math.ceil(pauseMs / 1000), ["second", "seconds"]);
+      ? countText(Math.ceil(pauseMs / 60_000), "minute")
+      : countText(Math.ceil(pauseMs / 1000), "second");
     this.#options.warn(
       failure === undefined && withPipe !== undefined
         ? `${withPipe} has a named pipe, and cannot be watched: changes there are noticed after about ${delay}`
@@ -248,7 +249,7 @@ export class FolderWatcher implements Disposable {
 
 /** The end of the sentence about a watch that the system has refused. */
 function adviceFor(failure: unknown): string {
-  const message = failure instanceof Error ? failure.message : String(failure);
+  const message = messageOf(failure);
   if (/too many open/i.test(message)) {
     return "; to change this, raise fs.inotify.max_user_instances";
   }

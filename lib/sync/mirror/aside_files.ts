@@ -8,10 +8,11 @@ import { dirname } from "node:path";
 import process from "node:process";
 import type { Clock } from "../../runtime/clock.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
+import { countText } from "../../runtime/counts.ts";
 import { readableNames } from "../../runtime/system/files.ts";
 import { exists } from "../folder/write_file.ts";
 import { isMissing } from "../local_error.ts";
-import { countText, namesText } from "../words.ts";
+import { namesText } from "../words.ts";
 import { ownFolder } from "./local_tree.ts";
 
 /** The path of the folder in a mirror. */
@@ -148,7 +149,7 @@ export class AsideFiles {
   takeLines(path: string): readonly string[] {
     const folder = `${path}/${asideFolder}`;
     const line = (names: string[], describe: (files: string) => string) =>
-      names.length === 0 ? [] : [describe(countText(names.length, ["file", "files"])) + namesText(names.splice(0))];
+      names.length === 0 ? [] : [describe(countText(names.length, "file")) + namesText(names.splice(0))];
     const { added, surplus, givenUp } = this.#news;
     return [
       ...line(

@@ -125,7 +125,7 @@ export class ConflictCopies {
    * Renames a database of the folder with its logs, so that the copy can be opened. The ring's files are fetched then.
    * Returns `undefined` if the folder has none of these files.
    */
-  async keepDatabase(name: string): Promise<string | undefined> {
+  async setDatabaseAside(name: string): Promise<string | undefined> {
     const { tree, writer, ring, notes } = this.#parts;
     for (const ending of databaseEndings) this.#books.forget(name + ending);
     // Otherwise the files would count as deleted after a crash.

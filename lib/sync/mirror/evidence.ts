@@ -13,11 +13,12 @@
  * The state keeps the evidence until the doubted files were dealt with, so a restart finds the same doubts.
  */
 import { quoteText } from "../../protocol/records/name.ts";
+import { countText } from "../../runtime/counts.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
-import { countText, namesText } from "../words.ts";
+import { namesText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { doubtFolders } from "./empty_folders.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";

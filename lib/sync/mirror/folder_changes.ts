@@ -8,6 +8,7 @@ import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { filesOfDatabase, isLog } from "../../protocol/records/sqlite_files.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
+import { numberText } from "../../runtime/counts.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { hashFile } from "../folder/read_file.ts";
@@ -17,7 +18,7 @@ import { currentVersion, receive, type Received } from "../receive.ts";
 import { receiveSmall } from "../receive_small.ts";
 import { FileChangedError } from "../send/put_file.ts";
 import { sendAll } from "../send/send.ts";
-import { numberText, sizeText } from "../words.ts";
+import { sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { findOpenSign, hasUnplannedLog } from "./database_logs.ts";
@@ -104,10 +105,10 @@ export class FolderChanges {
   }
 
   /** Makes a database of the folder a conflict copy, with its logs. */
-  async keepDatabase(name: string): Promise<void> {
+  async setDatabaseAside(name: string): Promise<void> {
     const { ring, report } = this.#parts;
     try {
-      const copy = await this.#copies.keepDatabase(name);
+      const copy = await this.#copies.setDatabaseAside(name);
       if (copy === undefined) return;
       const what = ring.find(name)?.deleted ? "it was deleted or renamed in the ring" : "that of the ring stays";
       report.warn(`Conflict in the database ${name}: ${what}. Yours is kept: ${copy}`);

@@ -13,10 +13,11 @@
  * `empty_folders.ts` does all this for folders without files.
  */
 import { databaseOf, isLog } from "../../protocol/records/sqlite_files.ts";
+import { countText } from "../../runtime/counts.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
-import { countText, namesText } from "../words.ts";
+import { namesText } from "../words.ts";
 import { withAncestry } from "./ancestry.ts";
 import { BacklogProgress } from "./backlog_progress.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
@@ -279,7 +280,7 @@ export class Mirror {
       : `, except for ${countText(stuck.length, ["that is stuck", "that are stuck"])}${namesText(stuck.toSorted())}`;
     if (exceptions === this.#toldExceptions) return;
     this.#toldExceptions = exceptions;
-    report.print(`${path}: ${countText(state.fileCount, ["file", "files"])}, equal with the ring${exceptions}`);
+    report.print(`${path}: ${countText(state.fileCount, "file")}, equal with the ring${exceptions}`);
   }
 
   /** Says which files were set aside, and which of those were given up. */
@@ -296,7 +297,7 @@ export class Mirror {
     // A withheld log is one that the ring lacks.
     for (const name of whole.withheld) contents.delete(name);
     const databases = findDatabaseConflicts(whole, { contents, parts: this.#parts });
-    for (const name of databases) await this.#folderChanges.keepDatabase(name);
+    for (const name of databases) await this.#folderChanges.setDatabaseAside(name);
     if (databases.length > 0) return alarm.ring();
     await turns.share();
     const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(whole.ring) };

@@ -15,9 +15,10 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { type Stamp, stampOwner } from "../../ring/stamp.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { countText } from "../../runtime/counts.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import { areInBucket } from "../places.ts";
-import { countText, namesText } from "../words.ts";
+import { namesText } from "../words.ts";
 import type { Alarm } from "./alarm.ts";
 import { checkRing, type RingCheck, serversOf } from "./known_servers.ts";
 import type { Notes } from "./notes.ts";
@@ -335,7 +336,7 @@ export class MirroredRing {
     if (lost.length === 0) return;
     state.noteFact("ringRestored", "true");
     this.#notes.warn(
-      `The ring lacks the last changes of ${countText(lost.length, ["file", "files"])}, ` +
+      `The ring lacks the last changes of ${countText(lost.length, "file")}, ` +
         `as after the loss or the restore of a server, and gets them again${namesText(lost)}`,
     );
     for (const name of lost) {

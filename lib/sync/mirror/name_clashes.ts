@@ -29,7 +29,7 @@ export async function resolveClash(
     return true;
   }
   if (!await remote.ask((client) => hasNewFolder(name, { client, parts }))) return false;
-  const copy = await copies.keepDatabase(name);
+  const copy = await copies.setDatabaseAside(name);
   if (copy !== undefined) tell(name, copy);
   // The empty folders below this name could not be made so far.
   ring.requireComparison();

@@ -4,12 +4,16 @@
  */
 import { dirname, relative, resolve } from "node:path";
 import { foldersAbove, quoteText } from "../../protocol/records/name.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { system } from "../../runtime/system/system.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { Selection } from "../folder/selection.ts";
 import { exists } from "../folder/write_file.ts";
-import { isMissing, LocalError } from "../local_error.ts";
+import { LocalError } from "../local_error.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
+
+/** The errors if a folder is missing, or belongs to another user. */
+const unreadable = [Deno.errors.NotFound, Deno.errors.NotADirectory, Deno.errors.PermissionDenied];
 
 /**
  * Checks the folders above and below a mirror. A folder that the outer mirror ignores may be a mirror of its own.
@@ -49,7 +53,7 @@ function readSelection(root: string): Promise<Selection> {
 
 /** The first mirror below a folder that takes part. The names of folders end in a slash. */
 function findInner(root: string, { folder, selection }: { folder: string; selection: Selection }): string | undefined {
-  const entries = ifReadable(() => [...Deno.readDirSync(`${root}/${folder}`)]) ?? [];
+  const entries = ignoring(unreadable, () => [...Deno.readDirSync(`${root}/${folder}`)]) ?? [];
   for (const entry of entries.filter(({ isDirectory }) => isDirectory)) {
     const name = `${folder}${entry.name}/`;
     if (selection.reasonForName(name.normalize()) !== undefined) continue;
@@ -61,19 +65,11 @@ function findInner(root: string, { folder, selection }: { folder: string; select
 
 /** Whether a folder has the state of a mirror. */
 export function isMirror(folder: string): boolean {
-  return ifReadable(() => exists(MirroredFolder.statePath(folder))) === true;
+  return ignoring(unreadable, () => exists(MirroredFolder.statePath(folder))) === true;
 }
 
 /** The path without links. Its last parts need not exist. */
 function realPathOf(path: string): string {
-  return ifReadable(() => Deno.realPathSync(path)) ?? resolve(realPathOf(dirname(path)), relative(dirname(path), path));
-}
-
-function ifReadable<Result>(read: () => Result): Result | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (isMissing(error) || error instanceof Deno.errors.PermissionDenied) return undefined;
-    throw error;
-  }
+  return ignoring(unreadable, () => Deno.realPathSync(path)) ??
+    resolve(realPathOf(dirname(path)), relative(dirname(path), path));
 }

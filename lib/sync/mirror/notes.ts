@@ -3,11 +3,12 @@ import { basename } from "node:path";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import type { MirrorEvent } from "../../ring/request.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { countText } from "../../runtime/counts.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import type { Reason } from "../folder/selection.ts";
 import { localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
-import { countText, namesText } from "../words.ts";
+import { namesText } from "../words.ts";
 
 /** The same note is printed again after this time, in milliseconds. */
 const againMs = 3_600_000;

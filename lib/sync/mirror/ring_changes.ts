@@ -13,13 +13,14 @@ import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { databaseOf, filesOfDatabase, isLog } from "../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { LocalError } from "../local_error.ts";
 import { reportPrivate } from "../report.ts";
 import { closeFolders, planPrivate } from "../send/private_places.ts";
 import { type Changed, type Result, send, type SendOptions } from "../send/send.ts";
 import type { Step } from "../send/step.ts";
-import { countText, namesText, numberText, sizeText } from "../words.ts";
+import { namesText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { hasSwitchedBranch } from "./branch_switch.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
@@ -251,9 +252,7 @@ export class RingChanges {
     if (done.length > 1) {
       const putCount = done.filter(({ type }) => type === "put").length;
       const counts = `${numberText(putCount)} put, ${numberText(done.length - putCount)} deleted in the ring`;
-      const also = addedCount === 0
-        ? ""
-        : `, and delete ${countText(addedCount, ["new file", "new files"])} everywhere`;
+      const also = addedCount === 0 ? "" : `, and delete ${countText(addedCount, "new file")} everywhere`;
       const undo = done.some(isWorthUndo)
         ? `; to take this back${also}: ${undoText(remote.commandId, this.#parts)}`
         : "";

@@ -9,12 +9,13 @@ import { fitText } from "../../protocol/own_files/mirror_list.ts";
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { databaseOf } from "../../protocol/records/sqlite_files.ts";
 import type { MirrorReport } from "../../ring/request.ts";
+import { countText } from "../../runtime/counts.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { hashFile } from "../folder/read_file.ts";
 import type { Selection } from "../folder/selection.ts";
 import { LocalError, localFailure } from "../local_error.ts";
-import { countText, namesText } from "../words.ts";
+import { namesText } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import { ownFolder } from "./local_tree.ts";
 import { isMirror } from "./nested_mirrors.ts";
@@ -60,9 +61,7 @@ export class UnsentFiles {
     this.report = names.length === 0 ? undefined : { count: names.length, names: named.map(fitText) };
     if (names.length === 0) return;
     notes.warn(
-      `${ignoreFileName} leaves out ${
-        countText(names.length, ["file", "files"])
-      } whose content is not in the ring yet` +
+      `${ignoreFileName} leaves out ${countText(names.length, "file")} whose content is not in the ring yet` +
         `${namesText(named, names.length)}. Before you delete them to make room, take the line out until they are sent`,
     );
   }

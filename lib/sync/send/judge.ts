@@ -4,11 +4,12 @@ import type { Remote } from "../../client/remote.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { likeHeaders } from "../../files/site/site_headers.ts";
 import type { CountedFiles, Verdict } from "../../ring/request.ts";
+import { countText } from "../../runtime/counts.ts";
 import { readFile } from "../folder/site_rule_files.ts";
 import { LocalError } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { bytesOf } from "../ring_files.ts";
-import { countText, namesText } from "../words.ts";
+import { namesText } from "../words.ts";
 import { noPrivateParts } from "./private_places.ts";
 import { listLines, listsOf, type SendOptions } from "./send.ts";
 import { isUpload, type Staged, type Step, type Upload } from "./step.ts";
@@ -58,7 +59,7 @@ export function mergeFiles(one: CountedFiles | undefined, other: CountedFiles | 
 
 /** Counts and names files: `2 files: "a", "b"`. */
 export function filesText({ count, names }: CountedFiles): string {
-  return countText(count, ["file", "files"]) + namesText(names, count);
+  return countText(count, "file") + namesText(names, count);
 }
 
 /** A verdict for `--json`. */

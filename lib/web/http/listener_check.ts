@@ -10,6 +10,7 @@
  */
 import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
+import { messageOf } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
 import { connectTcp } from "../../protocol/wire/opening.ts";
 import { every } from "../../runtime/shared_timer.ts";
@@ -221,8 +222,4 @@ function hasAddress(ip: string): boolean {
   } catch (error) {
     return !(error instanceof Deno.errors.AddrNotAvailable);
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

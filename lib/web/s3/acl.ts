@@ -14,7 +14,7 @@ import type { Reply } from "../http/reply.ts";
 import type { WebRequest } from "../http/request.ts";
 import { owner, ownerId } from "./buckets.ts";
 import { S3Error } from "./s3_error.ts";
-import { writeElement, writeParent, xmlReply } from "./xml.ts";
+import { writeLeaf, writeParent, xmlReply } from "./xml.ts";
 
 /** The group of all clients, also those without a key. */
 const everybody = "http://acs.amazonaws.com/groups/global/AllUsers";
@@ -92,9 +92,9 @@ export function newAclIn(headers: WebRequest["headers"], text: string): Acl {
 export function replyAcl(acl: Acl): Reply {
   const grant = (type: string, grantee: string, permission: string) =>
     '<Grant><Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" ' +
-    `xsi:type="${type}">${grantee}</Grantee>${writeElement("Permission", permission)}</Grant>`;
+    `xsi:type="${type}">${grantee}</Grantee>${writeLeaf("Permission", permission)}</Grant>`;
   const grants = [
-    ...acl === "public-read" ? [grant("Group", writeElement("URI", everybody), "READ")] : [],
+    ...acl === "public-read" ? [grant("Group", writeLeaf("URI", everybody), "READ")] : [],
     grant("CanonicalUser", owner, "FULL_CONTROL"),
   ];
   return xmlReply("AccessControlPolicy", writeParent("Owner", owner), writeParent("AccessControlList", ...grants));

@@ -18,7 +18,7 @@ import { isEncrypted, readBody, type WebRequest } from "../http/request.ts";
 import { S3Error } from "./s3_error.ts";
 import type { S3Call } from "./s3_request.ts";
 import { decodeText, fieldFrom, splitTarget } from "./signature.ts";
-import { writeElement, xmlReply } from "./xml.ts";
+import { writeLeaf, xmlReply } from "./xml.ts";
 
 /** The most bytes in the fields before the file. Amazon allows 20 KB. */
 const fieldBytesMax = 64 * 1024;
@@ -268,10 +268,10 @@ export function replyToForm({ request, bucket, key, form }: S3Call, { headers }:
   const reply = status === "201"
     ? xmlReply(
       "PostResponse",
-      writeElement("Location", location),
-      writeElement("Bucket", bucket),
-      writeElement("Key", key),
-      writeElement("ETag", etag),
+      writeLeaf("Location", location),
+      writeLeaf("Bucket", bucket),
+      writeLeaf("Key", key),
+      writeLeaf("ETag", etag),
     )
     : {};
   return {

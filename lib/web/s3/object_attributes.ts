@@ -6,23 +6,23 @@ import { type Reply, withFields } from "../http/reply.ts";
 import { etagOf, writtenSecond } from "./object_facts.ts";
 import { S3Error } from "./s3_error.ts";
 import { numberIn, partsMax, type S3Request } from "./s3_request.ts";
-import { writeElement, writeParent, xmlReply } from "./xml.ts";
+import { writeLeaf, writeParent, xmlReply } from "./xml.ts";
 
 /** The most parts in one answer. */
 const shownMax = 1000;
 
 /** A writer for each attribute that a client can ask for. Returns an empty text if the object does not have it. */
 const writers: Readonly<Record<string, (record: ClientFile, facts: Facts, ask: S3Request) => string>> = {
-  ETag: (record, facts) => writeElement("ETag", etagOf(record, facts)),
+  ETag: (record, facts) => writeLeaf("ETag", etagOf(record, facts)),
   Checksum: (_, { sum }) =>
     sum === undefined ? "" : writeParent(
       "Checksum",
-      writeElement(`Checksum${sum.algorithm}`, sum.value),
-      writeElement("ChecksumType", sum.isComposite ? "COMPOSITE" : "FULL_OBJECT"),
+      writeLeaf(`Checksum${sum.algorithm}`, sum.value),
+      writeLeaf("ChecksumType", sum.isComposite ? "COMPOSITE" : "FULL_OBJECT"),
     ),
   ObjectParts: (_, facts, ask) => writeParts(facts, ask),
-  StorageClass: () => writeElement("StorageClass", "STANDARD"),
-  ObjectSize: ({ size }) => writeElement("ObjectSize", size),
+  StorageClass: () => writeLeaf("StorageClass", "STANDARD"),
+  ObjectSize: ({ size }) => writeLeaf("ObjectSize", size),
 };
 
 /**
@@ -56,13 +56,13 @@ function writeParts({ parts }: Facts, { request: { headers } }: S3Request): stri
   const shown = sizes.slice(after, after + max);
   return writeParent(
     "ObjectParts",
-    writeElement("PartsCount", sizes.length),
-    writeElement("PartNumberMarker", after),
-    writeElement("NextPartNumberMarker", after + shown.length),
-    writeElement("MaxParts", max),
-    writeElement("IsTruncated", after + shown.length < sizes.length),
+    writeLeaf("PartsCount", sizes.length),
+    writeLeaf("PartNumberMarker", after),
+    writeLeaf("NextPartNumberMarker", after + shown.length),
+    writeLeaf("MaxParts", max),
+    writeLeaf("IsTruncated", after + shown.length < sizes.length),
     ...shown.map((size, index) =>
-      writeParent("Part", writeElement("PartNumber", after + index + 1), writeElement("Size", size))
+      writeParent("Part", writeLeaf("PartNumber", after + index + 1), writeLeaf("Size", size))
     ),
   );
 }

@@ -12,7 +12,7 @@ import { owner } from "./buckets.ts";
 import { fieldOf, type Payload, type Sum } from "./payload.ts";
 import { describeError, knownError, S3Error } from "./s3_error.ts";
 import { partsMax, type S3Request } from "./s3_request.ts";
-import { writeElement, writeParent, writeXml, xmlReply } from "./xml.ts";
+import { writeLeaf, writeParent, writeXml, xmlReply } from "./xml.ts";
 
 /**
  * How long to wait for a result before the answer begins, and between the spaces in it, in milliseconds. The spaces
@@ -75,9 +75,9 @@ export function checkClaimedSize({ headers }: S3Request["request"], size: number
 export function uploadReply({ bucket, key }: S3Request, uploadId: string): Reply {
   return xmlReply(
     "InitiateMultipartUploadResult",
-    writeElement("Bucket", bucket),
-    writeElement("Key", key),
-    writeElement("UploadId", uploadId),
+    writeLeaf("Bucket", bucket),
+    writeLeaf("Key", key),
+    writeLeaf("UploadId", uploadId),
   );
 }
 
@@ -107,24 +107,24 @@ export interface PartList {
 export function partsReply({ bucket, key, query }: S3Request, { after, max, parts, isTruncated }: PartList): Reply {
   return xmlReply(
     "ListPartsResult",
-    writeElement("Bucket", bucket),
-    writeElement("Key", key),
-    writeElement("UploadId", query.get("uploadId")),
+    writeLeaf("Bucket", bucket),
+    writeLeaf("Key", key),
+    writeLeaf("UploadId", query.get("uploadId")),
     writeParent("Initiator", owner),
     writeParent("Owner", owner),
-    writeElement("StorageClass", "STANDARD"),
-    writeElement("PartNumberMarker", after),
-    writeElement("NextPartNumberMarker", parts.at(-1)?.number),
-    writeElement("MaxParts", max),
-    writeElement("IsTruncated", isTruncated),
+    writeLeaf("StorageClass", "STANDARD"),
+    writeLeaf("PartNumberMarker", after),
+    writeLeaf("NextPartNumberMarker", parts.at(-1)?.number),
+    writeLeaf("MaxParts", max),
+    writeLeaf("IsTruncated", isTruncated),
     ...parts.map(({ number, etag, size, date, sum }) =>
       writeParent(
         "Part",
-        writeElement("PartNumber", number),
-        writeElement("LastModified", date),
-        writeElement("ETag", `"${etag}"`),
-        writeElement("Size", size),
-        sum === undefined ? "" : writeElement(`Checksum${sum.algorithm}`, sum.value),
+        writeLeaf("PartNumber", number),
+        writeLeaf("LastModified", date),
+        writeLeaf("ETag", `"${etag}"`),
+        writeLeaf("Size", size),
+        sum === undefined ? "" : writeLeaf(`Checksum${sum.algorithm}`, sum.value),
       )
     ),
   );
@@ -138,12 +138,12 @@ export function describeJoined(
   return writeXml(
     "CompleteMultipartUploadResult",
     [
-      writeElement("Location", `/${encodeURIComponent(bucket)}/${encodeURIComponent(key)}`),
-      writeElement("Bucket", bucket),
-      writeElement("Key", key),
-      writeElement("ETag", `"${etag}"`),
-      sum === undefined ? "" : writeElement(`Checksum${sum.algorithm}`, sum.value),
-      writeElement("ChecksumType", sum && (sum.isComposite ? "COMPOSITE" : "FULL_OBJECT")),
+      writeLeaf("Location", `/${encodeURIComponent(bucket)}/${encodeURIComponent(key)}`),
+      writeLeaf("Bucket", bucket),
+      writeLeaf("Key", key),
+      writeLeaf("ETag", `"${etag}"`),
+      sum === undefined ? "" : writeLeaf(`Checksum${sum.algorithm}`, sum.value),
+      writeLeaf("ChecksumType", sum && (sum.isComposite ? "COMPOSITE" : "FULL_OBJECT")),
     ].join(""),
   );
 }

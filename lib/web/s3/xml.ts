@@ -13,7 +13,7 @@ const unwritable = /[\0-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]/g;
 const plain = /^[\w /:.,+="-]*$/;
 
 /** Writes an element with a text; nothing if there is none. */
-export function writeElement(name: string, text: string | number | boolean | undefined): string {
+export function writeLeaf(name: string, text: string | number | boolean | undefined): string {
   if (text === undefined) return "";
   // A fast path: most texts are plain, and lists have thousands of them.
   if (typeof text !== "string" || plain.test(text)) return `<${name}>${text}</${name}>`;

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { endSite, setSite } from "../../../lib/cli/access/site.ts";
-import { listMarkers } from "../../../lib/sync/access/no_site_folder/site_survey.ts";
+import { listMarkers } from "../../../lib/sync/deploy/spared_files.ts";
 import { main } from "../../../main.ts";
 import { eventually } from "../../eventually.ts";
 import { ask } from "../../web/exchange.ts";

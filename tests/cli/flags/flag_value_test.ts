@@ -1,6 +1,6 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { UsageError } from "../../../lib/cli/errors.ts";
-import { FlagValue, formatDuration, parseByteCount, parseDuration } from "../../../lib/cli/flags/flag_value.ts";
+import { FlagValue, formatDurationFlag, parseByteCount, parseDuration } from "../../../lib/cli/flags/flag_value.ts";
 import fc from "../../property.ts";
 
 const cases: [string, number | undefined][] = [
@@ -28,9 +28,9 @@ for (const [text, milliseconds] of cases) {
   });
 }
 
-Deno.test("parseDuration() reads every text that formatDuration() returns", () => {
+Deno.test("parseDuration() reads every text that formatDurationFlag() returns", () => {
   fc.assert(fc.property(fc.nat(3_600_000), (milliseconds) => {
-    assertEquals(parseDuration(formatDuration(milliseconds)), milliseconds);
+    assertEquals(parseDuration(formatDurationFlag(milliseconds)), milliseconds);
   }));
 });
 

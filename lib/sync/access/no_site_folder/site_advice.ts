@@ -1,9 +1,10 @@
 /** Tells the owner what a plan of `ring site` does, and what needs a change afterwards. */
-import { foldersOf, isWithin, quoteText } from "../../../protocol/records/name.ts";
+import { foldersOf, isWithin, quoteText, topOf } from "../../../protocol/records/name.ts";
 import { deployDepthOf } from "../../../protocol/records/origin.ts";
 import type { StatusAnswer } from "../../../ring/request.ts";
-import { countText, namesText, shellWord } from "../../words.ts";
-import { findProgramData, type RingSurvey, type SitePlan, type SurveyedFile, topOf } from "./site_plan.ts";
+import { countText } from "../../../runtime/counts.ts";
+import { namesText, shellWord } from "../../words.ts";
+import { findProgramData, type RingSurvey, type SitePlan, type SurveyedFile } from "./site_plan.ts";
 
 /** Lists what moves and what stays, with one line for each file and folder at the top. */
 export function* describePlan({ site, isShown, moved, copied, emptyFolders, published }: SitePlan): Generator<string> {
@@ -97,5 +98,5 @@ function deployedFolderOf({ name, record }: SurveyedFile): string | undefined {
 }
 
 function filesText(files: readonly unknown[]): string {
-  return countText(files.length, ["file", "files"]);
+  return countText(files.length, "file");
 }

@@ -28,13 +28,15 @@ import {
   isWithin,
   nameError,
   quoteText,
+  topOf,
 } from "../../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../../protocol/records/origin.ts";
 import { hasStateName, repositoryOf, repositoryParts } from "../../../protocol/records/program_files.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import type { ListedFile, Privacy, ReachingKey, SiteAddress, Visitors } from "../../../ring/request.ts";
+import { numberText } from "../../../runtime/counts.ts";
 import { privateFoldersOf } from "../../public_places.ts";
-import { namesText, numberText, shellWord } from "../../words.ts";
+import { namesText, shellWord } from "../../words.ts";
 
 /** A file, and the visitors who read it today. */
 export interface SurveyedFile {
@@ -145,11 +147,6 @@ export function planSite(survey: RingSurvey, site: string): SitePlan {
 export function openFolderTest({ privacy, markers }: RingSurvey): (folder: string) => boolean {
   const closed = privateFoldersOf(markers);
   return (folder) => isPublished(privacy, folder) && !foldersAbove(folder).some((above) => closed.has(above));
-}
-
-/** The top folder of a name; empty for a file at the top. */
-export function topOf(name: string): string {
-  return name.slice(0, name.indexOf("/") + 1);
 }
 
 /** The folder that a marker stands for. */

@@ -13,9 +13,9 @@ import { factOf } from "../../../protocol/records/facts.ts";
 import { isFromGuest } from "../../../protocol/records/guest_files.ts";
 import { folderAbove, isHeadersFile } from "../../../protocol/records/name.ts";
 import { describeAbsence } from "../../../ring/abilities.ts";
-import type { FileRecord } from "../../../ring/file_record.ts";
 import { isLive } from "../../../ring/membership/member.ts";
 import type { SiteAddress, StatusAnswer } from "../../../ring/request.ts";
+import { listMarkers } from "../../deploy/spared_files.ts";
 import { LocalError } from "../../local_error.ts";
 import { readMirrorList } from "../../mirror/listed_mirrors.ts";
 import { readFile, unlessMissing } from "../../ring_files.ts";
@@ -87,9 +87,4 @@ export async function surveyRing(
   const settings = await Array.fromAsync(client.list(ownNames.privacy, { tombstones: true }));
   const formerSites = settings.flatMap(({ name }) => siteFolderOf(name) ?? []);
   return { privacy: status, formerSites, files, markers, headers, mounts, domains, mirrors, keys };
-}
-
-/** The markers of all folders, also the deleted ones. */
-export function listMarkers(client: RingClient): Promise<readonly FileRecord[]> {
-  return Array.fromAsync(client.list(ownNames.markers, { tombstones: true }));
 }

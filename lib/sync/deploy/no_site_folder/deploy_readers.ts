@@ -10,6 +10,7 @@ import type { Remote } from "../../../client/remote.ts";
 import { folderAbove, isWithin } from "../../../protocol/records/name.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import type { StatusAnswer } from "../../../ring/status_answer.ts";
+import { countText } from "../../../runtime/counts.ts";
 import { addMounted, askReaders, type ReadersQuestion, ruledFolders } from "../../access/readers_report.ts";
 import type { LocalFile, LocalFiles } from "../../folder/local_files.ts";
 import { hashFile } from "../../folder/read_file.ts";
@@ -18,7 +19,7 @@ import { LocalError } from "../../local_error.ts";
 import { findMissing, type SyncPlan } from "../../plan.ts";
 import type { Report } from "../../report.ts";
 import { factsChangeOf, isUpload, type Step } from "../../send/step.ts";
-import { countText, namesText } from "../../words.ts";
+import { namesText } from "../../words.ts";
 import { listWithContents } from "../deploy_list.ts";
 import { findLosingPassword } from "../removed_passwords.ts";
 import { type AddedFile, findRenamed } from "./renamed_files.ts";
@@ -160,7 +161,7 @@ export function reportForecast(
   { losingPassword, renamed }: Pick<DeployReaders, "losingPassword" | "renamed">,
 ): { readonly opened?: readonly string[] } {
   if (losingPassword.length > 0) {
-    const files = countText(losingPassword.length, ["file", "files"]);
+    const files = countText(losingPassword.length, "file");
     report.warn(`This would remove a password from _headers for ${files}${namesText(losingPassword)}`);
   }
   if (renamed.size > 0) report.warn(`This would publish ${describeRenamed(renamed)}`);

@@ -3,8 +3,9 @@ import type { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import type { ListedFile } from "../../../ring/request.ts";
+import { countText } from "../../../runtime/counts.ts";
 import { LocalError } from "../../local_error.ts";
-import { countText, namesText } from "../../words.ts";
+import { namesText } from "../../words.ts";
 import { describeRenamed, findPublicIn } from "./deploy_readers.ts";
 import { findRenamed } from "./renamed_files.ts";
 
@@ -21,7 +22,7 @@ export function confirmRenamed(renamed: ReadonlyMap<string, string>, notDone: "s
 /** At a terminal, asks before files lose their password. A script goes on, and gets the report. */
 export function confirmLosingPassword(names: readonly string[]): void {
   if (names.length === 0 || !Deno.stdin.isTerminal()) return;
-  if (confirm(`Remove the password of ${countText(names.length, ["file", "files"])}${namesText(names)}?`)) return;
+  if (confirm(`Remove the password of ${countText(names.length, "file")}${namesText(names)}?`)) return;
   throw new LocalError("Nothing was synced. Check that the local folder has _headers with its passwords; or add --yes");
 }
 

@@ -5,7 +5,7 @@
 import type { Remote } from "../../../client/remote.ts";
 import type { SiteHeaders } from "../../../files/site/site_headers.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
-import { foldersAbove, headersName, isHeadersFile } from "../../../protocol/records/name.ts";
+import { foldersAbove, headersName, isHeadersFile, topOf } from "../../../protocol/records/name.ts";
 import { readHeaders } from "../../folder/site_rule_files.ts";
 import type { Step } from "../../send/step.ts";
 import type { Observed } from "../observe.ts";
@@ -19,12 +19,14 @@ export async function mayChangeSkipped(
 ): Promise<boolean> {
   const changed = steps.map(({ name }) => name).filter(isHeadersFile);
   if (skipped.length === 0 || changed.length === 0) return false;
-  const tops = skipped.map(topOf);
-  if (changed.some((name) => tops.includes(topOf(name)))) return true;
+  const tops = skipped.map((name) => topOf(name).normalize());
+  if (changed.some((name) => tops.includes(topOf(name).normalize()))) return true;
   if (!changed.includes(headersName)) return false;
   // A password for the whole site opens no private folder.
   const reaches = (start: string) =>
-    start.includes("/") ? tops.includes(topOf(start)) : start !== "" && tops.some((top) => top.startsWith(start));
+    start.includes("/")
+      ? tops.includes(topOf(start).normalize())
+      : start !== "" && tops.some((top) => top.startsWith(start));
   const mayReach = (headers: SiteHeaders | undefined) =>
     headers === undefined || headers.flaw !== undefined || headers.protectedPaths.map(fixedStartOf).some(reaches);
   const isAtTop = ({ name }: { readonly name: string }) => name === headersName;
@@ -43,9 +45,4 @@ export function placesBesideSkipped(
     return folders.find((folder) => !skipped.some((inner) => inner.startsWith(folder))) ?? record.name;
   });
   return [...new Set([...places, ...mounts])];
-}
-
-/** The outermost folder of a name, with its slash; empty if it has none. */
-function topOf(name: string): string {
-  return name.slice(0, name.indexOf("/") + 1).normalize();
 }

@@ -4,9 +4,10 @@
  */
 import { describeAbsence } from "../../../ring/abilities.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
+import { countText } from "../../../runtime/counts.ts";
 import { LocalError } from "../../local_error.ts";
 import { canUndo, commonName } from "../../places.ts";
-import { countText, shellWord, sizeText } from "../../words.ts";
+import { shellWord, sizeText } from "../../words.ts";
 import type { Bookkeeping, MirrorParts } from "../bookkeeping.ts";
 import type { Entry, RingStep } from "../plan.ts";
 
@@ -41,7 +42,7 @@ export async function holdBackLasting(
 function heldText(records: readonly FileRecord[]): string {
   const bytes = records.reduce((sum, { size }) => sum + size, 0);
   const place = shellWord(commonName(records.map(({ name }) => name)) || "/");
-  return `Left ${countText(records.length, ["deleted file", "deleted files"])} of ${sizeText(bytes)} ` +
+  return `Left ${countText(records.length, "deleted file")} of ${sizeText(bytes)} ` +
     `in the ring, at ${place}: ${describeAbsence("keepsDeleted", "the server")}. ` +
     "Update it; to delete anyway, use ring delete, or start the mirror with --yes; to get a file back, use ring get";
 }

@@ -1,0 +1,12 @@
+/** Formats whole numbers for the user: in commands, in the server's messages, and on the page. */
+
+/** Formats a whole number: `1,204`. The first call of `toLocaleString` would take 15 ms. */
+export function numberText(number: number): string {
+  return String(number).replace(/\B(?=(\d{3})+$)/g, ",");
+}
+
+/** Formats a number with its noun: `1 copy`, `3 copies`, `1,204 files`. The plural of a single noun gets an s. */
+export function countText(count: number, noun: string | readonly [one: string, many: string]): string {
+  const [one, many] = typeof noun === "string" ? [noun, `${noun}s`] : noun;
+  return `${numberText(count)} ${count === 1 ? one : many}`;
+}
