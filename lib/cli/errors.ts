@@ -4,7 +4,7 @@ import { interruptedExitCode } from "../sync/local_error.ts";
 /** The command line is not valid. The message is one sentence, and the exit code is 2. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
-  /** @param command The command whose help explains it: `ring`, `ring server` or `ring client`. */
+  /** @param command The command whose help explains it, such as `ring server`. */
   constructor(message: string, readonly command: string = "ring") {
     super(message);
   }

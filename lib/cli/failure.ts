@@ -47,7 +47,7 @@ export function describeFailure(error: unknown): Failure {
     return { kind: "permission", message: permissionText(refused), exitCode: exitCode.failed };
   }
   if (error instanceof ArgumentError) {
-    return describeFailure(new UsageError(error.message, "ring client"));
+    return describeFailure(new UsageError(error.message));
   }
   if (error instanceof UsageError) {
     const message = `${error.message} (see ${error.command} --help)`;

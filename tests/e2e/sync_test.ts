@@ -177,7 +177,7 @@ testOnRing("syncing a file instead of a folder is refused, and deletes nothing",
   await sync(server);
   const { code, stderr } = await server.runClient(["--sync", "site/a"]);
   assertEquals(code, 2);
-  assertMatch(stderr, /"site\/a", as it is a file: use ring put/);
+  assertMatch(stderr, /"site\/a", as it is a file: use ring put \(see ring sync --help\)/);
   assertEquals(await names(server), "a b");
 });
 

@@ -114,7 +114,7 @@ testOnMachine("--verify gives up on a server that hangs: exit code 1", async (ma
   const { ok, equal, servers, error } = JSON.parse(stdout);
   assertEquals([ok, equal], [false, false]);
   assertEquals(servers.map(({ verified }: { verified: boolean }) => verified), [true, false]);
-  assert(error.message.startsWith(`${second.address} was not checked, so run --verify again: `));
+  assert(error.message.startsWith(`${second.address} was not checked, so run \`ring verify\` again: `));
 });
 
 testOnMachine("--verify without a server that answers: exit code 5", async (machine) => {

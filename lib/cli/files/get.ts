@@ -354,7 +354,7 @@ function assertPathsDiffer(files: readonly RemoteFile[]): void {
       const both = `${JSON.stringify(other)} and ${JSON.stringify(name)}`;
       throw new UsageError(
         `${both} would both be saved as ${JSON.stringify(path)}: get them into different folders`,
-        "ring client",
+        "ring get",
       );
     }
     others.set(path, name);

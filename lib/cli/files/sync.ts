@@ -138,7 +138,7 @@ async function syncOnce(context: CommandContext, wanted: SyncOptions, watched?: 
   const { folder, to } = wanted;
   const info = statOf(folder);
   if (info?.isDirectory === false) {
-    throw new UsageError(`Cannot sync ${quoteText(folder)}, as it is a file: use ring put`, "ring client");
+    throw new UsageError(`Cannot sync ${quoteText(folder)}, as it is a file: use ring put`, "ring sync");
   }
   // The error about a missing folder needs no server.
   const prefix = to ?? (info && (await context.status()).site) ?? "";

@@ -167,13 +167,13 @@ function versionsText({ repaired, lost, waiting, names }: DamagedVersions): stri
 
 /** The problems of the ring, each in a sentence that says what to do. */
 export function findProblems(verdicts: readonly Verdict[], standings: readonly Standing[]): string[] {
-  if (verdicts.length === 0) return ["The server has not joined its ring yet: run --verify again"];
+  if (verdicts.length === 0) return ["The server has not joined its ring yet: run `ring verify` again"];
   const known = new Set(verdicts.map(({ member }) => member.id));
   return [
     ...verdicts.flatMap(verdictProblems),
     ...standings.flatMap((standing) => standingProblems(standing, { known, standings })),
     ...(areEqual(standings.filter((one) => "status" in one && !lacksRoom(one))) ? [] : [
-      "The servers do not have the same files yet, and are copying them: run --verify again " +
+      "The servers do not have the same files yet, and are copying them: run `ring verify` again " +
       "later, when no files are being uploaded",
     ]),
   ];
@@ -188,20 +188,20 @@ function verdictProblems(verdict: Verdict): string[] {
         `or remove it from the list with \`ring forget ${id.slice(0, 8)}\``,
       ];
     case "failed":
-      return [`${address} was not checked, so run --verify again: ${verdict.reason}`];
+      return [`${address} was not checked, so run \`ring verify\` again: ${verdict.reason}`];
     case "verified": {
       const { lost, lostCount, versions } = verdict.found;
       const files = countText(lostCount, "file");
       return [
         lostCount > 0 &&
-        `${address} has lost ${files}, and no other server has a copy: run --verify again, ` +
+        `${address} has lost ${files}, and no other server has a copy: run \`ring verify\` again, ` +
           `use \`ring restore / --lost --from BACKUP\`, or upload again${namesText(lost, lostCount)}`,
         versions?.lost &&
         `${address} has lost ${countText(versions.lost, olderVersions)}, and no other server has a copy: ` +
           "only a backup can bring that content back",
         versions?.waiting &&
         `${address} cannot read ${countText(versions.waiting, olderVersions)} until it gets a copy: ` +
-          "start the servers that are off, restore lost files, and run --verify again",
+          "start the servers that are off, restore lost files, and run `ring verify` again",
       ].filter((problem) => typeof problem === "string");
     }
   }
@@ -213,7 +213,7 @@ function standingProblems(
 ): string[] {
   const { address } = standing.member;
   if (!("status" in standing)) {
-    return [`${address} no longer answers, so run --verify again: ${standing.reason}`];
+    return [`${address} no longer answers, so run \`ring verify\` again: ${standing.reason}`];
   }
   if (lacksRoom(standing)) {
     return [`The disk of ${address} is full, so it does not have all files: free some space`];
@@ -223,13 +223,13 @@ function standingProblems(
   const problems = [];
   for (const other of standing.status.members) {
     if (!known.has(other.id)) {
-      problems.push(`${other.address} has joined in the meantime, so run --verify again`);
+      problems.push(`${other.address} has joined in the meantime, so run \`ring verify\` again`);
     } else if (other.status === "joining") {
       if (other.id === standing.member.id) problems.push(`${address} is still catching up: see \`ring status\``);
     } else if (compared.has(other.id) && other.status !== "alive") {
       problems.push(
         `${address} cannot reach ${other.address}, which it lists as ${other.status}: check the ` +
-          "network, and run --verify again",
+          "network, and run `ring verify` again",
       );
     }
   }

@@ -1,4 +1,4 @@
-/** Finds the local files that `--put` and `--sync` upload, and gives them their names in the ring. */
+/** Finds the local files that `ring put` and `ring sync` upload, and gives them their names in the ring. */
 import { hash } from "node:crypto";
 import { basename, resolve, sep } from "node:path";
 import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";

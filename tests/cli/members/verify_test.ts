@@ -52,7 +52,7 @@ const problems: { what: string; verdicts: Verdict[]; standings: Standing[]; says
     what: "a server that is still joining",
     verdicts: [],
     standings: [],
-    says: "The server has not joined its ring yet: run --verify again",
+    says: "The server has not joined its ring yet: run `ring verify` again",
   },
   {
     what: "a server that is dead",
@@ -64,26 +64,26 @@ const problems: { what: string; verdicts: Verdict[]; standings: Standing[]; says
     what: "a server that was not verified",
     verdicts: [{ outcome: "failed", member: member(1), reason: "Cannot reach it" }],
     standings: [],
-    says: "10.0.0.1:4043 was not checked, so run --verify again: Cannot reach it",
+    says: "10.0.0.1:4043 was not checked, so run `ring verify` again: Cannot reach it",
   },
   {
     what: "a file that is lost",
     verdicts: [verified({ ...sound, damaged: ["a"], damagedCount: 1, lost: ["a"], lostCount: 1 })],
     standings: [standing(1, { members: [member(1)] })],
-    says: "10.0.0.1:4043 has lost 1 file, and no other server has a copy: run --verify again, " +
+    says: "10.0.0.1:4043 has lost 1 file, and no other server has a copy: run `ring verify` again, " +
       'use `ring restore / --lost --from BACKUP`, or upload again: "a"',
   },
   {
     what: "a server that does not answer any more",
     verdicts: [verified(sound)],
     standings: [{ member: member(1), reason: "Cannot reach it" }],
-    says: "10.0.0.1:4043 no longer answers, so run --verify again: Cannot reach it",
+    says: "10.0.0.1:4043 no longer answers, so run `ring verify` again: Cannot reach it",
   },
   {
     what: "a server that has joined in the meantime",
     verdicts: [verified(sound)],
     standings: [standing(1, { members: [member(1), member(2)] })],
-    says: "10.0.0.2:4043 has joined in the meantime, so run --verify again",
+    says: "10.0.0.2:4043 has joined in the meantime, so run `ring verify` again",
   },
   {
     what: "a server that another one does not reach",
@@ -93,7 +93,7 @@ const problems: { what: string; verdicts: Verdict[]; standings: Standing[]; says
       standing(2, { members: [member(1), member(2)] }),
     ],
     says: "10.0.0.1:4043 cannot reach 10.0.0.2:4043, which it lists as dead: check the network, " +
-      "and run --verify again",
+      "and run `ring verify` again",
   },
   {
     what: "a server with a full disk",
@@ -111,7 +111,7 @@ const problems: { what: string; verdicts: Verdict[]; standings: Standing[]; says
       standing(1, { members: [member(1), member(2)] }),
       standing(2, { members: [member(1), member(2)], digest: "1" }),
     ],
-    says: "The servers do not have the same files yet, and are copying them: run --verify again " +
+    says: "The servers do not have the same files yet, and are copying them: run `ring verify` again " +
       "later, when no files are being uploaded",
   },
 ];
