@@ -78,7 +78,7 @@ export class Pulls {
     this.#lastPages.set(process, [...this.#lastPages.get(process) ?? [], page]);
   }
 
-  /** Handles that a server is not `alive` any more: earlier pages do not contain what it lacks now. */
+  /** Notes that a server is not `alive` any more: earlier pages do not contain what it lacks now. */
   handleLapsed({ process }: Server): void {
     if (process === undefined) return;
     this.#lastPages.delete(process);

@@ -147,7 +147,7 @@ export class Locks {
     this.#world = world;
   }
 
-  /** Handles that a client has got the lock. */
+  /** Notes that a client has got the lock. */
   take(name: string, { until, isPromised }: { until: number; isPromised: boolean }): void {
     const holder = this.#holder;
     this.#isJudged &&= isPromised;
@@ -161,12 +161,12 @@ export class Locks {
     );
   }
 
-  /** Handles that a client releases the lock, or gives up. */
+  /** Notes that a client releases the lock, or gives up. */
   release(name: string): void {
     if (this.#holder?.name === name) this.#holder = undefined;
   }
 
-  /** Handles that the file was put. */
+  /** Notes that the file was put. */
   make(isPromised: boolean): void {
     this.#isJudged &&= isPromised;
     this.#isMade = true;

@@ -30,7 +30,7 @@ export class Coverage {
     this.#world = world;
   }
 
-  /** Handles that a server reads its record of a name. */
+  /** Notes that a server reads its record of a name. */
   handleLook({ disk }: Server, item: string): void {
     this.#looks.set(`${disk.id} ${item}`, this.#world.now);
   }

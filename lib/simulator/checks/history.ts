@@ -114,7 +114,7 @@ export class History {
     return this.#answered.has(stamp);
   }
 
-  /** Handles that a disk has lost a record or its body. */
+  /** Notes that a disk has lost a record or its body. */
   handleDamaged(disk: Disk, { name, sha256 }: FileRecord): void {
     // Several records may have the same body, and all writes that they replaced are missing as well.
     const sharing = disk.records.filter((record) => record.sha256 === sha256);
@@ -138,7 +138,7 @@ export class History {
     return record.stamp >= write.stamp && (record.deleted === true || disk.hasBody(record.sha256));
   }
 
-  /** Handles that there was no room for a record. */
+  /** Notes that there was no room for a record. */
   handleFull(disk: Disk, { stamp }: FileRecord): void {
     this.#noteFailed(disk, stamp);
   }

@@ -47,7 +47,7 @@ export class FolderActivity {
     return paths.map((path) => this.#handlePath(path, { kind, now })).includes(true);
   }
 
-  /** Handles that time has passed. Returns whether the folder has changed: a file is taken for complete. */
+  /** Checks the timeouts. Returns whether a file now counts as completely written, which is a change of the folder. */
   handleTime(now: number): boolean {
     removeOlder(this.#closed, now - attributesMs);
     return removeOlder(this.#writing, now - this.#pauseMs);

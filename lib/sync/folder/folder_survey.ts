@@ -1,4 +1,13 @@
-/** Surveys the folders of a tree, to find out which watches it needs. */
+/**
+ * Surveys the folders of a tree, to find out which watches it needs.
+ *
+ * In Deno 2.9, one recursive watch is not enough for every tree. The survey can go when a recursive `Deno.watchFs`
+ *
+ * - does not follow links: a file is reported under its own path, even if a link leads to its folder,
+ * - takes no watches of the system for folders that are left out (on Linux, `/proc/PID/fdinfo/` lists the watches),
+ * - goes on after a folder that it may not read, and
+ * - is not blocked by a named pipe (`watcher_thread.ts`).
+ */
 import { Turns } from "../../runtime/turn.ts";
 import { isMissing } from "../local_error.ts";
 

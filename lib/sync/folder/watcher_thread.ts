@@ -7,6 +7,8 @@
  * 1. A worker makes the calls, and has to answer a ping every second.
  * 2. If it is silent, its watchers report that events were lost. The next watcher gets a new worker.
  * 3. `folder_survey.ts` finds the pipe then, and its folder is not watched again.
+ *
+ * Deno 2.9 needs this. To try a newer one, watch a folder with `Deno.watchFs`, run `mkfifo` in it, and then save a file there. If the event of that file arrives, and a second `watchFs` returns, this thread can go.
  */
 import { system } from "../../runtime/system/system.ts";
 import type { FolderEvent, FolderEvents, WatchFs } from "./folder_events.ts";

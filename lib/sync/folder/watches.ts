@@ -9,6 +9,8 @@
  *
  * Deno counts the watchers of each path. So a new holder can replace an old one without a gap. But a new folder at the
  * path of an old one is watched only after that path was released.
+ *
+ * Deno 2.9 needs this. To try a newer one, call `Deno.watchFs` once for each of 2,000 folders, and save 1,000 files in one of them. If their events arrive as quickly as with a single watcher, a watcher for each folder can replace this file.
  */
 import { system } from "../../runtime/system/system.ts";
 import { isMissing } from "../local_error.ts";
