@@ -45,7 +45,7 @@ const pieceHashBytes = 16;
 export const pageBytes = 32 * 1024 * 1024;
 
 /** How many pieces of a content are compared: about 16 GiB. The rest is sent whole. */
-export const piecesMax = 131_072;
+const piecesMax = 131_072;
 
 /** How many copies a patch has: they fit into one frame. The rest is sent whole. */
 export const copiesMax = 8192;

@@ -187,7 +187,7 @@ const lockMs = 6_000;
 const waitMsMax = 300;
 
 /** The lock, and the two places of the file that is moved. They count as contested files. */
-export const lockItems = { lock: "contest-lock", from: "contest-a/file", to: "contest-b/file" };
+const lockItems = { lock: "contest-lock", from: "contest-a/file", to: "contest-b/file" };
 
 /** Whether a file belongs to the locked ones. */
 export function isLockItem(item: string): boolean {

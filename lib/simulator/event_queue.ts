@@ -13,7 +13,7 @@ interface Event {
 }
 
 /** How many events may wait: a core that schedules without end fails instead of hanging. */
-export const eventsMax = 200_000;
+const eventsMax = 200_000;
 
 /** Events in the order of (time, sequence). */
 export class EventQueue {

@@ -8,7 +8,7 @@ import { type Stamp, stampMillis } from "../ring/stamp.ts";
 import type { Input } from "../ring/step.ts";
 
 /** How many lines are kept. */
-export const traceLinesMax = 80;
+const traceLinesMax = 80;
 
 /** The lines of one simulation. */
 export class Trace {

@@ -25,7 +25,7 @@ export interface Stay {
 }
 
 /** The stays of a file under earlier names, the nearest first. */
-export function findStays(past: Pick<History, "versions">, name: string): readonly Stay[] {
+function findStays(past: Pick<History, "versions">, name: string): readonly Stay[] {
   const stays: Stay[] = [];
   const keyOf = ({ stamp, name }: FileRecord) => stamp + name;
   const records = new Map(past.versions(name).map((record) => [keyOf(record), record]));

@@ -18,7 +18,7 @@ import { removeGps } from "./gps.ts";
 import { Zip, type ZipContents, type ZipEntry } from "./zip.ts";
 
 /** The most files in all archives that a server is sending. Each takes about 300 bytes of memory. */
-export const archivedFilesMax = 100_000;
+const archivedFilesMax = 100_000;
 
 /** The most bytes of the names in one selection, and of all selections that are kept. */
 export const selectionBytesMax = 2 * 1024 * 1024;

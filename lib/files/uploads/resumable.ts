@@ -37,7 +37,7 @@ import { type Claim, currentName, hasEnded, ownerOf, type Room } from "./room.ts
 export const openUploadsMax = 4000;
 
 /** How long an upload is kept after its last part, and its result after its end, in milliseconds. */
-export const uploadIdleMs = 24 * 3600_000;
+const uploadIdleMs = 24 * 3600_000;
 
 /** A longer request is stored in several parts, in bytes. A client sends at most this again if its server dies. */
 const partBytes = 16 * 1024 ** 2;

@@ -56,7 +56,7 @@ function intervalsOf({ intervalMs, intervalsMs }: ListedBackup): readonly number
 }
 
 /** Whether two entries are about the same folder. */
-export function isSameBackup(a: BackupReport, b: BackupReport): boolean {
+function isSameBackup(a: BackupReport, b: BackupReport): boolean {
   return a.machine === b.machine && a.path === b.path;
 }
 

@@ -26,7 +26,7 @@ export type Ticket = string;
 const ticketMark = "~";
 
 /** The length of a ticket, in bytes. */
-export const ticketBytes = 33;
+const ticketBytes = 33;
 
 /** Makes a random ticket. */
 export function makeTicket(): Ticket {

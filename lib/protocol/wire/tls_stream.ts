@@ -21,7 +21,7 @@ import { type Credentials, type CredentialTexts, dayOf } from "./credentials.ts"
 import { HandshakeError, NoTlsError } from "./protocol_error.ts";
 
 /** An encrypted stream. */
-export class TlsStream extends SocketStream {
+class TlsStream extends SocketStream {
   readonly #below: ByteDuplex;
   #hasReceived = false;
 
@@ -253,7 +253,7 @@ const notTlsCode = "ERR_SSL_WRONG_VERSION_NUMBER";
 const wrongHostCode = "ERR_TLS_CERT_ALTNAME_INVALID";
 
 /** Our own error code: the server's certificate is from an authority, but this side has no credentials to check it. */
-export const certifiedCode = "ERR_RING_CERTIFIED";
+const certifiedCode = "ERR_RING_CERTIFIED";
 
 /** The advice for a certificate of an unknown authority. */
 export const needsAuthority = "This ring speaks TLS: name its authority with --tls-ca (a server also needs " +
@@ -269,7 +269,7 @@ const unknownAuthority: ReadonlySet<unknown> = new Set([
 ]);
 
 /** The certificate of the server is not accepted. `code` is the reason. */
-export class UnauthorizedError extends Error {
+class UnauthorizedError extends Error {
   override readonly name = "UnauthorizedError";
   readonly code: string;
 

@@ -87,7 +87,7 @@ export function isLive(member: Pick<Member, "status">): boolean {
  * same members. If the status is the same, the longest position is dropped first: that member was inserted last, into
  * the narrowest gap, and makes room there.
  */
-export function compareDrop(a: Member, b: Member): number {
+function compareDrop(a: Member, b: Member): number {
   const rank = ({ status }: Member) => isLive({ status }) ? dropOrder.length : dropOrder.indexOf(status);
   return rank(a) - rank(b) || b.position.length - a.position.length ||
     compareText(a.position, b.position) || compareText(a.id, b.id);
@@ -572,6 +572,6 @@ function isCredibleCommand(errand: Command, isPossible: (stamp: Stamp) => boolea
 }
 
 /** Whether the incarnation of a member's record is possible; `known` is the record that is in the list. */
-export function isCredibleMember({ incarnation }: Member, known: Member | undefined): boolean {
+function isCredibleMember({ incarnation }: Member, known: Member | undefined): boolean {
   return known === undefined || incarnation <= known.incarnation + incarnationStepMax;
 }

@@ -19,7 +19,7 @@ const idleMax = 8;
  * How long a connection may be without a body, in milliseconds. It is closed before the other side does that
  * (`sessionIdleMs`), and before a router in between forgets it.
  */
-export const bodyIdleMs = 120_000;
+const bodyIdleMs = 120_000;
 
 /** A connection counts as ready for the next body if it has been idle for less than this, in milliseconds. */
 const readyMs = 100_000;

@@ -23,7 +23,7 @@ import type { Driver } from "../driver.ts";
 import type { LostBodies } from "./lost_bodies.ts";
 
 /** The default for the shortest time from the start of one pass to the next, in milliseconds. */
-export const scrubIntervalDefaultMs = 30_000;
+const scrubIntervalDefaultMs = 30_000;
 
 /** How long the results of a pass count for what no other program has touched since, in milliseconds. */
 const soundMs = 86_400_000;

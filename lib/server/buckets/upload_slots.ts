@@ -6,10 +6,10 @@ import { MountError } from "../../files/backend.ts";
 import { partBytesOf } from "../../protocol/own_files/mount.ts";
 
 /** How many bytes of large uploads to buckets a server has in memory. */
-export const uploadBytesMax = 128 * 1024 ** 2;
+const uploadBytesMax = 128 * 1024 ** 2;
 
 /** The room that a small upload takes, in bytes: each needs a connection, too. */
-export const smallUploadBytes = uploadBytesMax / 16;
+const smallUploadBytes = uploadBytesMax / 16;
 
 /** How long an upload waits for its turn, in milliseconds: less than a client may take to send the next bytes. */
 const turnMsMax = 20_000;

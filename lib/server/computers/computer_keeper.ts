@@ -49,7 +49,7 @@ import { type Grant, isAtHost, judgeForgotten, keysOf } from "./verdict.ts";
 const stemLengthMax = 27;
 
 /** The error for a request of a computer that has ended. */
-export const endedText = "This computer was forgotten, or has a newer key: type `ring join` with a new invitation";
+const endedText = "This computer was forgotten, or has a newer key: type `ring join` with a new invitation";
 
 const log = logger("server");
 

@@ -29,7 +29,7 @@ import { WorkedAddresses } from "./worked_addresses.ts";
 const repeatMs = 1000;
 
 /** How long the answer may take, in milliseconds. */
-export const lineAnswerMs = 3000;
+const lineAnswerMs = 3000;
 
 /** The pause before a line is opened again, in milliseconds; and that if the other server is of an older release. */
 const retryMs = 500;

@@ -23,7 +23,7 @@ import type { ClientAccess } from "./client_access.ts";
 const bytesPerSearchedRecord = 32 * 1024;
 
 /** How many records that search reads at most: in the folder of the file, and again in the whole ring. */
-export const searchedRecordsMax = 4096;
+const searchedRecordsMax = 4096;
 
 type Request<Type> = Extract<ClientRequest, { type: Type }>;
 

@@ -224,7 +224,7 @@ export class Scrubber {
  * A change to a name that was counted already changes the totals. Later names are counted when the pass reaches them.
  * So the totals are right at the end, and no write had to wait.
  */
-export class ScrubPass {
+class ScrubPass {
   readonly totals = new RecordTotals();
   /** The last name that was counted. */
   upTo = "";

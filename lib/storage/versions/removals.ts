@@ -10,7 +10,7 @@ import { isStaged } from "./version_rules.ts";
  * - `purge`: a user has purged its file.
  * - `lost`: its body is damaged here, and every other server has answered that it has none.
  */
-export const removalReasons = ["time", "number", "room", "purge", "lost"] as const;
+const removalReasons = ["time", "number", "room", "purge", "lost"] as const;
 export type RemovalReason = typeof removalReasons[number];
 
 /** A version that was dropped, or was not kept in the first place. */

@@ -160,7 +160,7 @@ function merge(version: Droppable, others: Droppable): Droppable {
 }
 
 /** The versions of one group. It counts all, and remembers only those that go first. */
-export class Ranking {
+class Ranking {
   bytes = 0;
   /** The part of `bytes` that deleted files take. */
   deletedBytes = 0;

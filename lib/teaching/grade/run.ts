@@ -20,7 +20,7 @@ export const delayMs = { min: 10, max: 60, even: 20 } as const;
 export const answerMsMax = 10_000;
 
 /** How many messages a server may send in one virtual second, timers included. */
-export const messagesPerSecondMax = 500;
+const messagesPerSecondMax = 500;
 
 /** How many messages and characters all servers may send in one run. */
 const messagesMax = 50_000;

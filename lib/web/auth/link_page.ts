@@ -27,7 +27,7 @@ export interface Opening {
 }
 
 /** The file or folder that a link opens. */
-export function placeOfKey({ folders, added, files }: Key): string {
+function placeOfKey({ folders, added, files }: Key): string {
   return [...folders, ...added, ...files][0] ?? "";
 }
 

@@ -12,7 +12,7 @@ import type { Resources } from "./resources.ts";
 import { dav, writeElement } from "./xml.ts";
 
 /** The most bytes of properties that programs can set for one file. */
-export const notedBytesMax = 64 * 1024;
+const notedBytesMax = 64 * 1024;
 
 /** A property, with its content as XML. */
 export interface Property {

@@ -8,10 +8,10 @@
 import type { Readable } from "node:stream";
 
 /** The most bytes that are discarded: more than the largest file that is accepted by default. */
-export const discardedBytesMax = 4 * 1024 ** 3;
+const discardedBytesMax = 4 * 1024 ** 3;
 
 /** How long discarding may take, and how long the client may send nothing meanwhile, in milliseconds. */
-export const discardMsMax = 300_000;
+const discardMsMax = 300_000;
 export const discardSilenceMs = 5000;
 
 /** Reads and discards `source`. Calls `onEnd` once, when it ends or a limit is reached. */

@@ -3,7 +3,7 @@ import { escapeXml } from "../../protocol/xml.ts";
 import type { Content } from "../http/reply.ts";
 
 /** The namespace of all elements but those of errors. */
-export const s3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/";
+const s3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/";
 
 /** Characters that XML 1.0 cannot have: written as references, which most parsers accept. */
 // deno-lint-ignore no-control-regex
