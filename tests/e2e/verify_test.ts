@@ -72,7 +72,7 @@ testOnRing("--verify names a file that is lost on all servers: exit code 1", asy
     assertEquals(stdout.split("\n")[index], `${address}   3 records checked; 1 damaged and lost: "large"`);
     assertEquals(
       stderr.split("\n")[index],
-      `ring: ${address} has lost 1 file, and no other server has a copy: run --verify ` +
+      `ring: ${address} has lost 1 file, and no other server has a copy: run \`ring verify\` ` +
         'again, use `ring restore / --lost --from BACKUP`, or upload again: "large"',
     );
   }
