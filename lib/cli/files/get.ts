@@ -86,7 +86,7 @@ function readGet(given: GivenFlags): GetOneOptions | GetManyOptions {
   const [name = ""] = names;
   if (names.length === 1 && !isFolderName(name)) {
     if (output !== undefined || !given.has("json")) return { name, output, ...options };
-    throw given.error("--json with --get needs -o FILE, as the file and the JSON object cannot both go to stdout");
+    throw given.error("--json needs -o FILE, as the file and the JSON object cannot both go to stdout");
   }
   if (output !== undefined) return { names, folder: output, ...options };
   const what = names.length === 1 ? "a folder" : `${names.length} files`;
