@@ -123,6 +123,7 @@ const notes = [
   "lib/protocol/REQUESTS.md",
   "lib/ring/DESIGN.md",
   "lib/server/BOUNDS.md",
+  "lib/storage/DESIGN.md",
   "lib/sync/mirror/DESIGN.md",
   "lib/web/ROUTES.md",
   "tests/README.md",

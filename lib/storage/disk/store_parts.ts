@@ -1,4 +1,4 @@
-/** Puts a store on disk together: creates its parts, and connects them. `../DESIGN.md` says what each part does. */
+/** Puts a store on disk together: creates its parts, and connects them. `../DESIGN.md` explains how they work. */
 import type { DatabaseSync } from "node:sqlite";
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
