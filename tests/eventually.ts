@@ -58,8 +58,8 @@ export function isReset(error: unknown): boolean {
 }
 
 /**
- * Waits until connections are refused. Deno closes a listening socket a moment after `close()`, and until then the system
- * accepts connections to it.
+ * Waits until connections are refused. Deno closes a listening socket a moment after `close()`, and until then the
+ * system accepts connections to it.
  */
 export async function untilRefused(connect: () => Promise<Disposable>): Promise<void> {
   await eventually(async () => {

@@ -1,9 +1,9 @@
 /**
  * A clock that a test can put forward, so that it need not wait for a timeout.
  *
- * Real time goes on, and sockets and files work as usual. So the code under test keeps its long default timeouts, which a
- * busy machine does not reach. The clock changes `performance.now()` and the global timers. It leaves `Date.now()` and
- * `node:timers` alone: the deadlines of the tests themselves use those.
+ * Real time goes on, and sockets and files work as usual. So the code under test keeps its long default timeouts, which
+ * a busy machine does not reach. The clock changes `performance.now()` and the global timers. It leaves `Date.now()`
+ * and `node:timers` alone: the deadlines of the tests themselves use those.
  */
 import { eventually } from "./eventually.ts";
 import { replaceMethod } from "./server/double.ts";

@@ -1,6 +1,6 @@
 /**
- * `deno task demo`: builds `./ring`, and then runs a ring of three servers with real commands, whose output it shows. All
- * other files are in a temporary directory, which is removed at the end. On a terminal the ring keeps running until
+ * `deno task demo`: builds `./ring`, and then runs a ring of three servers with real commands, whose output it shows.
+ * All other files are in a temporary directory, which is removed at the end. On a terminal the ring keeps running until
  * Ctrl-C, so that the user can open its status page.
  */
 import { join } from "node:path";

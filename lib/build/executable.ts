@@ -2,8 +2,8 @@
  * Builds one executable file from the files of the program, in one of two forms:
  *
  * 1. The output of `deno compile`, which has to download Deno's runtime.
- * 2. A self-extracting file: a shell script (`self_extracting.sh`), followed by the files and this version of Deno, both
- *    compressed. To run it, a machine needs `sh`, `gzip`, `head`, `tail`, `ls`, `id`, `find`, `sed` and `env`.
+ * 2. A self-extracting file: a shell script (`self_extracting.sh`), followed by the files and this version of Deno,
+ *    both compressed. To run it, a machine needs `sh`, `gzip`, `head`, `tail`, `ls`, `id`, `find`, `sed` and `env`.
  *
  * Both are built in a temporary directory and then renamed, so that the file is never incomplete.
  */
@@ -15,7 +15,9 @@ import { type ProgramFiles, writeProgramFiles } from "./program_files.ts";
 import { BuildError, runDeno } from "./run_deno.ts";
 import { fillScript } from "./start_script.ts";
 
-/** The size of the shell script in a self-extracting file. It is fixed, as the script contains the sizes of all parts. */
+/**
+ * The size of the shell script in a self-extracting file. It is fixed, as the script contains the sizes of all parts.
+ */
 const headBytes = 12 * 1024;
 
 /** An executable to build. An existing one is replaced. */

@@ -65,8 +65,8 @@ async function writeCommand(files: ProgramFiles, dist: string): Promise<void> {
 }
 
 /**
- * Runs `npm pack` for the package in `directory`, or for packages that npm downloads and checks. Writes the package into
- * `output`, and returns the name of its file.
+ * Runs `npm pack` for the package in `directory`, or for packages that npm downloads and checks. Writes the package
+ * into `output`, and returns the name of its file.
  *
  * @throws {BuildError} if npm fails or is not installed.
  */

@@ -28,9 +28,9 @@ export const envNames: readonly string[] = [
 ];
 
 /**
- * The flags of V8 for its garbage. V8 sizes its heap by the memory of the machine, even if a process may use only a part
- * of it. By default, a server that needs 20 MiB collects its garbage after a sync only at 70 to 100 MiB. These flags do
- * not limit what the program can use.
+ * The flags of V8 for its garbage. V8 sizes its heap by the memory of the machine, even if a process may use only a
+ * part of it. By default, a server that needs 20 MiB collects its garbage after a sync only at 70 to 100 MiB. These
+ * flags do not limit what the program can use.
  */
 export const heapFlags: readonly string[] = [
   // The space for new objects, in MiB. With 8, an upload leaves more garbage, and with 2, a sync takes more CPU time.
@@ -75,8 +75,8 @@ export function runtimeFlags(extraHosts: readonly string[] = []): readonly strin
 }
 
 /**
- * The flags that `deno compile` stores. They allow all that any command may need, and `start.js` takes away the rest. They
- * also suit `deno run start.js` on a system without a start script.
+ * The flags that `deno compile` stores. They allow all that any command may need, and `start.js` takes away the rest.
+ * They also suit `deno run start.js` on a system without a start script.
  */
 export function compiledFlags({ hosts, isFixed }: BuiltReach, target: System = system): readonly string[] {
   if (isFixed) return runtimeFlags([...hosts, ...socketsFor("/run/systemd/notify")]);

@@ -40,7 +40,8 @@ const runtimes: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Makes a release in the folder `output`, and removes the files of an older one. Calls `print` with each line of output.
+ * Makes a release in the folder `output`, and removes the files of an older one. Calls `print` with each line of
+ * output.
  *
  * @param chosen The platforms; all if empty.
  * @throws {BuildError} if a platform is unknown, the program has errors, or a package cannot be downloaded.

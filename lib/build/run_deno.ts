@@ -60,8 +60,8 @@ export interface BundleOptions {
 const serverModules = ["./server/server.ts", "./service/upgrade.ts", "./teaching/lab.ts", "./teaching/grade.ts"];
 
 /**
- * The folder of a module outside the project, such as `../../home/ada/.cache/deno/npm/registry.npmjs.org/`. A bundle names
- * its modules by their paths. Without these folders the same sources give the same bundle on every machine.
+ * The folder of a module outside the project, such as `../../home/ada/.cache/deno/npm/registry.npmjs.org/`. A bundle
+ * names its modules by their paths. Without these folders the same sources give the same bundle on every machine.
  */
 const outerFolder = /(?:\.\.\/)+(?:[^\s"]*?\/)?(?:npm\/[^\s"/]+|ring-build-[0-9a-f]+)\//g;
 
@@ -106,8 +106,8 @@ function findCommit(): string {
 }
 
 /**
- * Escapes the characters beyond ASCII that a bundle still has, in patterns and comments. With only one of them, V8 keeps the
- * whole program with two bytes for each character: 4 MB more in a server.
+ * Escapes the characters beyond ASCII that a bundle still has, in patterns and comments. With only one of them, V8
+ * keeps the whole program with two bytes for each character: 4 MB more in a server.
  */
 function escapeUnicode(program: string): string {
   return program.replace(

@@ -1,8 +1,8 @@
 /**
  * The program for Windows: the same files as on other systems, and `ring.cmd`, which starts them.
  *
- * It has an npm package of its own. npm has one command for all systems, and only Node could run that everywhere. But Node
- * would slow down each start, and in a student's folder cmd takes the template `node.js` for the command `node`.
+ * It has an npm package of its own. npm has one command for all systems, and only Node could run that everywhere. But
+ * Node would slow down each start, and in a student's folder cmd takes the template `node.js` for the command `node`.
  */
 import { Buffer } from "node:buffer";
 import { gzipSync } from "node:zlib";

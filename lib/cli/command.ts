@@ -71,7 +71,9 @@ export interface Command<Options = GivenFlags> {
   readonly headline?: string;
   /** The line above its examples, instead of "Usage". */
   readonly usageTitle?: string;
-  /** Makes the help short: `flags` and the common ones are one list with this title, and the common notes are left out. */
+  /**
+   * Makes the help short: `flags` and the common ones are one list with this title, and the common notes are left out.
+   */
   readonly flagsTitle?: string;
   /** More flags of its own, in lists with their own titles. */
   groups?(commands: readonly Row[]): readonly FlagGroup[] | Promise<readonly FlagGroup[]>;

@@ -1,7 +1,9 @@
 /**
- * The table of all commands. The runner, the help, the completion, the man page and the reference in the manual read it.
+ * The table of all commands. The runner, the help, the completion, the man page and the reference in the manual read
+ * it.
  *
- * To add a command, add a row, and a file that exports its `Command` (`command.ts`). `members/gc.ts` is a short example.
+ * To add a command, add a row, and a file that exports its `Command` (`command.ts`). `members/gc.ts` is a short
+ * example.
  */
 import type { Row } from "./command.ts";
 

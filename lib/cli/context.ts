@@ -102,7 +102,9 @@ export class CommandContext extends Remote implements Report {
     this.useRing({ ...remoteOptionsOf(this.#options), readOptions: () => Promise.resolve(options) });
   }
 
-  /** Uses the ring's latest `ring join`, if there was one since this command has read its own. Returns whether it has. */
+  /**
+   * Uses the ring's latest `ring join`, if there was one since this command has read its own. Returns whether it has.
+   */
   takeUpJoin(): boolean {
     const { joined } = this.#options;
     if (joined === undefined) return false;
@@ -188,7 +190,9 @@ export class CommandContext extends Remote implements Report {
     if (!this.json && !this.#options.quiet) printLine(line);
   }
 
-  /** Prints what the user has asked for, such as a password: `--quiet` does not hide it. With `--json`, prints nothing. */
+  /**
+   * Prints what the user has asked for, such as a password: `--quiet` does not hide it. With `--json`, prints nothing.
+   */
   printAnswer(text: string): void {
     if (!this.json) printLine(text);
   }

@@ -78,8 +78,8 @@ export function exitCodeOf(failures: readonly Failure[], count: number): ExitCod
 }
 
 /**
- * Reports an error on stderr, in the format of the log, or with `json` as a JSON object on stdout. Returns the exit code.
- * If stdout is closed, the command ends without a message, as if it had succeeded.
+ * Reports an error on stderr, in the format of the log, or with `json` as a JSON object on stdout. Returns the exit
+ * code. If stdout is closed, the command ends without a message, as if it had succeeded.
  */
 export function reportFailure(
   error: unknown,

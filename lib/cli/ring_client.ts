@@ -1,6 +1,7 @@
 /**
- * `ring client`: the commands as flags, as in the original program. It only rewrites its arguments: `ring client --put a`
- * calls `ring put` with the argument `a`. The two lists below are complete: new commands and flags are not added to them.
+ * `ring client`: the commands as flags, as in the original program. It only rewrites its arguments:
+ * `ring client --put a` calls `ring put` with the argument `a`. The two lists below are complete: new commands and
+ * flags are not added to them.
  */
 import { type Call, callOf, type Command, type Parsing, type Row, tableOf } from "./command.ts";
 import { UsageError } from "./errors.ts";

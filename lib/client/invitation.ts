@@ -1,4 +1,6 @@
-/** Makes invitations to a ring, and accepts them. An invitation is a short text that gives access for a limited time. */
+/**
+ * Makes invitations to a ring, and accepts them. An invitation is a short text that gives access for a limited time.
+ */
 import { messageOf } from "../runtime/errors.ts";
 import { RingError } from "./ring_error.ts";
 import { ConnectionError } from "../protocol/wire/byte_stream.ts";

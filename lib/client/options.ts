@@ -38,7 +38,9 @@ export interface ConnectOptions {
    * Certificates, if the ring uses a certificate authority. With a secret, the connection is encrypted without them.
    */
   readonly credentials?: Credentials;
-  /** Servers that may pass the connection on, if the server is hidden in another network. This needs the ring's secret. */
+  /**
+   * Servers that may pass the connection on, if the server is hidden in another network. This needs the ring's secret.
+   */
   readonly relays?: readonly Address[];
   /** Limits the bytes per second, together with all other connections that have this object. */
   readonly rateLimit?: RateLimit;
@@ -80,8 +82,8 @@ export interface PutOptions {
    */
   readonly beside?: boolean;
   /**
-   * With `beside`: how many bytes the change still has to upload after this file. The server drops older versions to make
-   * room only if those fit, too.
+   * With `beside`: how many bytes the change still has to upload after this file. The server drops older versions to
+   * make room only if those fit, too.
    */
   readonly following?: number;
   /** The name of the file of which this is a copy: the server keeps the copy private if that is. */

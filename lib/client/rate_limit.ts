@@ -1,8 +1,8 @@
 /**
  * Limits how fast a command sends and receives (`--limit-rate`), over all its connections together.
  *
- * The bytes pass in slices, and the connections take turns. So each connection makes progress, and none counts as stalled
- * (`lib/protocol/wire/stall.ts`).
+ * The bytes pass in slices, and the connections take turns. So each connection makes progress, and none counts as
+ * stalled (`lib/protocol/wire/stall.ts`).
  */
 import type { ByteStream } from "../protocol/wire/byte_stream.ts";
 
@@ -12,7 +12,9 @@ export const rateMin = 10_000;
 /** How long a slice takes at the limit, in milliseconds. */
 const sliceMs = 50;
 
-/** How much unused time a transfer can make up for, in milliseconds. Timers fire late, and that must not lower the rate. */
+/**
+ * How much unused time a transfer can make up for, in milliseconds. Timers fire late, and that must not lower the rate.
+ */
 const burstMs = 100;
 
 /** The time, for tests. All values are in milliseconds. */

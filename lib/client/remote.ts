@@ -1,6 +1,6 @@
 /**
- * A ring as a command uses it: chooses a server that answers, opens and closes the connections, and gives all writes the
- * ID of their command.
+ * A ring as a command uses it: chooses a server that answers, opens and closes the connections, and gives all writes
+ * the ID of their command.
  */
 import { optional } from "../protocol/field.ts";
 import { commandId } from "../protocol/records/command_id.ts";
@@ -20,7 +20,9 @@ const nextServerMs = 300;
 /** The same for the servers on this machine, which can belong to different rings. */
 const nextRingMs = 1000;
 
-/** How long further connections go to the same server, in milliseconds. Later, the machine may be in another network. */
+/**
+ * How long further connections go to the same server, in milliseconds. Later, the machine may be in another network.
+ */
 const stayMs = 10_000;
 
 /** How long an unused connection is good for the next request, in milliseconds. Later its server may be gone. */
@@ -37,7 +39,9 @@ export interface RemoteOptions {
   readonly readOptions: () => Promise<ConnectOptions>;
   /** Returns the advice for the user if none of so many servers answers. */
   readonly hintFor?: (serverCount: number) => string | undefined;
-  /** Gets the addresses of all servers: at the first connection, and whenever {@linkcode Remote.noteServers} is called. */
+  /**
+   * Gets the addresses of all servers: at the first connection, and whenever {@linkcode Remote.noteServers} is called.
+   */
   readonly onServers?: (addresses: readonly Address[]) => void;
 }
 
@@ -96,7 +100,10 @@ export class Remote {
     this.#closeKept();
   }
 
-  /** The same ring for a command that runs at the same time as this one: its writes are not mixed with others in the log. */
+  /**
+   * The same ring for a command that runs at the same time as this one: its writes are not mixed with others in the
+   * log.
+   */
   another(what: string): Remote {
     const remote = new Remote({ ...this.#options, answering: this.#answering });
     remote.#connectOptions = this.connectOptions();

@@ -1,8 +1,8 @@
 /**
  * Changes by clients: which client makes a write, and in which command.
  *
- * Each record stores both in its field `more` (`lib/protocol/records/origin.ts`). The server's log shows how many files each
- * client has replaced and deleted.
+ * Each record stores both in its field `more` (`lib/protocol/records/origin.ts`). The server's log shows how many files
+ * each client has replaced and deleted.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { BoundedMap } from "../runtime/bounded_map.ts";

@@ -9,7 +9,9 @@ export const triesMax = 64;
 /** The error text for a write that has failed without a reason. */
 export const notWritten = "The ring has not confirmed this change";
 
-/** The next step of a conditional write: a request that names the stamp which it `replaces`, or the end without a write. */
+/**
+ * The next step of a conditional write: a request that names the stamp which it `replaces`, or the end without a write.
+ */
 export type WritePlan<Result> = { readonly ask: FileRequest } | { readonly result: Result };
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Folders: what differs between the files of the ring itself and those of a mounted folder, which are in a bucket
- * (`lib/protocol/own_files/mount.ts`). Only a server knows the folder of a file (`lib/server/buckets/folders.ts`); all others ask
- * {@linkcode folderOf}.
+ * (`lib/protocol/own_files/mount.ts`). Only a server knows the folder of a file (`lib/server/buckets/folders.ts`); all
+ * others ask {@linkcode folderOf}.
  */
 import type { FileRecord } from "../ring/file_record.ts";
 import type { ReceivedBody } from "./backend.ts";

@@ -1,4 +1,6 @@
-/** Reads and changes the small files that the ring stores for itself. `lib/protocol/own_files/own_files.ts` lists them. */
+/**
+ * Reads and changes the small files that the ring stores for itself. `lib/protocol/own_files/own_files.ts` lists them.
+ */
 import { ownNames } from "../protocol/own_files/own_files.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { BodyReader } from "../storage/store.ts";

@@ -92,7 +92,8 @@ export function findEnd(store: Store, known: KnownPlace): { readonly end: Stamp 
 }
 
 /**
- * Whether a file has ended only for a save: Word and Excel move it to a temporary name, and then the new one to its name.
+ * Whether a file has ended only for a save: Word and Excel move it to a temporary name, and then the new one to its
+ * name.
  *
  * @param versions of that name, the newest first
  */
@@ -102,7 +103,9 @@ export function isSaveByMoves([saved, tombstone]: readonly FileRecord[], end: St
     stampMillis(saved.stamp) - stampMillis(end) <= saveMsMax;
 }
 
-/** The time in which a file may have existed before the oldest record of its name: its versions are dropped or purged. */
+/**
+ * The time in which a file may have existed before the oldest record of its name: its versions are dropped or purged.
+ */
 function lostLifeOf(store: Store, oldest: FileRecord | undefined): readonly Life[] {
   if (oldest === undefined) return [];
   const until = oldest.deleted ? oldest.stamp : store.look(purgedFolder + oldest.name)?.stamp;

@@ -11,7 +11,9 @@ import type { ListedFile } from "../ring/request.ts";
 /** How many new names of one content are tried. */
 const candidatesMax = 16;
 
-/** The contents at a place by their names, which are normalized. The name of a folder without files ends with a slash. */
+/**
+ * The contents at a place by their names, which are normalized. The name of a folder without files ends with a slash.
+ */
 export type Contents = ReadonlyMap<string, string | undefined>;
 
 /** The moves in the lines of a change. */
@@ -36,8 +38,8 @@ export class Moves {
   }
 
   /**
-   * The new name of a folder, or of a file in a folder, that has these `contents`. Returns `undefined` unless all of them
-   * move with their folder to one place.
+   * The new name of a folder, or of a file in a folder, that has these `contents`. Returns `undefined` unless all of
+   * them move with their folder to one place.
    */
   findTarget(place: string, contents: Contents): string | undefined {
     const names = [...contents.keys()];

@@ -69,8 +69,8 @@ export interface Preview {
   /** Whether the change was published meanwhile. */
   readonly isPublished: () => boolean;
   /**
-   * Finds out whether others have deployed its folder, or have changed one of its files, after it was made and after the
-   * stamp `seen`. Returns the stamp of the last change, or `undefined`. Absent if that is not known.
+   * Finds out whether others have deployed its folder, or have changed one of its files, after it was made and after
+   * the stamp `seen`. Returns the stamp of the last change, or `undefined`. Absent if that is not known.
    */
   readonly findLaterChange?: (seen?: Stamp) => Promise<Stamp | undefined>;
 }

@@ -71,7 +71,8 @@ export async function restoreVersion(
 /**
  * Deletes a file, and marks it, so that no server keeps an older version of it.
  *
- * 1. The first mark removes the older versions, and the content from the staging area, where `ring put` has uploaded it.
+ * 1. The first mark removes the older versions, and the content from the staging area, where `ring put` has uploaded
+ *    it.
  * 2. The file is deleted. As it is older than the mark, it does not become a version.
  * 3. The second mark counts for what others have written in between.
  */

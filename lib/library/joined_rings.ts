@@ -91,8 +91,8 @@ export class JoinedRings {
   }
 
   /**
-   * Gives a joined ring its new secret, or the password that this computer has with it. Returns the ID of that computer.
-   * Does nothing if the user has not joined the ring.
+   * Gives a joined ring its new secret, or the password that this computer has with it. Returns the ID of that
+   * computer. Does nothing if the user has not joined the ring.
    *
    * @throws {LocalError} if the file cannot be written.
    */

@@ -26,7 +26,10 @@ export interface Change {
   readonly name: string;
 }
 
-/** A connection to a ring. If its server dies, the next call uses another. Calls may overlap, and each fails alone: with a {@linkcode RingError}, or a `TypeError` for an argument of the wrong type. */
+/**
+ * A connection to a ring. If its server dies, the next call uses another. Calls may overlap, and each fails alone: with
+ * a {@linkcode RingError}, or a `TypeError` for an argument of the wrong type.
+ */
 export interface Ring {
   /** Stores a file; a string as UTF-8. Resolves when every live server has it on its disk. */
   put(name: string, content: string | Uint8Array): Promise<{ readonly copies: number }>;

@@ -1,6 +1,7 @@
 /**
- * The parts of Deno that the library uses, made of Node's modules, and the standard function that Node 20 lacks. The build
- * puts an import of both before the library's code. Global objects belong to the importing program, and stay as they are.
+ * The parts of Deno that the library uses, made of Node's modules, and the standard function that Node 20 lacks. The
+ * build puts an import of both before the library's code. Global objects belong to the importing program, and stay as
+ * they are.
  */
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";

@@ -51,7 +51,8 @@ export class ServerPool {
   }
 
   /**
-   * Asks for the addresses of all servers, the live ones first; `undefined` if it is already asking. Closes a retired pool whose calls have ended.
+   * Asks for the addresses of all servers, the live ones first; `undefined` if it is already asking. Closes a retired
+   * pool whose calls have ended.
    *
    * @throws {RingError} if the server does not answer. Then all its calls fail.
    */

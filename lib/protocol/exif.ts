@@ -1,9 +1,9 @@
 /**
  * Exif: the facts that a camera stores in a photo.
  *
- * They have the form of a TIFF file: a header, and lists of fields. A field has 12 bytes: its number, its type, the count
- * of its values, and the values or, if they need more than 4 bytes, their position. The first list is about the picture,
- * and points to a list with details and to one with the GPS position.
+ * They have the form of a TIFF file: a header, and lists of fields. A field has 12 bytes: its number, its type, the
+ * count of its values, and the values or, if they need more than 4 bytes, their position. The first list is about the
+ * picture, and points to a list with details and to one with the GPS position.
  *
  * Source: CIPA DC-008, "Exchangeable image file format for digital still cameras".
  */
@@ -72,8 +72,8 @@ export function isRealDate(text: string): boolean {
 }
 
 /**
- * A copy of the same length that has only harmless fields, and zeros elsewhere. Deleting the list with the GPS position would
- * not be enough: makers repeat the GPS position in fields of their own, and editors leave unused lists behind.
+ * A copy of the same length that has only harmless fields, and zeros elsewhere. Deleting the list with the GPS position
+ * would not be enough: makers repeat the GPS position in fields of their own, and editors leave unused lists behind.
  */
 export function withoutGps(tiff: Uint8Array): Uint8Array {
   const copy = new Uint8Array(tiff.length);

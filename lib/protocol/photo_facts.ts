@@ -8,7 +8,10 @@ export interface PhotoFacts {
   readonly seconds?: number;
 }
 
-/** Dates as in ISO 8601, and the lengths of films, by the names of files. `next` is present if the folder has more files. */
+/**
+ * Dates as in ISO 8601, and the lengths of films, by the names of files. `next` is present if the folder has more
+ * files.
+ */
 export interface DatePage {
   readonly taken: Readonly<Record<string, string>>;
   readonly seconds: Readonly<Record<string, number>>;

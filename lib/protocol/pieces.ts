@@ -1,16 +1,16 @@
 /**
  * Pieces: of a large file, only the bytes travel that the receiver lacks.
  *
- * The receiver often has a similar content already, the **base**: the earlier version of the file, or a copy of it. Every
- * transfer between a client and a server, or between two servers, then works in the same way:
+ * The receiver often has a similar content already, the **base**: the earlier version of the file, or a copy of it.
+ * Every transfer between a client and a server, or between two servers, then works in the same way:
  *
  * 1. Both contents are cut into pieces ({@linkcode Cutter}). The bytes decide where a piece ends, so an inserted byte
  *    changes only one piece.
  * 2. The side that has opened the connection asks the other for its list of pieces (PIECES), and compares the two lists
  *    ({@linkcode findCopies}). The result is a {@linkcode Patch}: the ranges that the receiver copies from its base.
  * 3. The gaps between these copies travel ({@linkcode gapsOf}): with a PUT to a server, or with a READ from one.
- * 4. The receiver joins copies and gaps ({@linkcode applyPatch}), and stores the content like any other. It always checks
- *    the hash of the whole. If that is wrong, the content is sent whole.
+ * 4. The receiver joins copies and gaps ({@linkcode applyPatch}), and stores the content like any other. It always
+ *    checks the hash of the whole. If that is wrong, the content is sent whole.
  *
  * After a break the receiver keeps what it has joined. The next patch begins at that `offset`, with or without a base.
  *
@@ -19,9 +19,9 @@
  * A hash proves nothing: a client with a key names each content together with a file, and must be allowed to read that
  * file (`lib/server/port/piece_requests.ts`).
  *
- * Uploads are in `lib/sync/send/put_pieces.ts`, downloads in `lib/sync/receive_pieces.ts`, and transfers between servers in
- * `lib/server/bodies/fetch_pieces.ts`. Both sides have to cut alike, so the sizes and the table below are part of the
- * protocol.
+ * Uploads are in `lib/sync/send/put_pieces.ts`, downloads in `lib/sync/receive_pieces.ts`, and transfers between
+ * servers in `lib/server/bodies/fetch_pieces.ts`. Both sides have to cut alike, so the sizes and the table below are
+ * part of the protocol.
  *
  * Source: Xia et al., "FastCDC", USENIX ATC 2016.
  */
@@ -202,8 +202,8 @@ export async function* readRanges(
 }
 
 /**
- * Yields a content from the `offset` of its patch on. `gaps` has the bytes of all gaps, and is read to its end. The caller
- * checks the hash.
+ * Yields a content from the `offset` of its patch on. `gaps` has the bytes of all gaps, and is read to its end. The
+ * caller checks the hash.
  *
  * @throws {PatchError} if the base or `gaps` has other sizes than the patch expects. Their errors are passed on.
  */

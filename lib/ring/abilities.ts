@@ -1,6 +1,7 @@
 /**
- * The abilities that servers have gained over the releases. Old and new servers live in one ring, so a server shows each
- * ability in its STATUS. Decide by that field, never by the number of a release: the numbers are only for sentences.
+ * The abilities that servers have gained over the releases. Old and new servers live in one ring, so a server shows
+ * each ability in its STATUS. Decide by that field, never by the number of a release: the numbers are only for
+ * sentences.
  *
  * A new ability needs a row here, its field in `status_answer.ts`, and a reader in `lib/protocol/wire/messages.ts`.
  * `tests/e2e/released/abilities_test.ts` compares the table with the released programs.

@@ -3,9 +3,9 @@
  *
  * Addresses are compared as text. So all servers use the spelling in which a server announces its own address.
  *
- * A hidden server can only connect out, as from behind a router. Its address is a name that no DNS server knows: its host
- * in its own network, the beginning of its ID, and `.hidden`. So two homes that both have 192.168.1.10 have different
- * addresses, and the core needs to know nothing of routers.
+ * A hidden server can only connect out, as from behind a router. Its address is a name that no DNS server knows: its
+ * host in its own network, the beginning of its ID, and `.hidden`. So two homes that both have 192.168.1.10 have
+ * different addresses, and the core needs to know nothing of routers.
  */
 
 /** `host:port`, for example `127.0.1.1:4043` or `[::1]:4043`. */
@@ -82,8 +82,8 @@ export function isLoopback(text: string): boolean {
 }
 
 /**
- * Returns a loopback address among those of a ring, if the ring is not on one machine: the other machines cannot reach it.
- * `here` is an address of this machine.
+ * Returns a loopback address among those of a ring, if the ring is not on one machine: the other machines cannot reach
+ * it. `here` is an address of this machine.
  */
 export function findLocalAddress(addresses: readonly Address[], here: Address): Address | undefined {
   const hostOf = (address: Address) => parseAddress(address)?.host;

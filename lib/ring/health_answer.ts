@@ -74,13 +74,15 @@ export interface Condition {
   /** The names of its lasting flags, and the flags of an earlier start that it lacks. */
   readonly flags?: readonly string[];
   readonly missingFlags?: readonly MissingFlag[];
-  /** The room for more files, with that of older versions, and the size of its disk or quota. Absent if it is unknown. */
+  /**
+   * The room for more files, with that of older versions, and the size of its disk or quota. Absent if it is unknown.
+   */
   readonly room?: { readonly freeBytes: number; readonly bytesInAll: number };
 }
 
 /**
- * The kinds of problems, the worst first. A server that is `left` was stopped in order, or while the one that asks was off,
- * too: it may only be rebooting. `missing` files were only on a server that is forgotten.
+ * The kinds of problems, the worst first. A server that is `left` was stopped in order, or while the one that asks was
+ * off, too: it may only be rebooting. `missing` files were only on a server that is forgotten.
  */
 export const problemKinds = [
   "lost",

@@ -165,7 +165,9 @@ export interface PlanAnswer {
   readonly command?: string;
   /** The writes of that command for which this page has the steps. Servers of older releases leave it out. */
   readonly undone?: LoggedCommand;
-  /** In an undo without an ID: another command that the user may mean. One of the two is a program's on that machine. */
+  /**
+   * In an undo without an ID: another command that the user may mean. One of the two is a program's on that machine.
+   */
   readonly rival?: string;
   readonly error?: string;
 }

@@ -3,8 +3,8 @@
  * (`stagingFolder`) before the change.
  *
  * A pack goes round the ring as one file of the staging area with the type {@linkcode packType}, so it costs one WRITE,
- * one queue entry and one REPORT. Each server stores its files one by one, as if they had come alone. Nothing else knows
- * packs: not the store, and not the change that needs the files.
+ * one queue entry and one REPORT. Each server stores its files one by one, as if they had come alone. Nothing else
+ * knows packs: not the store, and not the change that needs the files.
  *
  * ```
  * 4 bytes          how many files
@@ -65,8 +65,8 @@ export function decodePack(pack: Uint8Array): readonly PackedFile[] | undefined 
 }
 
 /**
- * The writes that store the files of a pack in the staging area. Any other write is returned as it is, and a damaged pack
- * without its body: no store can write that.
+ * The writes that store the files of a pack in the staging area. Any other write is returned as it is, and a damaged
+ * pack without its body: no store can write that.
  */
 export function unpack(write: RecordWrite): readonly RecordWrite[] {
   const { record, body } = write;

@@ -43,8 +43,8 @@ export interface PutPatch extends Patch {
 }
 
 /**
- * A request with which only the missing pieces of a large file travel. Older servers answer it with 400: see `pieces` in
- * {@linkcode StatusAnswer}.
+ * A request with which only the missing pieces of a large file travel. Older servers answer it with 400: see `pieces`
+ * in {@linkcode StatusAnswer}.
  */
 export type PieceRequest =
   /** Asks what the server has of a file of `length` bytes that the client is about to put. */

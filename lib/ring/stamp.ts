@@ -58,8 +58,8 @@ export function stampOwner(stamp: Stamp): MemberId {
 
 /**
  * How long a server waits before it starts, so that its first stamps are not dated ahead, in milliseconds. `highest` is
- * the highest stamp that it has stored, or the ceiling. If that is further ahead than `ceilingMs`, a clock is wrong, and
- * the server does not wait for the rest.
+ * the highest stamp that it has stored, or the ceiling. If that is further ahead than `ceilingMs`, a clock is wrong,
+ * and the server does not wait for the rest.
  */
 export function startDelayMs(highest: Stamp, wall: number): number {
   return Math.max(0, Math.min(stampMillis(highest) - wall, ceilingMs));

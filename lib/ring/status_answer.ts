@@ -63,14 +63,16 @@ export interface StatusAnswer extends Privacy {
   readonly certifiedUntil?: number;
   /** While the server is joining: how many records of another it has compared with its own. */
   readonly compared?: number;
-  /** Whether the server knows that it has everything. Absent if it is of an older release, and for keys and visitors. */
+  /**
+   * Whether the server knows that it has everything. Absent if it is of an older release, and for keys and visitors.
+   */
   readonly completeness?: CompletenessReport;
   /** The facts that only this server knows, and the health of the whole ring, if the request has asked for them. */
   readonly condition?: Condition;
   readonly health?: Health;
   /**
-   * How many bytes of files can be deleted at once so that `ring undo` can bring all of them back. Only older releases have a
-   * limit; later ones send the greatest safe integer. Absent if commands cannot be undone: this server keeps no
+   * How many bytes of files can be deleted at once so that `ring undo` can bring all of them back. Only older releases
+   * have a limit; later ones send the greatest safe integer. Absent if commands cannot be undone: this server keeps no
    * versions, or a live server is of an older release.
    */
   readonly undoBytes?: number;
@@ -126,8 +128,8 @@ export interface StatusAnswer extends Privacy {
    */
   readonly mirrors?: true;
   /**
-   * The stamp of the record of the last deploys (`lib/server/sites/deploys.ts`), for a {@linkcode Deploy}; empty if there was
-   * none. Absent if the server is of an older release, or may lack it.
+   * The stamp of the record of the last deploys (`lib/server/sites/deploys.ts`), for a {@linkcode Deploy}; empty if
+   * there was none. Absent if the server is of an older release, or may lack it.
    */
   readonly deployed?: Replaceable;
   /**
@@ -142,6 +144,8 @@ export interface StatusAnswer extends Privacy {
   readonly dropped?: DroppedEarly;
   /** Equal on two servers when, and only when, they have the same records, those of deletions included. */
   readonly digest: string;
-  /** The digest without the list of mirrors, which changes at each start of a mirror. Absent if there is no such list. */
+  /**
+   * The digest without the list of mirrors, which changes at each start of a mirror. Absent if there is no such list.
+   */
   readonly mirrorDigest?: string;
 }

@@ -190,8 +190,8 @@ export type Effect =
   /** Read the record of a name; answered by `looked`. */
   | { readonly type: "look"; readonly token: Token; readonly item: string }
   /**
-   * Compare the files in the list of a change with the store, after all writes that came before; answered by `checked`. If
-   * the list is not here, it is fetched from `sources`.
+   * Compare the files in the list of a change with the store, after all writes that came before; answered by `checked`.
+   * If the list is not here, it is fetched from `sources`.
    */
   | {
     readonly type: "check";
@@ -217,8 +217,8 @@ export type Effect =
   /** Drop tombstones that are not above a stamp, at most `limit`; answered by `collected`. */
   | { readonly type: "collect"; readonly token: Token; readonly upTo: Stamp; readonly limit: number }
   /**
-   * Get the body of `record`: wait for the transfer `upload` if it is arriving, else fetch it from the first source that
-   * has it; and verify its hash. Answered by `fetched`.
+   * Get the body of `record`: wait for the transfer `upload` if it is arriving, else fetch it from the first source
+   * that has it; and verify its hash. Answered by `fetched`.
    */
   | {
     readonly type: "fetch";

@@ -13,7 +13,10 @@ export function utcText(millis: number): string {
   return `${dateOf(Math.floor(millis / dayMs)).join("-")} ${time.map(twoDigits).join(":")} UTC`;
 }
 
-/** Converts days to a date. Years begin on 1 March, so that a leap day is the last (Hinnant, "chrono-Compatible Low-Level Date Algorithms"). */
+/**
+ * Converts days to a date. Years begin on 1 March, so that a leap day is the last (Hinnant, "chrono-Compatible
+ * Low-Level Date Algorithms").
+ */
 function dateOf(daysSince1970: number): readonly string[] {
   const days = daysSince1970 + epochDays;
   const era = Math.floor(days / eraDays);

@@ -1,6 +1,6 @@
 /**
- * The messages of a client, for `--verbose`. The client cannot import `log.ts`: LogTape adds a property to `globalThis` when
- * it is loaded, and the library leaves the global objects of other people's programs alone.
+ * The messages of a client, for `--verbose`. The client cannot import `log.ts`: LogTape adds a property to `globalThis`
+ * when it is loaded, and the library leaves the global objects of other people's programs alone.
  */
 
 let write: ((message: () => string) => void) | undefined;

@@ -2,7 +2,8 @@
  * Remembers which keys were seen lately, so that a cache can admit an entry only when it is asked for again (the
  * "doorkeeper" of TinyLFU; Einziger, Friedman and Manes 2017).
  *
- * It keeps hashes in a table of a fixed size. A set of the keys themselves would make the garbage collector copy each one.
+ * It keeps hashes in a table of a fixed size. A set of the keys themselves would make the garbage collector copy each
+ * one.
  */
 import { crc32 } from "node:zlib";
 

@@ -7,7 +7,9 @@ const changedNamesMax = 4096;
 /** About how many bytes a remembered record has without its texts. */
 const recordBytes = 400;
 
-/** The most bytes of records for single requests. More would live so long that the garbage collector has to copy them. */
+/**
+ * The most bytes of records for single requests. More would live so long that the garbage collector has to copy them.
+ */
 const recentBytesMax = 32 * 1024;
 
 /** The most bytes of records for changes of many files. */

@@ -14,7 +14,9 @@ import { logger } from "../runtime/log.ts";
 /** How often the jobs are asked, in milliseconds. Other checks share this timer, so it does not wake an idle server. */
 export const lookMsDefault = 1000;
 
-/** A job gets a warning when it has failed so often in a row, and for so many milliseconds. A dead server takes less. */
+/**
+ * A job gets a warning when it has failed so often in a row, and for so many milliseconds. A dead server takes less.
+ */
 const warnedAfter = { failures: 3, ms: 30_000 };
 
 const log = logger("server");

@@ -1,4 +1,6 @@
-/** The first steps of a server: opens its ports and its data, checks its settings, and finds out how others reach it. */
+/**
+ * The first steps of a server: opens its ports and its data, checks its settings, and finds out how others reach it.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import { privacyQuery } from "../files/access/ring_privacy.ts";
 import { optional } from "../protocol/field.ts";
@@ -108,7 +110,9 @@ function findOwnObstacle({ web }: ServerOptions, store: Store): string | undefin
   return findFlagObstacle(web.site, { ...privacyOf(store.scan(privacyQuery)), files: store.summary().files });
 }
 
-/** Throws if a new server's `--site` does not go with the ring that it is to join. Afterwards it would stay in the list. */
+/**
+ * Throws if a new server's `--site` does not go with the ring that it is to join. Afterwards it would stay in the list.
+ */
 async function assertSiteFits({ web, previous, credentials }: ServerOptions, secret: Secret): Promise<void> {
   if (web?.site === undefined || previous === undefined) return;
   const dialler = new Dialler({ party: { secret, id: "" }, credentials: () => credentials });

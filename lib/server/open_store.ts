@@ -64,8 +64,8 @@ function reportSalvage({ keptAs, files, nameless }: Salvage): void {
 }
 
 /**
- * Stores empty files of the ring's own, before the first server of a ring starts. A write through the ring could fail for
- * long, as with `--min-copies`.
+ * Stores empty files of the ring's own, before the first server of a ring starts. A write through the ring could fail
+ * for long, as with `--min-copies`.
  */
 export async function storeAtStart(store: Store, lines: readonly ListedFile[]): Promise<void> {
   const [body, modified] = [new Uint8Array(), Date.now()];

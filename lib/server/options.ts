@@ -13,11 +13,16 @@ import type { AuthorityOptions } from "./sites/site_certificate.ts";
 /** How to start a server. */
 export interface ServerOptions {
   readonly ip: string;
-  /** The name that the page and `ring status` show for this server. Without it, this server shows all members by their addresses. */
+  /**
+   * The name that the page and `ring status` show for this server. Without it, this server shows all members by their
+   * addresses.
+   */
   readonly name?: string;
   /** The port to listen on; 0 means any free port. If absent, 4043 or the next free one. */
   readonly port?: number;
-  /** Whether the server fails if an HTTP port that it has chosen before is taken. Otherwise it takes the next free one. */
+  /**
+   * Whether the server fails if an HTTP port that it has chosen before is taken. Otherwise it takes the next free one.
+   */
   readonly keepsPorts?: boolean;
   /** Ports that the server must not choose by itself, as other servers use their data directories. */
   readonly portsInUse?: readonly number[];
@@ -31,8 +36,8 @@ export interface ServerOptions {
    */
   readonly isHidden?: boolean;
   /**
-   * If present, a server whose machine loses the address `ip` moves to the new one. `via` is the server that has invited
-   * this one: a server without data joins it.
+   * If present, a server whose machine loses the address `ip` moves to the new one. `via` is the server that has
+   * invited this one: a server without data joins it.
    */
   readonly follow?: { readonly via?: Address; readonly onMove?: (ip: string) => void };
   /** A server of the ring to join: the new server comes after it on the circle. */
@@ -63,7 +68,8 @@ export interface ServerOptions {
   readonly secret?: Secret;
   /**
    * Finds the secret if `secret` is absent. It is called when the data directory is open. `others` are the addresses of
-   * the other servers in the ring. With an `obstacle`, the server would stop for that reason, so it must get no new secret.
+   * the other servers in the ring. With an `obstacle`, the server would stop for that reason, so it must get no new
+   * secret.
    */
   readonly secretIn?: (folder: string | undefined, others: readonly Address[], obstacle?: string) => Secret | undefined;
   /** The certificate for the ring's port and for HTTPS; without it, the secret encrypts the ring's port. */
@@ -76,13 +82,15 @@ export interface ServerOptions {
   readonly authority?: AuthorityOptions;
   /** Where to send news of the ring, such as that a server is gone. If absent, this server sends none. */
   readonly notify?: NotifyOptions;
-  /** The lasting flags that have set these options. If present, the server compares them with those of its last start. */
+  /**
+   * The lasting flags that have set these options. If present, the server compares them with those of its last start.
+   */
   readonly lastingFlags?: StartFlags;
   /** Called at the start, and whenever the circle changes. `members` begins with this server. */
   readonly onCircle?: (members: readonly Member[]) => void;
   /**
-   * Called once the settings are known to work in the ring: this server has joined, is the only member, or another member
-   * has connected to its present address.
+   * Called once the settings are known to work in the ring: this server has joined, is the only member, or another
+   * member has connected to its present address.
    */
   readonly onAccepted?: () => void;
   readonly onListening?: (address: Address) => void;

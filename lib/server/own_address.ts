@@ -46,7 +46,9 @@ export function decideHidden(
   return isOpen && isNewcomer && !isLoopback(address) && !isLoopback(previous) && "ask";
 }
 
-/** Returns `ip` while this machine has that address, and otherwise the one that has taken its place, if there is one. */
+/**
+ * Returns `ip` while this machine has that address, and otherwise the one that has taken its place, if there is one.
+ */
 export function findOwnHost(ip: string): string {
   try {
     Deno.listen({ hostname: ip, port: 0 }).close();

@@ -321,7 +321,9 @@ export class ServerParts {
       new PageOrigin({ ...options, front: web, driver: this.driver, activity, backend: this.backend });
   }
 
-  /** All work in the background, except for the scrub, the missed versions and the certificate: they set their own pace. */
+  /**
+   * All work in the background, except for the scrub, the missed versions and the certificate: they set their own pace.
+   */
   listJobs(): readonly Job[] {
     const warn = (text: string) => {
       log.warn(text);

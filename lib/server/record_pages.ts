@@ -2,7 +2,10 @@ import type { FileRecord } from "../ring/file_record.ts";
 import { nextTurn } from "../runtime/turn.ts";
 import type { Driver } from "./driver.ts";
 
-/** Reads the files below a prefix in pages of `limit`, and lets other work have its turn in between. Ends when `signal` aborts. */
+/**
+ * Reads the files below a prefix in pages of `limit`, and lets other work have its turn in between. Ends when `signal`
+ * aborts.
+ */
 export async function* pagesIn(
   driver: Pick<Driver, "read">,
   { prefix, limit, signal }: { readonly prefix: string; readonly limit: number; readonly signal: AbortSignal },

@@ -1,6 +1,7 @@
 /**
  * The change of the secret in a running server. `ring_secrets.ts` decides when a new secret is in use. Then this file
- * replaces the parts that remember keys, logins and replies, so that nothing stays valid that the former secret admitted.
+ * replaces the parts that remember keys, logins and replies, so that nothing stays valid that the former secret
+ * admitted.
  */
 import { standInsOf } from "../protocol/wire/stand_ins.ts";
 import type { RotateAnswer, RotateRequest } from "../ring/request.ts";
@@ -101,7 +102,9 @@ export class SecretParts {
     return answer;
   }
 
-  /** Closes the site, and waits for the parts of former secrets. The caller closes `order`, which has to end earlier. */
+  /**
+   * Closes the site, and waits for the parts of former secrets. The caller closes `order`, which has to end earlier.
+   */
   async closeSite(): Promise<void> {
     await Promise.all([this.#site?.close(), this.#formerClosed]);
   }

@@ -1,9 +1,9 @@
 /**
  * The web front of a server: the ports on which it listens for HTTP, and the URLs at which others reach it.
  *
- * If the ring's page has an origin of its own (`lib/server/sites/page_origin.ts`), that is the ring's port, 4043. It is open already for
- * everybody who uses `ring`, and the first byte tells HTTP from frames. A further port would need a rule in each firewall,
- * and a host name would need DNS and a certificate.
+ * If the ring's page has an origin of its own (`lib/server/sites/page_origin.ts`), that is the ring's port, 4043. It is
+ * open already for everybody who uses `ring`, and the first byte tells HTTP from frames. A further port would need a
+ * rule in each firewall, and a host name would need DNS and a certificate.
  *
  * The page gets a further port where the ring's port cannot serve it: that of `--ring-http-port`, or else 8043, or 9043
  * if the site has that one.

@@ -1,6 +1,6 @@
 /**
- * The queue of the writes that the core asks for. A write is acknowledged only when it is durable. Writes that arrive in
- * the same turn of the event loop, or while the disk syncs earlier ones, share one transaction and one sync.
+ * The queue of the writes that the core asks for. A write is acknowledged only when it is durable. Writes that arrive
+ * in the same turn of the event loop, or while the disk syncs earlier ones, share one transaction and one sync.
  */
 import { isOwnFile } from "../protocol/records/name.ts";
 import { setImmediate } from "node:timers";
@@ -38,7 +38,9 @@ export class WriteQueue {
   #writes: QueuedWrite[] = [];
   /** Resolves when all writes are done. */
   #writing: Promise<void> | undefined;
-  /** Whether the store is still writing the records of the last change (`Store.applyChange`), and what to do afterwards. */
+  /**
+   * Whether the store is still writing the records of the last change (`Store.applyChange`), and what to do afterwards.
+   */
   #isApplyingChange = false;
   readonly #whenChangeApplied: (() => void)[] = [];
   #isClosed = false;

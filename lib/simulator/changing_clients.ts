@@ -126,7 +126,9 @@ class ChangingClient {
       }));
   }
 
-  /** Makes a body for each file of a change, if clients upload them in packs. Otherwise all files have the same body. */
+  /**
+   * Makes a body for each file of a change, if clients upload them in packs. Otherwise all files have the same body.
+   */
   #packFor(count: number, text: string): readonly PackedFile[] | undefined {
     const { random, hasPacks } = this.#options;
     if (!hasPacks) return undefined;

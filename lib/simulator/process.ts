@@ -4,8 +4,8 @@
  * Inputs wait in a queue: the core gets the next one only when all effects of the last step are performed, as
  * `lib/ring/step.ts` demands. When the process dies, everything is lost that is not on the disk: the core, the queue,
  * and writes that wait for a sync. While it is paused, inputs pile up, and it handles all of them when it resumes. With
- * little CPU time it handles some of them at a time, and the requests of clients may overtake other inputs, as they come
- * on other connections.
+ * little CPU time it handles some of them at a time, and the requests of clients may overtake other inputs, as they
+ * come on other connections.
  */
 import type { Address } from "../ring/address.ts";
 import { changeName, hasLargeBody, stagingFolder } from "../ring/file_record.ts";

@@ -177,8 +177,8 @@ export class World {
 
   /**
    * Notes that a server was started or stopped, or that a fault began or ended. `harms`: a fault stops a process, or
-   * loses data. `stalls`: it interrupts a server, a link or a disk. `slows`: it only takes CPU time away from processes.
-   * `mistimes`: it changes a clock.
+   * loses data. `stalls`: it interrupts a server, a link or a disk. `slows`: it only takes CPU time away from
+   * processes. `mistimes`: it changes a clock.
    */
   disturb({ harms = false, stalls = false, slows = false, mistimes = false } = {}): void {
     // A server that dies is only silent if it or the other side is hidden.

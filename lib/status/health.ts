@@ -1,9 +1,10 @@
 /**
  * The health of a ring: the one function that decides whether all is well.
  *
- * It gets what each server has answered, and returns a list of problems. `ring status`, the page, `--notify` and the metrics
- * only print that list. The rule: **a server has everything only if it says so itself**. A server that is silent, of an
- * older release, or not sure is a problem. So an empty list means that every confirmed file is on every server.
+ * It gets what each server has answered, and returns a list of problems. `ring status`, the page, `--notify` and the
+ * metrics only print that list. The rule: **a server has everything only if it says so itself**. A server that is
+ * silent, of an older release, or not sure is a problem. So an empty list means that every confirmed file is on every
+ * server.
  *
  * This file decides which problems there are. `problem_words.ts` has their sentences.
  */
@@ -27,7 +28,10 @@ import { isLive } from "./members.ts";
 import * as words from "./problem_words.ts";
 import { formatDuration } from "./units.ts";
 
-/** The versions that an older release has dropped early may be deleted files. They are a problem for so many milliseconds. */
+/**
+ * The versions that an older release has dropped early may be deleted files. They are a problem for so many
+ * milliseconds.
+ */
 const droppedMs = 86_400_000;
 
 /** A mirror that has been away for so many milliseconds is a problem. */
@@ -108,7 +112,10 @@ export function healthOf(facts: HealthFacts): Health {
   };
 }
 
-/** A list without the absent mirrors and the late backups that the owner has dismissed. Each returns when it works again. */
+/**
+ * A list without the absent mirrors and the late backups that the owner has dismissed. Each returns when it works
+ * again.
+ */
 export function withoutDismissed<List extends Pick<MirrorList, "mirrors" | "backups">>(
   list: List,
   { isDismissed = () => false, now }: Pick<HealthFacts, "isDismissed" | "now">,
@@ -342,7 +349,9 @@ function findDifference({ areDifferent, servers }: HealthFacts): Found[] {
   return areDifferent && !isExplained ? [{ kind: "behind", about: "files", ...words.different }] : [];
 }
 
-/** The only server with `--notify`, as it cannot report its own death. A silent or older server may have that flag, too. */
+/**
+ * The only server with `--notify`, as it cannot report its own death. A silent or older server may have that flag, too.
+ */
 function findUnwatched(servers: readonly SeenServer[]): Found[] {
   const [about, second] = servers.filter(({ status }) => status?.condition?.webhook?.state !== "none");
   if (servers.length < 2 || second !== undefined || about?.status?.condition?.webhook === undefined) return [];

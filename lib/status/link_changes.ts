@@ -1,4 +1,6 @@
-/** The sentences about links that a write has moved, ended or brought back. Commands, mirrors and the page show them. */
+/**
+ * The sentences about links that a write has moved, ended or brought back. Commands, mirrors and the page show them.
+ */
 import { quoteText } from "../protocol/records/name.ts";
 
 /** The most sentences about one write, besides the one that counts the other links. */

@@ -1,6 +1,6 @@
 /**
- * The sentences of each problem (`health.ts`). They state only facts that a server has reported, and promise nothing: no
- * server can know whether another one will return. They name no file and no folder, as others may read a webhook.
+ * The sentences of each problem (`health.ts`). They state only facts that a server has reported, and promise nothing:
+ * no server can know whether another one will return. They name no file and no folder, as others may read a webhook.
  */
 import type { BackupTrouble, ListedBackup } from "../protocol/own_files/backup_states.ts";
 import type { ListedMirror } from "../protocol/own_files/mirror_list.ts";

@@ -1,4 +1,6 @@
-/** Formats sizes and times briefly, for the page and the status. `lib/sync/words.ts` has the exact forms of commands. */
+/**
+ * Formats sizes and times briefly, for the page and the status. `lib/sync/words.ts` has the exact forms of commands.
+ */
 
 const sizeUnits = ["B", "kB", "MB", "GB", "TB"];
 

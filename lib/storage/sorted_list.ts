@@ -80,7 +80,10 @@ export class SortedList<Key, Item extends Key = Key> {
   }
 }
 
-/** The first index below `length` for which `isAfter` is true; then it is for all that follow. `length` if there is none. */
+/**
+ * The first index below `length` for which `isAfter` is true; then it is for all that follow. `length` if there is
+ * none.
+ */
 function firstIndex(length: number, isAfter: (index: number) => boolean): number {
   let [low, high] = [0, length];
   while (low < high) {

@@ -121,7 +121,9 @@ const foldersOutsideQuota = [
   ownNames.lastCommands,
 ];
 
-/** Whether a store accepts a record although its quota is reached: a staged file, the mark of a purge, or one of those. */
+/**
+ * Whether a store accepts a record although its quota is reached: a staged file, the mark of a purge, or one of those.
+ */
 export function isOutsideQuota({ name }: Pick<FileRecord, "name">): boolean {
   return !hasVersions(name) && (isStaged(name) || foldersOutsideQuota.some((folder) => name.startsWith(folder)));
 }
@@ -250,8 +252,8 @@ export function digestWithout(digest: string, record: FileRecord): string {
 }
 
 /**
- * A tombstone with this text in its field `more` is never dropped: it keeps the name of a deleted file or folder private
- * (`lib/files/access/private_folders.ts`).
+ * A tombstone with this text in its field `more` is never dropped: it keeps the name of a deleted file or folder
+ * private (`lib/files/access/private_folders.ts`).
  */
 export const privateFact = '"acl":"private"';
 

@@ -1,4 +1,6 @@
-/** Decides whether the transfer of a large file goes on after its connection has ended, and opens the next connection. */
+/**
+ * Decides whether the transfer of a large file goes on after its connection has ended, and opens the next connection.
+ */
 import type { RingClient } from "../client/client.ts";
 import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
@@ -31,7 +33,9 @@ export class Breaks implements Disposable {
     this.#fruitless = 0;
   }
 
-  /** Opens the next connection, perhaps to another server. Throws `error` if that is no break, or the transfer is stuck. */
+  /**
+   * Opens the next connection, perhaps to another server. Throws `error` if that is no break, or the transfer is stuck.
+   */
   async reconnect(error: unknown): Promise<void> {
     const isBreak = error instanceof RingError && this.client.closed &&
       (error.kind === "unavailable" || error.kind === "unknown");
@@ -40,7 +44,8 @@ export class Breaks implements Disposable {
     const isOpen = this.last?.kind === "unknown" && this.#fruitless > 0;
     const last = this.last = isOpen ? this.last ?? error : error;
     if (++this.#fruitless === fruitlessMax) throw last;
-    // If no server answers, reports the error that has broken the transfer: it says whether the write may have been done.
+    // If no server answers, reports the error that has broken the transfer: it says whether the write may have been
+    // done.
     this.client = await this.#remote.connect().catch(() => Promise.reject(last));
   }
 

@@ -46,7 +46,9 @@ export function isMissing(error: unknown): boolean {
 /** The exit code of a command that a signal has stopped: 128 plus the number of SIGINT, as in shells. */
 export const interruptedExitCode = 130;
 
-/** The files that a command names cannot be sent together, and trying again cannot help. The message is one sentence. */
+/**
+ * The files that a command names cannot be sent together, and trying again cannot help. The message is one sentence.
+ */
 export class ArgumentError extends Error {
   override readonly name = "ArgumentError";
 }

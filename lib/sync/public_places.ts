@@ -7,8 +7,9 @@ import { foldersOf, isWithin } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 
 /**
- * The names among these that are neither in a private folder nor in the private part of a private ring. The name of a folder has a slash at
- * its end, or is empty for all files. Does not look at passwords, nor at the permission of a single file.
+ * The names among these that are neither in a private folder nor in the private part of a private ring. The name of a
+ * folder has a slash at its end, or is empty for all files. Does not look at passwords, nor at the permission of a
+ * single file.
  */
 export async function findPublic(client: RingClient, names: readonly string[]): Promise<readonly string[]> {
   const status = await client.status();

@@ -19,22 +19,24 @@ import { counted, noProgress, type Progress } from "./report.ts";
 import { bytesOf } from "./ring_files.ts";
 
 /**
- * How many files are requested before the first of them has been received, and how few before the next ones are. Requests
- * that are sent together wake up the server only once.
+ * How many files are requested before the first of them has been received, and how few before the next ones are.
+ * Requests that are sent together wake up the server only once.
  */
 const pipelinedMax = 96;
 const pipelinedMin = 16;
 
 /**
- * How many connections in a row may end without delivering a file. After the second, the current file fails, as it may be
- * the cause. After the third, the whole download fails.
+ * How many connections in a row may end without delivering a file. After the second, the current file fails, as it may
+ * be the cause. After the third, the whole download fails.
  */
 const endingsMax = { file: 2, all: 3 };
 
 /** The size from which `syncsLarge` applies, in bytes. */
 const syncedBytesMin = 1024 * 1024;
 
-/** How many bytes are written at a time. With encryption, 16 KiB arrive at a time, and each write needs another thread. */
+/**
+ * How many bytes are written at a time. With encryption, 16 KiB arrive at a time, and each write needs another thread.
+ */
 const writtenBytes = 1024 * 1024;
 
 /** Sends the request for a file. */
@@ -61,8 +63,8 @@ export type Received<File> = {
 } | { readonly type: "failed"; readonly file: File; readonly error: unknown };
 
 /**
- * Downloads files, and yields them in their order. A temporary file is deleted unless the caller has moved it by the time
- * that it asks for the next one.
+ * Downloads files, and yields them in their order. A temporary file is deleted unless the caller has moved it by the
+ * time that it asks for the next one.
  *
  * @throws {RingError} if no server can be reached, or connections end again and again.
  */

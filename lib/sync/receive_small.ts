@@ -1,4 +1,7 @@
-/** Downloads many small files with few requests. This is only a shortcut: `receive.ts` gets the rest, and reports errors. */
+/**
+ * Downloads many small files with few requests. This is only a shortcut: `receive.ts` gets the rest, and reports
+ * errors.
+ */
 import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../ring/file_record.ts";

@@ -56,7 +56,9 @@ export async function* counted(
   }
 }
 
-/** Tells the user which files and folders the server has kept private since the last call. Returns them, for the result. */
+/**
+ * Tells the user which files and folders the server has kept private since the last call. Returns them, for the result.
+ */
 export function reportPrivate({ madePrivate }: Remote, report: Report): { readonly private?: readonly string[] } {
   const names = [...madePrivate];
   madePrivate.clear();

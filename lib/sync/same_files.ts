@@ -1,4 +1,7 @@
-/** Decides whether a local file is equal to one of the ring. The date does not tell it: some programs give all files one date. */
+/**
+ * Decides whether a local file is equal to one of the ring. The date does not tell it: some programs give all files one
+ * date.
+ */
 import { factOf } from "../protocol/records/facts.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { BucketTags } from "./folder/bucket_tags.ts";
@@ -7,7 +10,9 @@ import type { LocalFile } from "./folder/local_files.ts";
 import { hashFile, hashForBucket } from "./folder/read_file.ts";
 import type { Report } from "./report.ts";
 
-/** The size up to which a file is read to see whether it has changed, in bytes. The hash of a larger one may be known. */
+/**
+ * The size up to which a file is read to see whether it has changed, in bytes. The hash of a larger one may be known.
+ */
 const readBytesMax = 1024 * 1024;
 
 /** Finds the local files that are equal in the ring, and shows the progress. A file whose content is `lost` differs. */

@@ -20,7 +20,10 @@ const pageFiles = 500;
 /** Of how many photos a cover reads the date. They are spread over the album, so they show its months. */
 const datedPhotos = 16;
 
-/** After this time an opening begins no further page of dates, and the guest gets the page without tiles; in milliseconds. */
+/**
+ * After this time an opening begins no further page of dates, and the guest gets the page without tiles; in
+ * milliseconds.
+ */
 const openingMs = 500;
 
 /** A folder, among the `files` that a client may read. */

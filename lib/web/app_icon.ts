@@ -1,4 +1,6 @@
-/** The icon of the page on a phone's home screen. Phones need it as a PNG file; it has the shapes of the page's logo. */
+/**
+ * The icon of the page on a phone's home screen. Phones need it as a PNG file; it has the shapes of the page's logo.
+ */
 import { Buffer } from "node:buffer";
 import { crc32, deflateSync } from "node:zlib";
 

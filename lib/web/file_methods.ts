@@ -110,7 +110,9 @@ export class FileMethods {
     return this.#options.isAppendOnly ? appendOnlyAllow : davAllow;
   }
 
-  /** Answers OPTIONS, which needs no permission. A preflight gets the CORS fields of `--cors`, and those in `_headers`. */
+  /**
+   * Answers OPTIONS, which needs no permission. A preflight gets the CORS fields of `--cors`, and those in `_headers`.
+   */
   async replyToOptions(
     { headers }: WebRequest,
     { side, target }: { readonly side: Side; readonly target: RootedTarget | undefined },

@@ -1,12 +1,13 @@
 /**
  * Origins: leads browsers between the site and the ring's page, and keeps the two apart.
  *
- * Within one origin, every script of a site can use the login of its visitor. So a new ring has its page at another port
- * (`lib/server/sites/page_origin.ts`). Three things protect it there:
+ * Within one origin, every script of a site can use the login of its visitor. So a new ring has its page at another
+ * port (`lib/server/sites/page_origin.ts`). Three things protect it there:
  *
  * 1. The site ignores the sessions of the page (`auth/logins.ts`).
  * 2. The page accepts no writes from other origins (`auth/authorization.ts`), and they cannot embed its replies.
- * 3. The page's origin sends stored files as data: no script in them runs, and `_headers` and `_redirects` do not apply.
+ * 3. The page's origin sends stored files as data: no script in them runs, and `_headers` and `_redirects` do not
+ *    apply.
  */
 import type { ReplyFields } from "../files/problem.ts";
 import type { Backend } from "../files/server_backend.ts";
@@ -65,9 +66,9 @@ export class Origins {
 }
 
 /**
- * The fields of each reply at the page's origin. They keep it out of frames, and out of the scripts, pictures and styles
- * of other origins, also over plain HTTP, where browsers do not say who asks. Public files stay embeddable: the preview of
- * a page in a sandbox needs them, and sends no cookies.
+ * The fields of each reply at the page's origin. They keep it out of frames, and out of the scripts, pictures and
+ * styles of other origins, also over plain HTTP, where browsers do not say who asks. Public files stay embeddable: the
+ * preview of a page in a sandbox needs them, and sends no cookies.
  */
 export function guardFields({ headers: { cookie, authorization } }: WebRequest): ReplyFields {
   const isPersonal = cookie !== undefined || authorization !== undefined;

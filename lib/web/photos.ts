@@ -1,4 +1,7 @@
-/** The routes for looking at photos: small pictures, the dates at which they were taken, and archives (`lib/files/photos/`). */
+/**
+ * The routes for looking at photos: small pictures, the dates at which they were taken, and archives
+ * (`lib/files/photos/`).
+ */
 import { type ClientFile, findRecord, StatusError, tagOf } from "../files/backend.ts";
 import type { Problem } from "../files/problem.ts";
 import type { Backend } from "../files/server_backend.ts";
@@ -99,7 +102,10 @@ export class Photos {
     return found.outcome === "found" ? found.record : missing;
   }
 
-  /** Sends the archive of each `name`, or of a `selection`. A POST of names, one in each line, describes it and makes that. */
+  /**
+   * Sends the archive of each `name`, or of a `selection`. A POST of names, one in each line, describes it and makes
+   * that.
+   */
   async archive(request: WebRequest): Promise<Reply> {
     const query = new URLSearchParams(queryOf(request.url));
     const { authorization, passwords } = this.#parts;

@@ -1,4 +1,7 @@
-/** Answers the requests under `/_ring/`: checks a request against its row in `routes.ts`, and has the parts that its handler needs. */
+/**
+ * Answers the requests under `/_ring/`: checks a request against its row in `routes.ts`, and has the parts that its
+ * handler needs.
+ */
 import type { Key } from "../files/access/key.ts";
 import type { SiteRules } from "../files/access/site_rules.ts";
 import { andThen, type Problem } from "../files/problem.ts";

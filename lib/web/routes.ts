@@ -1,7 +1,7 @@
 /**
  * The table of the routes under `/_ring/`, which are about the ring itself: its page, its status, the login, and its
- * actions. `ring_routes.ts` checks the ports, the keys, the methods and the right of a row, in this order, and then calls
- * its handler. `tests/web/route_answers.txt` has the result for each kind of client.
+ * actions. `ring_routes.ts` checks the ports, the keys, the methods and the right of a row, in this order, and then
+ * calls its handler. `tests/web/route_answers.txt` has the result for each kind of client.
  */
 import type { Key } from "../files/access/key.ts";
 import { redirectToFolder, type Reply } from "./http/reply.ts";

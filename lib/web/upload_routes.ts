@@ -59,7 +59,10 @@ export class UploadRoutes {
     return handleFor(this.#parts.authorization.requesterOf(request), () => act(sender));
   }
 
-  /** Also admits the page of another server, whose own server has stopped: by its ticket, or without a secret by its origin. */
+  /**
+   * Also admits the page of another server, whose own server has stopped: by its ticket, or without a secret by its
+   * origin.
+   */
   #refusalOf(request: WebRequest, side: Side): Problem | undefined {
     const { authorization, logins, keys } = this.#parts;
     const { origin, "ring-ticket": text } = request.headers;

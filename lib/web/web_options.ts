@@ -43,7 +43,9 @@ export interface WebOptions {
   readonly secret?: Secret;
   /** Whether other servers can join with the output of `ring invite`. */
   readonly takesInvitations?: boolean;
-  /** Whether the server makes the ring private when it starts. Only `Backend.privacy` says whether it is private now. */
+  /**
+   * Whether the server makes the ring private when it starts. Only `Backend.privacy` says whether it is private now.
+   */
   readonly isPrivate?: boolean;
   /** The site folder that a ring without files gets when the server starts: a top folder, with a slash at its end. */
   readonly site?: string;

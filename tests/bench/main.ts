@@ -4,8 +4,8 @@
  * `deno task bench [--rounds N] [--only NAME]`: prints the figures of ring first, as medians of three rounds. Then it
  * prints the tables that compare ring with other programs, as medians of five rounds; `--only peers` prints only these.
  * `--only` may be repeated. `huge-file` writes 10 GiB, `huge-upload` 30 GiB, `idle` waits for eleven minutes, `links`
- * for slow links, `s3` fills a bucket, `mount` reads from one, `many-files` stores 200,000 files, and `grade` needs four
- * languages. These run only if `--only` names them.
+ * for slow links, `s3` fills a bucket, `mount` reads from one, `many-files` stores 200,000 files, and `grade` needs
+ * four languages. These run only if `--only` names them.
  */
 import { parseArgs } from "@std/cli";
 import { compare } from "./compare.ts";

@@ -7,7 +7,9 @@ import { pause } from "./pause.ts";
 /** How soon after a fault of a router each server has to make a write with all copies, in milliseconds. */
 export const copiesMsMax = 15_000;
 
-/** Writes at each server until all have the write. Returns how long that took in milliseconds, even if it was too long. */
+/**
+ * Writes at each server until all have the write. Returns how long that took in milliseconds, even if it was too long.
+ */
 export async function timeUntilAllCopies(
   { cluster: { servers }, history }: Pick<FaultScene, "cluster" | "history">,
 ): Promise<number> {

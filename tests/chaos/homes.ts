@@ -2,8 +2,8 @@
  * A rented machine and homes: server 0 can be reached, and each other one is behind a masquerading router, at the same
  * private address.
  *
- * The routers are the namespaces of `network.ts`, and the "internet" is a second subnet on their bridge. They forward the
- * connections of the test program, and no others. They are strict: packets of connections that they do not know are
+ * The routers are the namespaces of `network.ts`, and the "internet" is a second subnet on their bridge. They forward
+ * the connections of the test program, and no others. They are strict: packets of connections that they do not know are
  * dropped without an error.
  */
 import { runCommand } from "./command.ts";

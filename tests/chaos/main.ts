@@ -2,8 +2,8 @@
  * `deno task chaos [--minutes M] [--seed S] [--servers N] [--memory MIB] [--cpu PERCENT] [--only KIND] [--without KIND]
  * [--loopback | --homes] [-v]`: runs real servers with faults for M minutes.
  *
- * `--memory` and `--cpu` limit what each server can use, in MiB and in percent of one core: this needs root. `--only` and
- * `--without` may be repeated. With `--homes`, all servers but the first are behind routers (`homes.ts`).
+ * `--memory` and `--cpu` limit what each server can use, in MiB and in percent of one core: this needs root. `--only`
+ * and `--without` may be repeated. With `--homes`, all servers but the first are behind routers (`homes.ts`).
  */
 import { parseArgs } from "@std/cli";
 import { runChaos } from "./chaos.ts";

@@ -14,8 +14,8 @@ import { rentedIp } from "./homes.ts";
 import { pause } from "./pause.ts";
 
 /**
- * The timeout until a server listens, in milliseconds. It is long, because the machine may be busy: a start takes half a
- * second of CPU time.
+ * The timeout until a server listens, in milliseconds. It is long, because the machine may be busy: a start takes half
+ * a second of CPU time.
  */
 const listenMsMax = 60_000;
 

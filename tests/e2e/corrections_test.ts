@@ -1,4 +1,7 @@
-/** A mistake in a setting costs one correction: each setting that a server remembers gets a wrong value, then the right one. */
+/**
+ * A mistake in a setting costs one correction: each setting that a server remembers gets a wrong value, then the right
+ * one.
+ */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { readSettings } from "../../lib/cli/server/server_folder.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";

@@ -1,6 +1,6 @@
 /**
- * Private files stay private, whichever way they take, until somebody opens them on purpose: over HTTP, WebDAV, S3, with
- * the commands, and with the actions of the page.
+ * Private files stay private, whichever way they take, until somebody opens them on purpose: over HTTP, WebDAV, S3,
+ * with the commands, and with the actions of the page.
  */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { needs } from "../permission.ts";

@@ -412,8 +412,8 @@ export function ringCommand(command = "server"): readonly string[] {
 }
 
 /**
- * Lets a program of a test use V8's cache of compiled code, which halves the CPU time of its start. Measurements start it
- * without, as the executable does.
+ * Lets a program of a test use V8's cache of compiled code, which halves the CPU time of its start. Measurements start
+ * it without, as the executable does.
  */
 export function withCodeCache(program: readonly string[]): readonly string[] {
   const isTest = Deno.mainModule.endsWith("_test.ts");

@@ -56,9 +56,9 @@ export function testOnMachine(
 }
 
 /**
- * Returns a function that declares tests on a ring of `size` servers. All these tests use the same servers, one after the
- * other, as servers take longer to start than most tests to run. So a test may not stop or change them. Each test finds a
- * ring without files, and a machine with no files but the servers' data.
+ * Returns a function that declares tests on a ring of `size` servers. All these tests use the same servers, one after
+ * the other, as servers take longer to start than most tests to run. So a test may not stop or change them. Each test
+ * finds a ring without files, and a machine with no files but the servers' data.
  *
  * @example
  * ```ts ignore

@@ -1,6 +1,7 @@
 /**
- * Drives three browser engines in one way, with real clicks. Playwright knows only its own builds of Firefox and WebKit,
- * so Debian's are driven directly: Firefox with WebDriver BiDi, and WebKitGTK with classic WebDriver on a virtual screen.
+ * Drives three browser engines in one way, with real clicks. Playwright knows only its own builds of Firefox and
+ * WebKit, so Debian's are driven directly: Firefox with WebDriver BiDi, and WebKitGTK with classic WebDriver on a
+ * virtual screen.
  */
 import { launchBrowser } from "../e2e/browser/browser.ts";
 import { eventually } from "../eventually.ts";

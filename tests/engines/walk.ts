@@ -1,8 +1,9 @@
 /**
- * `deno task test:engines`: the main ways through the page and the lab in Chromium, Firefox and WebKit, with real clicks.
+ * `deno task test:engines`: the main ways through the page and the lab in Chromium, Firefox and WebKit, with real
+ * clicks.
  *
- * The task runs this in a network of its own. The server has an address there that is no secure context, like a server at
- * home. If `SCREENSHOTS` names a folder, it gets pictures of the owner's and the guest's page at three widths.
+ * The task runs this in a network of its own. The server has an address there that is no secure context, like a server
+ * at home. If `SCREENSHOTS` names a folder, it gets pictures of the owner's and the guest's page at three widths.
  */
 import { assertEquals } from "@std/assert";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
@@ -65,7 +66,9 @@ async function withClock(path: string): Promise<Record<string, string>> {
   return { LD_PRELOAD: library.trim(), ...settings };
 }
 
-/** Six photos, a film and a side file; and one more photo for the guest. The `late` photo is for uploads that are held. */
+/**
+ * Six photos, a film and a side file; and one more photo for the guest. The `late` photo is for uploads that are held.
+ */
 async function makeFiles(machine: Machine): Promise<{ files: string[]; late: string }> {
   await using browser = await launchBrowser();
   const camera = await browser.newPage();
@@ -180,7 +183,9 @@ async function openForwarded(tab: Tab, { album, photo }: Addresses): Promise<voi
   await tab.assertNoError();
 }
 
-/** Corrects the name of the album, as the owner, who is still logged in. The page and the upload of the guest follow. */
+/**
+ * Corrects the name of the album, as the owner, who is still logged in. The page and the upload of the guest follow.
+ */
 async function renameAlbum(
   tab: Tab,
   { origin, guest, photo }: { origin: string; guest: Tab; photo: string },
@@ -203,7 +208,9 @@ async function renameAlbum(
   await guest.assertNoError();
 }
 
-/** Ends the login during an upload, in the browser that has opened the link, too. The upload waits for the next login. */
+/**
+ * Ends the login during an upload, in the browser that has opened the link, too. The upload waits for the next login.
+ */
 async function endLogin(
   tab: Tab,
   { origin, secret, photo }: { origin: string; secret: string; photo: string },

@@ -10,7 +10,9 @@ import type { Target } from "./target.ts";
 const attackersCount = 8;
 const warmUpRequests = 1000;
 
-/** How long a server may be silent before it closes the connection, in milliseconds. One connection may get 100 answers. */
+/**
+ * How long a server may be silent before it closes the connection, in milliseconds. One connection may get 100 answers.
+ */
 const silenceMsMax = 45_000;
 
 /** How much of an answer is read, in bytes. */

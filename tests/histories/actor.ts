@@ -23,7 +23,10 @@ export interface Result {
   readonly heard?: readonly string[];
   /** The files of unfinished uploads that somebody could list. */
   readonly shown?: readonly string[];
-  /** The privacy that `ring site` has chosen among those that the model allows. The rule `site` checks that no address has other readers by it. */
+  /**
+   * The privacy that `ring site` has chosen among those that the model allows. The rule `site` checks that no address
+   * has other readers by it.
+   */
   readonly privacy?: RingPrivacy;
   /** The view of a new ring into which the step has restored a backup. */
   readonly restored?: View;

@@ -1,8 +1,8 @@
 /**
  * The model of the bin and of moves. It works both out from the steps so far.
  *
- * It does not know which of two racing writers came first, which of several equal files a mirror has taken for moved, or
- * what a step has written and deleted again. It says nothing about such names.
+ * It does not know which of two racing writers came first, which of several equal files a mirror has taken for moved,
+ * or what a step has written and deleted again. It says nothing about such names.
  */
 import { keptMs } from "./kept_contents.ts";
 import type { Model, Past, Version } from "./model.ts";

@@ -1,6 +1,6 @@
 /**
- * The clock of a process that plays histories: `Date.now`, `performance.now` and the timers. It differs from the real one
- * in two ways, which servers and commands cannot notice:
+ * The clock of a process that plays histories: `Date.now`, `performance.now` and the timers. It differs from the real
+ * one in two ways, which servers and commands cannot notice:
  *
  * - A history can skip time.
  * - It stands still while the process does not run. Otherwise a busy machine would cause timeouts.
@@ -26,7 +26,9 @@ const patienceMs = 15_000;
 /** How long servers run in {@linkcode passLongTime}, in milliseconds: they notice a trouble, and send a message. */
 const awakeMs = { before: 6000, after: 40_000 };
 
-/** How late a timer may be in {@linkcode passTime}, in milliseconds. So several fire together, and no server feels slow. */
+/**
+ * How late a timer may be in {@linkcode passTime}, in milliseconds. So several fire together, and no server feels slow.
+ */
 const lateMs = 80;
 
 const real = { now: Date.now, setTimeout: globalThis.setTimeout, clearTimeout: globalThis.clearTimeout };

@@ -1,4 +1,7 @@
-/** Computers that have joined. After each step the newest ones try the doors of every server; `browsers.ts` has their logins. */
+/**
+ * Computers that have joined. After each step the newest ones try the doors of every server; `browsers.ts` has their
+ * logins.
+ */
 import { RingClient } from "../../lib/client/client.ts";
 import { acceptInvitation } from "../../lib/client/invitation.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
@@ -28,7 +31,10 @@ const computersMax = 2;
 
 const timeoutMs = 60_000;
 
-/** Lets the newest computers try all servers. An invitation needs TLS, which is slow, so it is tried only `withInvitation`. */
+/**
+ * Lets the newest computers try all servers. An invitation needs TLS, which is slow, so it is tried only
+ * `withInvitation`.
+ */
 export function tryComputers(
   servers: readonly Server[],
   { model, withInvitation }: { readonly model: Model; readonly withInvitation: boolean },

@@ -1,6 +1,6 @@
 /**
- * Coverage: the commands, methods, routes and operations of S3 that histories have really sent. A test compares them with
- * the tables of the product, so that each new feature gets a step, and meets all the others.
+ * Coverage: the commands, methods, routes and operations of S3 that histories have really sent. A test compares them
+ * with the tables of the product, so that each new feature gets a step, and meets all the others.
  */
 import type { HttpRequest } from "./http_connection.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Lets a player use its files without other threads. The files are in memory, so the way to another thread and back takes
- * longer than the work. And on a busy machine that thread could stand still while the clock (`clock.ts`) goes on.
+ * Lets a player use its files without other threads. The files are in memory, so the way to another thread and back
+ * takes longer than the work. And on a busy machine that thread could stand still while the clock (`clock.ts`) goes on.
  *
  * Importing this file replaces functions of `Deno` for good.
  */

@@ -1,6 +1,6 @@
 /**
- * Doors: all the ways in which somebody can ask a server for the content or the name of a file. This file only asks, and
- * notes what has come back. `rules.ts` decides whether that is right.
+ * Doors: all the ways in which somebody can ask a server for the content or the name of a file. This file only asks,
+ * and notes what has come back. `rules.ts` decides whether that is right.
  *
  * Each door is tried by all people without access, so no leak is missed. Of the people with access, one tries it, in
  * turn: that shows whether the door agrees with the others, at a third of the cost.

@@ -40,7 +40,9 @@ const aboutFiles = {
   headersAbove: "A part of a backup comes back with the `_headers` above it, if the ring has none.",
   fileAndFolder:
     "If S3 has stored a file with the name of a folder, WebDAV and commands may take that name for either.",
-  /** Nobody knows whether a file is a guest's or a deploy's: it was in a bucket, or two writers had the same content. */
+  /**
+   * Nobody knows whether a file is a guest's or a deploy's: it was in a bucket, or two writers had the same content.
+   */
   either: "A mounted bucket does not store who has put a file",
   equalUpload: "Equal files are not stored again, and files chosen together never replace each other.",
   sparedInSite: "In the site's folder: the folders of other deploys (`--to www/docs/`), mounts and mirrors.",

@@ -1,6 +1,6 @@
 /**
- * The features of the product that need a step: its commands, its methods of HTTP and WebDAV, its routes below `/_ring/`,
- * and its operations of S3. They come from its own tables, in the words of `coverage.ts`.
+ * The features of the product that need a step: its commands, its methods of HTTP and WebDAV, its routes below
+ * `/_ring/`, and its operations of S3. They come from its own tables, in the words of `coverage.ts`.
  */
 import { commands } from "../../lib/cli/commands.ts";
 import { davAllow } from "../../lib/web/dav/dav.ts";

@@ -1,6 +1,6 @@
 /**
- * The model of folders: which are private, and which exist without files. The step and the earlier state decide. Where an
- * exception allows both results, the model goes on with the ring's. Any other difference is a finding.
+ * The model of folders: which are private, and which exist without files. The step and the earlier state decide. Where
+ * an exception allows both results, the model goes on with the ring's. Any other difference is a finding.
  */
 import type { ReaderException } from "./exceptions.ts";
 import type { Intent, Model, Outcome, Write } from "./model.ts";
@@ -8,7 +8,10 @@ import { foldersOf, isFolder, isWithin, mountedFolder, parentOf } from "./names.
 import type { RingPrivacy } from "./ring_privacy.ts";
 import type { Setup } from "./script.ts";
 
-/** The kinds of steps that can make a public folder, or leave one behind. Deploys make only files, and so do uploads, except over S3. */
+/**
+ * The kinds of steps that can make a public folder, or leave one behind. Deploys make only files, and so do uploads,
+ * except over S3.
+ */
 const makingKinds: ReadonlySet<string> = new Set(
   ("mkdir program link relink placelessLink mirror privateMirror move copy promote delete race private public " +
     "undo restore revert uncover read recover remount setSite endSite").split(" "),

@@ -1,6 +1,6 @@
 /**
- * Lets every other step that stores no new content meet disks that are more than 95 % full. A write would take the room of
- * deleted files there. These steps must succeed as usual, and drop nothing (`kept_contents.ts`).
+ * Lets every other step that stores no new content meet disks that are more than 95 % full. A write would take the room
+ * of deleted files there. These steps must succeed as usual, and drop nothing (`kept_contents.ts`).
  */
 import { SmallDisk } from "../storage/small_disk.ts";
 import type { Step } from "./script.ts";

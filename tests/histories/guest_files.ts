@@ -19,7 +19,9 @@ export function authorAmong(
     .reduce((one, other) => one === other ? one : "either");
 }
 
-/** The author of a new version. `replaced` is the file that had its name. Without a `write`, only its permission is new. */
+/**
+ * The author of a new version. `replaced` is the file that had its name. Without a `write`, only its permission is new.
+ */
 function authorOf(
   write: Write | undefined,
   { replaced, isByLink }: { readonly replaced: Version | undefined; readonly isByLink: boolean },

@@ -7,11 +7,12 @@
  *    process, or sends the request over loopback.
  * 3. A view (`view.ts`) reads which files the ring has now, and who can read them.
  * 4. The model (`model.ts`) follows, and works out who may read each version.
- * 5. Everybody asks for the names that the step has touched, at every door (`doors.ts`). After a step that can affect all
- *    files, and after the last one, they ask for all names.
+ * 5. Everybody asks for the names that the step has touched, at every door (`doors.ts`). After a step that can affect
+ *    all files, and after the last one, they ask for all names.
  * 6. The rules (`rules.ts`) compare all this. The first step with a finding ends the history.
  *
- * In a history with mirrors, three machines take steps of their own between these (`mirrors/`), and nobody tries the doors.
+ * In a history with mirrors, three machines take steps of their own between these (`mirrors/`), and nobody tries the
+ * doors.
  *
  * To save time, the requests of 3 and 5 need no socket (`web_service.ts`), and the product takes `shortcuts.ts`.
  * Its clock (`clock.ts`) stands still while the process does, so a busy machine causes no timeouts.
@@ -167,7 +168,10 @@ function mayLack(kind: string): boolean {
   return !["put", "publish", "recover", "comeBack", "add", "resume"].includes(kind);
 }
 
-/** The kind of step that a history needs now to stay interesting: it has files, some of them protected, and uses its past. */
+/**
+ * The kind of step that a history needs now to stay interesting: it has files, some of them protected, and uses its
+ * past.
+ */
 function dueKind(dice: Dice): string | undefined {
   const { model } = dice;
   if (model.files.size < 3 && dice.chance(dice.id <= 3 ? 1 : 0.3)) return "put";
@@ -175,7 +179,8 @@ function dueKind(dice: Dice): string | undefined {
   const hasForgotten = ["gc", "purge", "wait"].includes(model.steps.get(dice.id - 1)?.do ?? "");
   if (hasForgotten && dice.chance(0.4)) return dice.pick(["undo", "restore", "revert"]);
   const last = model.steps.get(dice.id - 1)?.do ?? "";
-  // These steps leave something on the disk that a purge has to remove: a picture, a version, or the base of a difference.
+  // These steps leave something on the disk that a purge has to remove: a picture, a version, or the base of a
+  // difference.
   if (["lookAt", "delete", "putLarge"].includes(last) && dice.chance(0.2)) return "purge";
   if (dice.setup.hasLargeFiles && ["move", "copy"].includes(last) && dice.chance(0.3)) {
     return "putLarge";
@@ -321,7 +326,8 @@ class History implements AsyncDisposable {
   }
 
   async #tryDoorsEarly(server: Server, turn: number): Promise<void> {
-    // It may not know the site folder yet. Then the site's address has the ring's names, so one path can mean two files.
+    // It may not know the site folder yet. Then the site's address has the ring's names, so one path can mean two
+    // files.
     const { site } = this.model.privacy;
     const known = this.#knownNames;
     const names = known.filter((name) =>
@@ -363,8 +369,8 @@ class History implements AsyncDisposable {
     const result = await plan.run().finally(() => transfers?.[Symbol.dispose]());
     if (!result.isOk) this.#refused.push(step.id);
     const views = new Map<string, View>();
-    // A large body that has just arrived from another server, with a mirror's refused PUT, or with an upload of a file that
-    // the ring had already, is kept for five minutes, in case a record needs it.
+    // A large body that has just arrived from another server, with a mirror's refused PUT, or with an upload of a file
+    // that the ring had already, is kept for five minutes, in case a record needs it.
     const keepsBodies = this.#setup.servers > 1 || this.machines !== undefined ||
       model.steps.values().some((past) => past.do === "upload" && past.command === undefined);
     const purged = [...model.ended, ...model.files.values()].filter(({ name, isPurged }) =>

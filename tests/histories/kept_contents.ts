@@ -1,6 +1,7 @@
 /**
  * The model of what a server may give up. It knows no feature: **every content that was ever confirmed can be read at
- * every server, unless one of five reasons applies**. It works the reason out from the manual, and never asks the server.
+ * every server, unless one of five reasons applies**. It works the reason out from the manual, and never asks the
+ * server.
  *
  * Two of them, number and room, apply only to a step that gives the server new content. So **no other step drops
  * anything**, at any door, however full the disk is (`full_disk.ts`).
@@ -94,7 +95,10 @@ export class KeptContents {
     return hasFilledDisk || this.#exceedsQuota({ server, step }) ? "room" : undefined;
   }
 
-  /** Whether a step has brought a content to a server that no file or version had there, or has uploaded one to a full disk. */
+  /**
+   * Whether a step has brought a content to a server that no file or version had there, or has uploaded one to a full
+   * disk.
+   */
   #getsContent(server: string, { views, written, result }: EndedStep): boolean {
     if (!this.#running.has(server) || result.filledDisk === server) return true;
     const had = new Set(this.#lastViews.get(server)?.stored.map(({ content }) => content));

@@ -1,6 +1,6 @@
 /**
- * The model of the promise "no write opens what has a password, unless `_headers` says so", for rings with a site folder.
- * It demands the refusal of such a write, and allows no other.
+ * The model of the promise "no write opens what has a password, unless `_headers` says so", for rings with a site
+ * folder. It demands the refusal of such a write, and allows no other.
  */
 import type { Exception } from "./exceptions.ts";
 import { type Files, type Intent, type Model, PlaceRules, type Write } from "./model.ts";
@@ -64,7 +64,9 @@ export class KeptPasswords {
   /** The versions of the site's folder that have ended with a password, each as `NAME STAMP`. */
   readonly #endedWithPassword = new Set<string>();
 
-  /** The exception that lets the ring refuse a step. The undo of the last change returns to a state that it has allowed. */
+  /**
+   * The exception that lets the ring refuse a step. The undo of the last change returns to a state that it has allowed.
+   */
   findObstacle({ writes = [], returnsTo }: Intent, model: Model): Exception | undefined {
     if (model.privacy.site === undefined || returnsTo !== undefined) return undefined;
     const mayOpen = [writes, writes.filter(({ optional }) => !optional)].some((made) => this.#mayOpen(made, model));

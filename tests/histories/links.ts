@@ -1,8 +1,8 @@
 /**
  * The model of links: when they follow their folder or end with it, when they come back, and what they show.
  *
- * The model decides. Only where an exception allows both results, it takes that of the ring. Either way the grant of the
- * guest follows, and the doors then show whether the link gives exactly that.
+ * The model decides. Only where an exception allows both results, it takes that of the ring. Either way the grant of
+ * the guest follows, and the doors then show whether the link gives exactly that.
  */
 import type { Exception } from "./exceptions.ts";
 import type { Intent, Model, Write } from "./model.ts";

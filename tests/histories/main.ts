@@ -1,6 +1,6 @@
 /**
- * `deno task histories`: plays random histories of the whole product, and checks its rules after each step. `history.ts`
- * explains how. The exit code is 1 if a history does not hold.
+ * `deno task histories`: plays random histories of the whole product, and checks its rules after each step.
+ * `history.ts` explains how. The exit code is 1 if a history does not hold.
  */
 import { parseArgs } from "@std/cli";
 import { formatPlayed, Player } from "./players.ts";

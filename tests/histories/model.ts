@@ -2,8 +2,8 @@
  * The model: the versions that a ring should have, and who may read each of them. It follows the manual, and shares no
  * code with the product.
  *
- * Each step says what it intends ({@linkcode Intent}). The model takes from the ring only which records are new after the
- * step, and works out their readers:
+ * Each step says what it intends ({@linkcode Intent}). The model takes from the ring only which records are new after
+ * the step, and works out their readers:
  *
  * 1. Each place has a rule: private folders and files, single files that were opened, and the passwords of `_headers`.
  * 2. Each version has readers of its own. A new one gets those of its source, and of the version that it replaces. A
@@ -15,8 +15,8 @@
  * So the model is an upper bound: a ring may let fewer people read. The rule `effect` lets it do so only under an
  * exception of the manual (`exceptions.ts`).
  *
- * In a ring with a site folder, none of this counts: {@linkcode Model.readersOf} knows only folders and passwords there,
- * and the ring has to let in exactly those (`site_folder.ts`).
+ * In a ring with a site folder, none of this counts: {@linkcode Model.readersOf} knows only folders and passwords
+ * there, and the ring has to let in exactly those (`site_folder.ts`).
  *
  * A version is known by its name and its stamp, never by its content: many have the same.
  */
@@ -232,7 +232,10 @@ export class PlaceRules {
     return new Set(inner.map(({ member }) => member));
   }
 
-  /** The visitors whom the passwords let in. The nearest `_headers` that has one for the file decides, and last the site's. */
+  /**
+   * The visitors whom the passwords let in. The nearest `_headers` that has one for the file decides, and last the
+   * site's.
+   */
   byPassword(name: string, site: string): Readers {
     // No server reads a `_headers` in a bucket, so it may have passwords.
     if (this.hasPasswords(name) || (name.startsWith(mountedFolder) && leafOf(name) === "_headers")) return nobody;
@@ -457,8 +460,8 @@ export class Model {
   }
 
   /**
-   * The readers that a new file gets from the file or the tombstone that it replaces. A password in `rules` for a private
-   * folder opens the new files in it.
+   * The readers that a new file gets from the file or the tombstone that it replaces. A password in `rules` for a
+   * private folder opens the new files in it.
    */
   #inheritedAt(name: string, rules?: PlaceRules): Readers {
     if (name.startsWith(mountedFolder)) return everybody;

@@ -1,6 +1,6 @@
 /**
- * The reasons for which a ring may refuse a move, a copy, a deploy, an undo or a restore. They come from the manual and the
- * state before the step, never from the answer. Any other refusal is a finding: a full disk is none.
+ * The reasons for which a ring may refuse a move, a copy, a deploy, an undo or a restore. They come from the manual and
+ * the state before the step, never from the answer. Any other refusal is a finding: a full disk is none.
  */
 import type { Exception } from "./exceptions.ts";
 import { hasClosedSource } from "./folder_marks.ts";

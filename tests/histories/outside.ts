@@ -1,6 +1,6 @@
 /**
- * The world outside a ring: a webhook, and a certificate authority that refuses everything. Both answer in this process,
- * as a request in another thread could time out while the clock skips.
+ * The world outside a ring: a webhook, and a certificate authority that refuses everything. Both answer in this
+ * process, as a request in another thread could time out while the clock skips.
  *
  * Importing this file replaces `fetch` for good.
  */

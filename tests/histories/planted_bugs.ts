@@ -1,6 +1,6 @@
 /**
- * Bugs that are planted in the product, to show that each rule can fail. The first ones bring back the causes of faults that
- * a release had. `deno task planted` shows that each is found.
+ * Bugs that are planted in the product, to show that each rule can fail. The first ones bring back the causes of faults
+ * that a release had. `deno task planted` shows that each is found.
  */
 import type { Mutant } from "../simulator/mutants/mutant.ts";
 import { binBugs } from "./bin_bugs.ts";

@@ -35,7 +35,9 @@ export function* wrongSentences(evidence: Evidence): Generator<string> {
   if (reporting.has(command)) yield* wrongChanges(evidence);
 }
 
-/** The links and keys that are named although they read no closed file, or are left out although they read a named one. */
+/**
+ * The links and keys that are named although they read no closed file, or are left out although they read a named one.
+ */
 function* wrongGuests({ result: { command, text }, after, model }: Evidence): Generator<string> {
   const [line] = /(?:The closed files are open to|No link or key reaches) .*/.exec(text) ?? [];
   if (line === undefined) return;

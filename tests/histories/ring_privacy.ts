@@ -1,7 +1,7 @@
 /**
- * The privacy of the whole ring, as the manual has it. It hides files besides the rules of their places, and changes none
- * of these rules: a folder that was made private is still private when the ring becomes public. With a site folder,
- * it is the only rule besides passwords.
+ * The privacy of the whole ring, as the manual has it. It hides files besides the rules of their places, and changes
+ * none of these rules: a folder that was made private is still private when the ring becomes public. With a site
+ * folder, it is the only rule besides passwords.
  */
 import { isFolder, isWithin, parentOf } from "./names.ts";
 

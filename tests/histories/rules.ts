@@ -1,6 +1,6 @@
 /**
- * The rules that hold after every step. Each is a function that gets all the evidence, and describes what is wrong. None
- * of them sends a request or changes anything.
+ * The rules that hold after every step. Each is a function that gets all the evidence, and describes what is wrong.
+ * None of them sends a request or changes anything.
  *
  * To add a rule, add a row to {@linkcode rules}, and a bug that it finds to `planted_bugs.ts`.
  */
@@ -143,7 +143,10 @@ export const rules = {
   /** A link that leaves out places does so at every door. */
   places: wrongPlaces,
 
-  /** A login counts at the page of every server until it ends, and never at a site with a separate page. No link replaces it. */
+  /**
+   * A login counts at the page of every server until it ends, and never at a site with a separate page. No link
+   * replaces it.
+   */
   *logins({ visits, setup, model }: Evidence) {
     const isSeparate = setup.hasSeparatePage || model.hasHadSite;
     for (const { browser, server, origin, got, isListed, isGuest } of visits) {
@@ -203,7 +206,9 @@ export const rules = {
     if (model.privacy.site === undefined) yield* wrongReaders(evidence);
   },
 
-  /** A deploy spares the files of others in claimed places, names the public ones, and opens none (`spared_files.ts`). */
+  /**
+   * A deploy spares the files of others in claimed places, names the public ones, and opens none (`spared_files.ts`).
+   */
   deploy: wrongDeletions,
 
   /** A command says only the truth about readers, and names every file that it opens. */

@@ -59,8 +59,8 @@ export interface Seeded {
   readonly seed: number;
   readonly steps: number;
   /**
-   * Whether the doors are tried only after the last step. All rules are still checked after each step, with the stores and
-   * with a GET of each file.
+   * Whether the doors are tried only after the last step. All rules are still checked after each step, with the stores
+   * and with a GET of each file.
    */
   readonly isQuick?: boolean;
   /** Whether machines run mirrors. Then the seed has another history. */

@@ -25,7 +25,10 @@ import { type Person, personWithKey, visitors } from "./people.ts";
 import { littleRoomBytes, type Setup } from "./script.ts";
 import { WebService } from "./web_service.ts";
 
-/** Each player has an address of its own, so no other process takes the port of a server that is away. macOS has only one. */
+/**
+ * Each player has an address of its own, so no other process takes the port of a server that is away. macOS has only
+ * one.
+ */
 const ip = Deno.build.os === "linux"
   ? `127.${128 + (Deno.pid >> 15)}.${(Deno.pid >> 7) & 255}.${1 + (Deno.pid & 127)}`
   : "127.0.0.1";
@@ -145,8 +148,8 @@ export class Server {
   }
 
   /**
-   * Starts the server, at the same port of the ring as before. It keeps `--private` unless told otherwise. `previous` is
-   * `--prev-ip` for this start only.
+   * Starts the server, at the same port of the ring as before. It keeps `--private` unless told otherwise. `previous`
+   * is `--prev-ip` for this start only.
    */
   async start(
     { hasFlag = this.#options.web?.isPrivate ?? false, previous = this.#options.previous } = {},
@@ -220,7 +223,9 @@ export class Server {
     this.#clients.clear();
   }
 
-  /** Sends a request of HTTP over the connection with the number `lane`. Without a lane and a body, it needs no socket. */
+  /**
+   * Sends a request of HTTP over the connection with the number `lane`. Without a lane and a body, it needs no socket.
+   */
   async send(person: Person, request: HttpRequest, lane?: number): Promise<HttpAnswer> {
     const routed = this.#route(person, request);
     const sent = { ...routed, fields: { ...person.fields, ...routed.fields } };
@@ -289,8 +294,8 @@ export class Server {
   }
 
   /**
-   * Asks at the ring's port; `undefined` if the server refuses. The connection stays open, also when the key of the person
-   * is removed.
+   * Asks at the ring's port; `undefined` if the server refuses. The connection stays open, also when the key of the
+   * person is removed.
    */
   async ask<Result>(person: Person, request: (client: RingClient) => Promise<Result>): Promise<Result | undefined> {
     const secret = clientSecretIn(person.login?.password ?? "");

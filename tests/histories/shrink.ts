@@ -2,9 +2,9 @@
  * Shrinks a history that fails to the fewest steps with which the same rule fails (delta debugging: Zeller and
  * Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002).
  *
- * The `commands` of fast-check do not fit here. They are generated before the run, without the state, so most would name
- * files that do not exist; and they are replayed by a seed and a path, which change with every new kind of step. Here a
- * step is chosen from the state, and is plain data that stays valid as a test.
+ * The `commands` of fast-check do not fit here. They are generated before the run, without the state, so most would
+ * name files that do not exist; and they are replayed by a seed and a path, which change with every new kind of step.
+ * Here a step is chosen from the state, and is plain data that stays valid as a test.
  */
 import { mountedFolder } from "./names.ts";
 import type { Played, Script, Setup } from "./script.ts";

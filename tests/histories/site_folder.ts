@@ -1,6 +1,6 @@
 /**
- * The rule for rings with a site folder. It knows only folders and passwords, and has no exception: a file has the readers
- * of its folder. `rules.ts` holds every door against the same readers.
+ * The rule for rings with a site folder. It knows only folders and passwords, and has no exception: a file has the
+ * readers of its folder. `rules.ts` holds every door against the same readers.
  */
 import type { Visitor } from "./people.ts";
 import type { Evidence } from "./rules.ts";

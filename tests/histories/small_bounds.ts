@@ -1,6 +1,6 @@
 /**
- * Small bounds: with `--small-bounds`, the product's memories, pages and batches hold only a handful. So a history with a
- * dozen files takes the paths of a ring with 200,000. `plant.ts` sets them while a player loads its modules.
+ * Small bounds: with `--small-bounds`, the product's memories, pages and batches hold only a handful. So a history with
+ * a dozen files takes the paths of a ring with 200,000. `plant.ts` sets them while a player loads its modules.
  *
  * A bound belongs here if the result has to be the same beyond it. Bounds beyond which a request is refused, or which
  * users can see, such as the number of versions of a file, stay as they are.

@@ -119,7 +119,9 @@ function madeFolders({ madeFolders, steps }: Model): readonly string[] {
   );
 }
 
-/** Whether a file may be private by itself, or is in a folder that somebody has made, or with files of persons or of S3. */
+/**
+ * Whether a file may be private by itself, or is in a folder that somebody has made, or with files of persons or of S3.
+ */
 function mayBeClaimed(name: string, model: Model): boolean {
   const folders = foldersOf([name]);
   return model.guardOf(name) !== undefined || folders.some((folder) => model.folders.made.has(folder)) ||

@@ -1,9 +1,9 @@
 /**
- * The model of the status and of `--notify`. It compares them with the truth: the troubles that a history has caused, and
- * the files that the stores lack.
+ * The model of the status and of `--notify`. It compares them with the truth: the troubles that a history has caused,
+ * and the files that the stores lack.
  *
- * 1. At every moment, no server claims more than is true: that all is well, that a server has every file, or a number of
- *    copies.
+ * 1. At every moment, no server claims more than is true: that all is well, that a server has every file, or a number
+ *    of copies.
  * 2. After a short time, the status has every trouble, and no other problem.
  * 3. A trouble that has lasted was sent once. Nothing else is sent.
  */
@@ -40,7 +40,9 @@ export interface Truth {
 /** How long a status may be wrong on the safe side, in milliseconds. A lost body is tried again after 30 s. */
 const noticeMs = 100_000;
 
-/** The time after which a trouble has to be sent, in milliseconds. A mirror, and a server that catches up, have longer. */
+/**
+ * The time after which a trouble has to be sent, in milliseconds. A mirror, and a server that catches up, have longer.
+ */
 const dueMs = { usual: 10 * 60_000, long: 70 * 60_000 };
 
 /** How long a message that is due may take, in milliseconds. */

@@ -1,4 +1,7 @@
-/** The truth for the model of the status (`status_model.ts`) in a history without `troubles/`: it ends each step at rest. */
+/**
+ * The truth for the model of the status (`status_model.ts`) in a history without `troubles/`: it ends each step at
+ * rest.
+ */
 import type { ProblemKind } from "../../lib/ring/health_answer.ts";
 import { isBackupLate } from "./backup_reports.ts";
 import type { Model } from "./model.ts";
@@ -32,7 +35,9 @@ export function truthAfter(
   return { troubles, lacking, mayForget: setup.hasLittleRoom === true };
 }
 
-/** Whether a mirror has run two weeks ago, or before a change of the secret. It may have ended before its first report. */
+/**
+ * Whether a mirror has run two weeks ago, or before a change of the secret. It may have ended before its first report.
+ */
 function hasAbsentMirror({ steps }: Model): boolean {
   const past = [...steps.values()];
   const first = past.findIndex((step) => step.do === "mirror" || step.do === "privateMirror");

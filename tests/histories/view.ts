@@ -43,7 +43,10 @@ export interface View {
   readonly files: ReadonlyMap<string, SeenFile>;
   /** All files and older versions in the store. */
   readonly stored: readonly Stored[];
-  /** The contents that the last step has purged, and whose bodies are in the store, although no record or version has them. */
+  /**
+   * The contents that the last step has purged, and whose bodies are in the store, although no record or version has
+   * them.
+   */
   readonly leftovers: readonly Content[];
   /** The purged contents whose bodies are gone, and whose small pictures are not. */
   readonly leftPictures?: readonly Content[];
@@ -65,7 +68,10 @@ const recordsMax = 1000;
 
 const allFiles = { limit: recordsMax, tombstones: false };
 
-/** Looks at the store of a server, and sends a GET for each file. `store` has the files of the mounted folder, if there is one. */
+/**
+ * Looks at the store of a server, and sends a GET for each file. `store` has the files of the mounted folder, if there
+ * is one.
+ */
 export async function look(
   server: Server,
   { store, purged = [] }: { store?: Server | undefined; purged?: readonly Content[] } = {},
@@ -148,7 +154,9 @@ export function changedNames(before: View, after: View): string[] {
   return namesIn(before, after).filter((name) => before.files.get(name)?.stamp !== after.files.get(name)?.stamp);
 }
 
-/** Describes how a view differs from the one that is expected: in contents, readers and marks, and in private folders. */
+/**
+ * Describes how a view differs from the one that is expected: in contents, readers and marks, and in private folders.
+ */
 export function* differences(expected: View, found: View): Generator<string> {
   for (const name of namesIn(expected, found)) {
     const [due, file] = [expected.files.get(name), found.files.get(name)];

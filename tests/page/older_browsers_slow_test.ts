@@ -1,4 +1,7 @@
-/** The built page and the lab use only what Safari 16.4 has. `tests/engines/` also runs them without the later functions. */
+/**
+ * The built page and the lab use only what Safari 16.4 has. `tests/engines/` also runs them without the later
+ * functions.
+ */
 import { assertEquals } from "@std/assert";
 import { stop, transform } from "esbuild";
 import browserFile from "../../lib/build/browser_files.ts";

@@ -1,6 +1,6 @@
 /**
- * Hunts a planted bug: with histories, or with the simulator. Both try the stored find first, and search only if it fails.
- * A find counts only if it holds without the bug.
+ * Hunts a planted bug: with histories, or with the simulator. Both try the stored find first, and search only if it
+ * fails. A find counts only if it holds without the bug.
  */
 import { fileURLToPath } from "node:url";
 import { optionsOf } from "../../lib/simulator/seed_kinds.ts";
@@ -59,7 +59,9 @@ export async function huntInHistories(
   return undefined;
 }
 
-/** The histories that may find a bug. For mirrors and troubles, those that once failed do so sooner than random ones. */
+/**
+ * The histories that may find a bug. For mirrors and troubles, those that once failed do so sooner than random ones.
+ */
 function* searchFor(bug: PlantedBug, seeds: number): Generator<Job> {
   const [hasMirrors, hasTroubles] = [mirrorBugs.includes(bug), bug.rule === "status"];
   for (const { script } of readShortest().reverse()) {

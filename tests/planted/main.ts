@@ -1,6 +1,7 @@
 /**
  * `deno task planted`: finds the checks that cannot fail. Plants each bug of the histories and each mutant of the
- * simulator, and plays the script or the seed that has found it before (`finds.txt`). The exit code is 1 if a bug survives.
+ * simulator, and plays the script or the seed that has found it before (`finds.txt`). The exit code is 1 if a bug
+ * survives.
  */
 import { parseArgs } from "@std/cli";
 import { plantedBugs } from "../histories/planted_bugs.ts";

@@ -61,7 +61,8 @@ const propertyLibrary = "fast-check";
 /**
  * Why a module may not import another, or `undefined` if it may.
  *
- * @param file The path of the importing module, in full or from the project's directory; outside `lib/` nearly everything may be imported.
+ * @param file The path of the importing module, in full or from the project's directory; outside `lib/` nearly
+ * everything may be imported.
  * @param specifier What the import says: `./x.ts`, `@std/assert`, `node:path`.
  */
 export function findImportFault(file: string, specifier: string): string | undefined {

@@ -5,8 +5,8 @@
  * deno test -A tests/release/played.ts
  * ```
  *
- * ARM64 runs on other processors with qemu, and the container image with runc. The name of this file keeps it out of the
- * other tests: it needs a release, which takes a minute to make.
+ * ARM64 runs on other processors with qemu, and the container image with runc. The name of this file keeps it out of
+ * the other tests: it needs a release, which takes a minute to make.
  */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
@@ -124,7 +124,9 @@ interface Ability {
   readonly command: readonly string[];
 }
 
-/** For the definition of a test: ignores it, and says why, if a program is missing or the kernel forbids what it needs. */
+/**
+ * For the definition of a test: ignores it, and says why, if a program is missing or the kernel forbids what it needs.
+ */
 function needsAll({ name, command }: Ability, ...programs: readonly string[]): { ignore: boolean } {
   if (needsProgram("unshare", ...programs).ignore) return { ignore: true };
   const [program = "", ...args] = command;
@@ -134,8 +136,8 @@ function needsAll({ name, command }: Ability, ...programs: readonly string[]): {
 }
 
 /**
- * The words that run a program for ARM64 with qemu and the C library of the ARM64 image. The kernel starts qemu for each
- * such program, also for those that the program itself starts. That holds in a namespace of their own, not on the
+ * The words that run a program for ARM64 with qemu and the C library of the ARM64 image. The kernel starts qemu for
+ * each such program, also for those that the program itself starts. That holds in a namespace of their own, not on the
  * machine.
  */
 async function emulated(machine: Machine, executable: string): Promise<readonly string[]> {

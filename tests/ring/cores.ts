@@ -1,8 +1,8 @@
 /**
  * Cores: a ring of nodes in one process, in virtual time, over links that may fail in one direction.
  *
- * This is simpler than the simulator: a message takes 1 ms or never arrives, disks answer at once, and no server stops. So
- * a test can set up an exact situation, for example one broken link and one request.
+ * This is simpler than the simulator: a message takes 1 ms or never arrives, disks answer at once, and no server stops.
+ * So a test can set up an exact situation, for example one broken link and one request.
  */
 import type { MemberMessage } from "../../lib/ring/message.ts";
 import type { CollectAnswer, FileAnswer } from "../../lib/ring/request.ts";

@@ -2,8 +2,9 @@
  * The harness: drives one `Node`, server A, in fake time, with a fake disk and fake members.
  *
  * The effects of each step are frozen, so that a later change throws; and checked: nothing may be sent to other members
- * before it is saved. Members in `answering` acknowledge hops and answer CHECKs at once. Newcomers refuse CHECKs, except
- * those in `firewalled`. The disk answers effects at once, except those in `held`. The test does everything else.
+ * before it is saved. Members in `answering` acknowledge hops and answer CHECKs at once. Newcomers refuse CHECKs,
+ * except those in `firewalled`. The disk answers effects at once, except those in `held`. The test does everything
+ * else.
  */
 import { assert } from "@std/assert";
 import { listDigest, type Member, type MemberId } from "../../lib/ring/membership/member.ts";

@@ -14,7 +14,9 @@ export interface Work {
   files: number;
 }
 
-/** Each row adds this to the clock, in milliseconds. So a turn that ends by time has few rows on a quick machine, too. */
+/**
+ * Each row adds this to the clock, in milliseconds. So a turn that ends by time has few rows on a quick machine, too.
+ */
 const rowMs = 0.02;
 
 /** Counts until it is disposed of. The clock runs ahead, so it has to outlive the servers. */

@@ -1,4 +1,6 @@
-/** Links that follow their folders, at real servers. `../histories/links.ts` has the same rules for random histories. */
+/**
+ * Links that follow their folders, at real servers. `../histories/links.ts` has the same rules for random histories.
+ */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
 import { decodeLinkNote, linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";

@@ -1,4 +1,6 @@
-/** The rights of links and their end, at real servers. `../histories/links.ts` has the same rules for random histories. */
+/**
+ * The rights of links and their end, at real servers. `../histories/links.ts` has the same rules for random histories.
+ */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
 import { linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";

@@ -1,6 +1,6 @@
 /**
- * Access at the ring's own port. As in the tables for HTTP (`tests/web/access/`), a row has a letter for each client that
- * may send a message, and `-` for each that is refused:
+ * Access at the ring's own port. As in the tables for HTTP (`tests/web/access/`), a row has a letter for each client
+ * that may send a message, and `-` for each that is refused:
  *
  * | letter | client                                   |
  * | ------ | ---------------------------------------- |

@@ -1,4 +1,6 @@
-/** Resumable uploads, additions and the limits of links, at real servers. `../histories/additions.ts` has their rules. */
+/**
+ * Resumable uploads, additions and the limits of links, at real servers. `../histories/additions.ts` has their rules.
+ */
 import { assert, assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { hash, randomBytes } from "node:crypto";

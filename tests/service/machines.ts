@@ -1,8 +1,8 @@
 /**
  * Small Debian machines with a real systemd, in networks of their own: an "internet", and a home behind a router.
  *
- * All machines share one read-only image, and each has its changes in a folder. `systemd-nspawn` boots them, so they have
- * the kernel and the clock of the host. That needs root, overlayfs and cgroup2, but no systemd on the host.
+ * All machines share one read-only image, and each has its changes in a folder. `systemd-nspawn` boots them, so they
+ * have the kernel and the clock of the host. That needs root, overlayfs and cgroup2, but no systemd on the host.
  */
 import { existsSync } from "node:fs";
 import { tmpdir } from "node:os";

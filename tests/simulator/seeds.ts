@@ -1,8 +1,8 @@
 /**
  * The seeds that once failed, from `seeds.txt`. Each line has a number and what the seed found. Between them
  * `(links)` means that servers are in different places, `(slow)` that processes get little CPU time,
- * `(contest)` that clients change the same files, `(losers)` that they also add older versions, `(locks)` that they take
- * locks and move files, `(changes)` that they change several files at one moment, `(packs)` that they also upload
+ * `(contest)` that clients change the same files, `(losers)` that they also add older versions, `(locks)` that they
+ * take locks and move files, `(changes)` that they change several files at one moment, `(packs)` that they also upload
  * these in packs, and `(hidden)` that most servers are behind routers.
  */
 import { type SeedKind, seedKinds } from "../../lib/simulator/seed_kinds.ts";

@@ -10,7 +10,9 @@ const since = {};
 const lacks = (id: string, lacking: number) => ({ isComplete: false, uncompared: [id], lacking });
 const lost = { since: 5, lastAt: 9, count: 30, names: ["tax/2025.pdf"] };
 
-/** The difference of the second server, the kind and the title of its problem, and the copies of the least safe file. */
+/**
+ * The difference of the second server, the kind and the title of its problem, and the copies of the least safe file.
+ */
 const cases: readonly (readonly [Difference, string, string, number | undefined])[] = [
   [{ status: "dead" }, "gone", "b:4043 does not answer", 1],
   [{ status: "left" }, "left", "b:4043 was stopped", 1],

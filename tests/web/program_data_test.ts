@@ -1,4 +1,6 @@
-/** The data of programs is private from its first byte. The real programs run in `tests/e2e/clients/recipes_test.ts`. */
+/**
+ * The data of programs is private from its first byte. The real programs run in `tests/e2e/clients/recipes_test.ts`.
+ */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { setAcl } from "../../lib/cli/access/private.ts";
 import { type Owner, testAsOwner } from "../cli/owner.ts";

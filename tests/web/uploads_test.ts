@@ -1,4 +1,7 @@
-/** Unfinished uploads: their end, their limits, and who lists them. `../server/uploads_slow_test.ts` has all that needs a ring. */
+/**
+ * Unfinished uploads: their end, their limits, and who lists them. `../server/uploads_slow_test.ts` has all that needs
+ * a ring.
+ */
 import { assertEquals } from "@std/assert";
 import { hash } from "node:crypto";
 import { Key } from "../../lib/files/access/key.ts";

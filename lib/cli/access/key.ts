@@ -1,4 +1,7 @@
-/** `ring key`: makes, lists and removes keys, which give access to some folders (`lib/protocol/own_files/access_key.ts`). */
+/**
+ * `ring key`: makes, lists and removes keys, which give access to some folders
+ * (`lib/protocol/own_files/access_key.ts`).
+ */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { type AccessKey, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";

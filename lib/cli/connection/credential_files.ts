@@ -54,8 +54,8 @@ export function secretFile(given: GivenFlags, environment: Environment): string 
 }
 
 /**
- * The secret that a client gets by its arguments and its environment: the path of its file, or the secret itself. Instead
- * of the secret, it can be the password of a key.
+ * The secret that a client gets by its arguments and its environment: the path of its file, or the secret itself.
+ * Instead of the secret, it can be the password of a key.
  *
  * @throws {LocalError} if the secret in the environment is not valid.
  */
@@ -89,8 +89,8 @@ export async function readSecret(path: string): Promise<Secret> {
 }
 
 /**
- * Reads the secret in the text of a file. While the secret of a ring is being changed, the file has several, one on each
- * line: the first is used, and all are accepted. A client can have the password of a key instead.
+ * Reads the secret in the text of a file. While the secret of a ring is being changed, the file has several, one on
+ * each line: the first is used, and all are accepted. A client can have the password of a key instead.
  *
  * @throws {LocalError} if there is no valid secret.
  */

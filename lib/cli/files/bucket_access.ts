@@ -1,6 +1,6 @@
 /**
- * Access to a bucket: its key, region and authority, for `ring mount`. They come from the environment variables that other
- * programs for S3 read, or from the terminal.
+ * Access to a bucket: its key, region and authority, for `ring mount`. They come from the environment variables that
+ * other programs for S3 read, or from the terminal.
  */
 import type { BucketLocation, MountCredentials } from "../../protocol/own_files/mount.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
@@ -39,8 +39,8 @@ function readKey(): MountCredentials | undefined {
 }
 
 /**
- * Reads the certificates of authorities. Returns `undefined` if there are too many: on some machines, the variable names
- * all public ones, which a server trusts already.
+ * Reads the certificates of authorities. Returns `undefined` if there are too many: on some machines, the variable
+ * names all public ones, which a server trusts already.
  */
 async function readAuthority(path: string): Promise<string | undefined> {
   const text = await readTextFile(path, "certificates");

@@ -139,7 +139,9 @@ export function lacksRoom({ message }: Pick<Error, "message">): boolean {
   return /\bno room left\b/.test(message);
 }
 
-/** The deletion of a file. It records if a folder of the file is among the `names` to delete: links to that folder end. */
+/**
+ * The deletion of a file. It records if a folder of the file is among the `names` to delete: links to that folder end.
+ */
 function removalOf(record: FileRecord, names: readonly string[]): Deletion {
   const [place] = names.filter((name) => name.endsWith("/") && record.name.startsWith(name)).sort();
   return { ...deletionOf(record), ...(place !== undefined && { more: removalFacts(place) }) };
@@ -198,7 +200,8 @@ export interface Deletions {
 }
 
 /**
- * Asks the user to confirm any deletion in a bucket, and a drastic one elsewhere if the folder is empty or it could not be undone.
+ * Asks the user to confirm any deletion in a bucket, and a drastic one elsewhere if the folder is empty or it could not
+ * be undone.
  */
 export function confirmDrastic(
   { deleted, ringFiles, localFiles, status }: Deletions,

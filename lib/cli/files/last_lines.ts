@@ -1,4 +1,6 @@
-/** The last lines of a command that has changed files: who can read them, how to undo it, and the address of the files. */
+/**
+ * The last lines of a command that has changed files: who can read them, how to undo it, and the address of the files.
+ */
 import type { RingClient } from "../../client/client.ts";
 import { BusyError, RingError } from "../../client/ring_error.ts";
 import { standInsOf } from "../../protocol/wire/stand_ins.ts";
@@ -56,7 +58,9 @@ export async function printLastLines(
   }
 }
 
-/** The sentence about files that visitors get although a deploy has deleted them (`lib/web/files/deleted_assets.ts`). */
+/**
+ * The sentence about files that visitors get although a deploy has deleted them (`lib/web/files/deleted_assets.ts`).
+ */
 export function stillSentText(names: readonly string[]): string {
   const [name = "", other] = names;
   const purged = other === undefined ? shellWord(name) : "NAME";

@@ -1,4 +1,7 @@
-/** `ring mount` and `ring unmount`: keep the files of a folder in a bucket of another store (`lib/protocol/own_files/mount.ts`). */
+/**
+ * `ring mount` and `ring unmount`: keep the files of a folder in a bucket of another store
+ * (`lib/protocol/own_files/mount.ts`).
+ */
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import {

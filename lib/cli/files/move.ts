@@ -1,4 +1,7 @@
-/** `ring move`: renames a file, or moves the files of a folder to another one, for example from the ring into a bucket, or back. */
+/**
+ * `ring move`: renames a file, or moves the files of a folder to another one, for example from the ring into a bucket,
+ * or back.
+ */
 import { basename } from "node:path/posix";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";

@@ -166,7 +166,9 @@ async function assertIsSite(
   );
 }
 
-/** Compares the folder with the ring, and carries out the plan. Does nothing if the folder changes while it is watched. */
+/**
+ * Compares the folder with the ring, and carries out the plan. Does nothing if the folder changes while it is watched.
+ */
 async function compareAndSync(context: CommandContext, wanted: PlacedSync, watched?: WatchedFolder): Promise<Outcome> {
   const { folder, prefix, dryRun, preview } = wanted;
   context.beginCommand(`sync ${folder}${prefix === "" ? "" : ` --to ${prefix}`}`);

@@ -1,4 +1,6 @@
-/** The words and the JSON of the commands that upload local files: `ring put`, `ring sync` and the restore of a backup. */
+/**
+ * The words and the JSON of the commands that upload local files: `ring put`, `ring sync` and the restore of a backup.
+ */
 import { ChangedError } from "../../client/ring_error.ts";
 import type { PreviewFacts } from "../../protocol/change_list.ts";
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
@@ -90,7 +92,8 @@ export class Uploads {
   }
 
   /**
-   * Carries out the steps, and reports each. If one fails, goes on; but if the ring fails, leaves the rest to the next run.
+   * Carries out the steps, and reports each. If one fails, goes on; but if the ring fails, leaves the rest to the next
+   * run.
    *
    * @throws {ChangedError} if all files change at one moment, and somebody else has changed one of them, or the folder
    * that is deployed. Then nothing was changed.

@@ -1,9 +1,9 @@
 /**
  * The flags of a command.
  *
- * The `FlagTable` of a command has one row for each flag. The parser, `--help`, the suggestions in error messages and the
- * checks of which flags go together all read that table. To add a flag that sets an option, add a row with `sets`, and
- * use the option.
+ * The `FlagTable` of a command has one row for each flag. The parser, `--help`, the suggestions in error messages and
+ * the checks of which flags go together all read that table. To add a flag that sets an option, add a row with `sets`,
+ * and use the option.
  *
  * `parseArgs` of the standard library splits the arguments. Unlike `parseArgs`, this module rejects unknown flags,
  * repeated flags and missing values. A single dash works too, as in the original program: `-get` is `--get`.
@@ -316,8 +316,9 @@ export function nearestFlag(word: string, flags: readonly Pick<Flag, "name" | "s
 const wordLengthMax = 64;
 
 /**
- * The candidate that a mistyped word most likely stands for, or `undefined` if none is similar. Accepts the first letters
- * of a candidate (at least two), a candidate with another word behind it (`data-dir`), or a third of wrong letters.
+ * The candidate that a mistyped word most likely stands for, or `undefined` if none is similar. Accepts the first
+ * letters of a candidate (at least two), a candidate with another word behind it (`data-dir`), or a third of wrong
+ * letters.
  */
 export function nearest(word: string, candidates: readonly string[]): string | undefined {
   if (word.length > wordLengthMax || candidates.length === 0) return undefined;

@@ -1,11 +1,12 @@
 /**
- * Flags as environment variables, for containers, services and CI: `RING_HTTP_PORT=80` is `--http-port 80`. These are all
- * flags of a server, and those with which a client finds its ring.
+ * Flags as environment variables, for containers, services and CI: `RING_HTTP_PORT=80` is `--http-port 80`. These are
+ * all flags of a server, and those with which a client finds its ring.
  *
  * - A switch is `true` or `false`. Several values are separated by spaces.
  * - An empty variable counts as not set.
  * - The command line wins: a variable is ignored if its flag is given there, or a flag that excludes it.
- * - Kubernetes sets `RING_PORT=tcp://10.0.0.1:4043` if there is a service with the name `ring`. Such a value is ignored.
+ * - Kubernetes sets `RING_PORT=tcp://10.0.0.1:4043` if there is a service with the name `ring`. Such a value is
+ *   ignored.
  */
 import { UsageError } from "../errors.ts";
 import type { Flag } from "./parse_flags.ts";

@@ -181,7 +181,9 @@ function reportLack(
   return { ...(kept.length > 0 && { kept }), ...(uncompared.length > 0 && { uncompared }) };
 }
 
-/** How many files the server of a backup is known to lack. One that is joining has passed on the list of another one. */
+/**
+ * How many files the server of a backup is known to lack. One that is joining has passed on the list of another one.
+ */
 function lackOf({ ring: { status: { members, compared, completeness } } }: NextFiles): number {
   const { lacking = 0, uncompared = [] } = completeness ?? {};
   // The files of a forgotten server are a problem of the ring, and no later backup would have them.

@@ -262,8 +262,8 @@ export function confirmPublic(warning: string): void {
 }
 
 /**
- * Names the mirrored folders within `prefix` that a restore changes, and asks at a terminal: the user may have meant only
- * the site around them.
+ * Names the mirrored folders within `prefix` that a restore changes, and asks at a terminal: the user may have meant
+ * only the site around them.
  *
  * @throws {LocalError} If the user declines.
  */

@@ -1,15 +1,16 @@
 /**
- * `ring restore NAME --from FOLDER`: brings files back from a backup (`lib/sync/backup/`), with their types, dates, permissions and
- * metadata:
+ * `ring restore NAME --from FOLDER`: brings files back from a backup (`lib/sync/backup/`), with their types, dates,
+ * permissions and metadata:
  *
  * 1. It reads the files of the backup, and leaves out those that are damaged. It names the files that are newer in the
  *    ring, and at a terminal asks whether to replace them.
- * 2. The ring (`lib/sync/backup/backup_privacy.ts`) and private folders become private, and so do newer files whose password the backup removes.
+ * 2. The ring (`lib/sync/backup/backup_privacy.ts`) and private folders become private, and so do newer files whose
+ *    password the backup removes.
  * 3. The files are uploaded, and become live at one moment.
  * 4. Empty folders and the properties of WebDAV follow.
  *
- * No file gets more readers than it had in the backup, and nothing is opened that is private in the ring. Files that are
- * as in the backup already, and those that are not in it, stay as they are.
+ * No file gets more readers than it had in the backup, and nothing is opened that is private in the ring. Files that
+ * are as in the backup already, and those that are not in it, stay as they are.
  */
 import { join } from "node:path";
 import type { RingClient } from "../../client/client.ts";

@@ -10,7 +10,9 @@ const restPerPlan = 2;
 /** How often the estimate is shown again, in milliseconds. */
 const estimateMs = 250;
 
-/** Shows how much of a plan has arrived. Asks the log for the size of the command, unless the plan has only one page. */
+/**
+ * Shows how much of a plan has arrived. Asks the log for the size of the command, unless the plan has only one page.
+ */
 export class PlanProgress implements Disposable {
   readonly #report: Report;
   readonly #client: RingClient;

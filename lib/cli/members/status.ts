@@ -1,4 +1,7 @@
-/** `ring status`: shows the servers of the ring, how much is stored, the mirrors and the backups, and whether all is well. */
+/**
+ * `ring status`: shows the servers of the ring, how much is stored, the mirrors and the backups, and whether all is
+ * well.
+ */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
@@ -128,7 +131,9 @@ function computerLines(computers: readonly ListedComputer[], health: Health | un
   ];
 }
 
-/** The data of programs that an older release has left public. Only a server with all files is asked: others would wait. */
+/**
+ * The data of programs that an older release has left public. Only a server with all files is asked: others would wait.
+ */
 async function findExposed(client: RingClient, status: StatusAnswer): Promise<readonly string[]> {
   const isOwner = client.secret !== undefined && client.secret.user === undefined;
   return isOwner && status.deployed !== undefined ? await client.findExposed() : [];

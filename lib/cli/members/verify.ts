@@ -72,7 +72,10 @@ async function askHealth(context: CommandContext): Promise<Health | undefined> {
   }
 }
 
-/** The last lines for a ring of `count` servers. They have good news only if neither the check nor the health has bad ones. */
+/**
+ * The last lines for a ring of `count` servers. They have good news only if neither the check nor the health has bad
+ * ones.
+ */
 function closingLines(
   health: Health | undefined,
   { count, hasPassed }: { count: number; hasPassed: boolean },

@@ -1,4 +1,6 @@
-/** `ring mirror`: keeps a folder equal with the ring until it is ended, also if the disk of the folder goes and returns. */
+/**
+ * `ring mirror`: keeps a folder equal with the ring until it is ended, also if the disk of the folder goes and returns.
+ */
 import { basename } from "node:path";
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -242,7 +244,8 @@ function abortAtSignal(): AbortSignal {
 }
 
 /**
- * Connects to the ring of the folder, and prepares the place there. `status` is that of a ring which was reached already.
+ * Connects to the ring of the folder, and prepares the place there. `status` is that of a ring which was reached
+ * already.
  *
  * @throws {LocalError} if only another ring is found.
  */
@@ -353,7 +356,8 @@ async function waitForRing<Result>(
 }
 
 /**
- * Returns the status of the ring. Checks that all servers can be used for a mirror: another one may have to answer later.
+ * Returns the status of the ring. Checks that all servers can be used for a mirror: another one may have to answer
+ * later.
  *
  * @throws {RingError} if one of them cannot.
  */
@@ -389,7 +393,10 @@ async function reachRing(context: CommandContext): Promise<StatusAnswer> {
   );
 }
 
-/** Creates the folder, but not its parents, and not for a dry run. Other users of this machine cannot read it: files may be private. */
+/**
+ * Creates the folder, but not its parents, and not for a dry run. Other users of this machine cannot read it: files may
+ * be private.
+ */
 function prepareFolder(folder: string, { dryRun }: { dryRun: boolean }): void {
   try {
     if (!exists(folder)) {

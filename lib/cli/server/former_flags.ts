@@ -1,4 +1,7 @@
-/** Asks at a terminal whether a server gets the lasting flags of its last start again (`lib/server/health/lasting_flags.ts`). */
+/**
+ * Asks at a terminal whether a server gets the lasting flags of its last start again
+ * (`lib/server/health/lasting_flags.ts`).
+ */
 import { printable } from "../../protocol/records/name.ts";
 import { describeFlags, findMissingFlags } from "../../server/health/lasting_flags.ts";
 import { LocalError } from "../../sync/local_error.ts";

@@ -2,12 +2,12 @@
  * A folder of data belongs to its ring. If its server joins another ring, the newer file of each name wins there: the
  * `index.html` of a trial would replace that of a live site, and its other files would become public.
  *
- * So the server takes its data into another ring only after a question, or with `--merge`. Otherwise it is moved into the folder `former-ring`,
- * and the server joins as a new one.
+ * So the server takes its data into another ring only after a question, or with `--merge`. Otherwise it is moved into
+ * the folder `former-ring`, and the server joins as a new one.
  *
  * Two parts of one ring merge without a question. They have a server in common, or the same secret: a new server that
- * replaces a lost one knows no other yet. A ring that only its own machine could reach is different, as it may have taken
- * the secret from `RING_SECRET`.
+ * replaces a lost one knows no other yet. A ring that only its own machine could reach is different, as it may have
+ * taken the secret from `RING_SECRET`.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { quoteText } from "../../protocol/records/name.ts";
@@ -51,7 +51,8 @@ interface Data {
 }
 
 /**
- * Keeps the data in a folder from getting into the ring of `previous`, if that is another one, unless the user wants it.
+ * Keeps the data in a folder from getting into the ring of `previous`, if that is another one, unless the user wants
+ * it.
  *
  * @throws {ServerError} if `previous` has to be asked, and does not answer.
  */

@@ -7,8 +7,8 @@
  * 4. in the variable `RING_SECRET`, which comes before the folder if the other servers accept it,
  * 5. new, if the server starts a ring that other machines can reach.
  *
- * The server keeps all this in its folder once it has worked (`settings_on_trial.ts`), so that it is the same server when
- * it is started without flags. A secret that is new, or that the ring has sent or accepted, is stored at once.
+ * The server keeps all this in its folder once it has worked (`settings_on_trial.ts`), so that it is the same server
+ * when it is started without flags. A secret that is new, or that the ring has sent or accepted, is stored at once.
  */
 import { acceptInvitation } from "../../client/invitation.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -89,7 +89,8 @@ export async function findRingSecret(
 ): Promise<RingSecret> {
   const { data, invitation, options } = command;
   const expected = data === "memory" ? undefined : data?.directory ?? folderOf(options.port);
-  // Without a port, a server that joins is a new one, and the folder for the default port may be that of another server.
+  // Without a port, a server that joins is a new one, and the folder for the default port may be that of another
+  // server.
   const isNew = isNewcomer(command) && data === undefined && options.port === undefined;
   const isChosen = (invitation ?? given ?? command.isInsecure) !== undefined;
   const saved: SavedSettings = expected === undefined || (isNew && isChosen) ? {} : readSettings(expected);
@@ -181,8 +182,8 @@ export async function findRingSecret(
 }
 
 /**
- * Asks for the secret of an invitation, unless the server has it. A service starts with the same invitation each time, also
- * when that has expired, or the secret has changed. So a server that has a secret goes on if the invitation fails.
+ * Asks for the secret of an invitation, unless the server has it. A service starts with the same invitation each time,
+ * also when that has expired, or the secret has changed. So a server that has a secret goes on if the invitation fails.
  */
 async function acceptIfNew(invitation: Invitation, own: Secret | undefined): Promise<Redeemed | undefined> {
   const accept = () => acceptInvitation(invitation, { timeoutMs: invitationMs });

@@ -1,9 +1,9 @@
 /**
  * Restricts which files a running server can read and write.
  *
- * `ring` starts with access to all files, as users keep theirs anywhere. Before a server accepts its first connection it
- * gives up all access but that to its data, its certificates and its own program. An attacker who finds a hole in the server then cannot
- * read the other files of the machine. The access cannot be regained.
+ * `ring` starts with access to all files, as users keep theirs anywhere. Before a server accepts its first connection
+ * it gives up all access but that to its data, its certificates and its own program. An attacker who finds a hole in
+ * the server then cannot read the other files of the machine. The access cannot be regained.
  */
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -30,9 +30,9 @@ import { parseSecret, type TlsFiles } from "../connection/credential_files.ts";
 import { parseHost } from "../flags/flag_value.ts";
 
 /**
- * The loopback addresses for servers and clients without `--ip`: a server listens on the first one that the machine has,
- * and a client tries them in this order. The preferred one is not the common 127.0.0.1. macOS only has that one, and does
- * not answer connections to others.
+ * The loopback addresses for servers and clients without `--ip`: a server listens on the first one that the machine
+ * has, and a client tries them in this order. The preferred one is not the common 127.0.0.1. macOS only has that one,
+ * and does not answer connections to others.
  */
 function defaultIps(os: typeof Deno.build.os): readonly [string, ...string[]] {
   return os === "darwin" ? ["127.0.0.1"] : ["127.0.1.1", "127.0.0.1"];
@@ -81,8 +81,8 @@ export function serviceFolderOf(os: typeof Deno.build.os = Deno.build.os): strin
 }
 
 /**
- * The settings of the server that runs as a service on this machine: the one on this port, or the first one. `closed` if
- * this user may not read them; `undefined` if there is none.
+ * The settings of the server that runs as a service on this machine: the one on this port, or the first one. `closed`
+ * if this user may not read them; `undefined` if there is none.
  */
 export function readServiceSettings(port?: number, root = serviceFolderOf()): SavedSettings | "closed" | undefined {
   try {

@@ -68,8 +68,8 @@ export async function startAtHome(
 }
 
 /**
- * Adds the name and the certificate with which a server ran last time, unless the command has others. A certificate belongs
- * to an address: a command with `--ip` has only the certificate that it names.
+ * Adds the name and the certificate with which a server ran last time, unless the command has others. A certificate
+ * belongs to an address: a command with `--ip` has only the certificate that it names.
  */
 export function withSavedFlags(command: ServeCommand): ServeCommand {
   const { folder } = findHome(command) ?? {};

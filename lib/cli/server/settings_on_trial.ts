@@ -1,6 +1,6 @@
 /**
- * Stores the settings of a server in its folder, each only after it has worked. So a start with a mistake changes nothing
- * that the next start would use.
+ * Stores the settings of a server in its folder, each only after it has worked. So a start with a mistake changes
+ * nothing that the next start would use.
  *
  * 1. While the server is in no ring, nothing is stored.
  * 2. When it is in a ring, the settings that it can try alone are stored, such as its address.

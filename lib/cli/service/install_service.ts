@@ -3,7 +3,8 @@
  *
  * 1. Adds the flags to the settings in `/etc/ring.env`, and checks them all. Nothing is written if they are not valid.
  * 2. Writes the settings and the fixed unit, and makes the user.
- * 3. Ends the lasting flags that the settings lack, and restarts the service. If it does not become ready, the former files come back.
+ * 3. Ends the lasting flags that the settings lack, and restarts the service. If it does not become ready, the former
+ *    files come back.
  * 4. Prints the problems of the ring. They do not change the exit code: a failure means that nothing was installed.
  */
 import { dirname } from "node:path";
@@ -93,8 +94,8 @@ export async function installServer(
 }
 
 /**
- * Sets the server's note of its lasting flags aside, if the command lacks some. So it raises no alarm for them. The file is
- * renamed, as a new one would belong to root.
+ * Sets the server's note of its lasting flags aside, if the command lacks some. So it raises no alarm for them. The
+ * file is renamed, as a new one would belong to root.
  */
 function endFlags(data: string, { lastingFlags }: ServeCommand) {
   const flags = findMissingFlags(data, lastingFlags);

@@ -1,6 +1,6 @@
 /**
- * `ring service mirror FOLDER`: prints the file with which the system runs `ring mirror` for one person: a unit of systemd
- * for that user, on macOS a property list of launchd, and on Windows a task for the Task Scheduler.
+ * `ring service mirror FOLDER`: prints the file with which the system runs `ring mirror` for one person: a unit of
+ * systemd for that user, on macOS a property list of launchd, and on Windows a task for the Task Scheduler.
  */
 import { hash } from "node:crypto";
 import { basename, dirname } from "node:path";
@@ -43,7 +43,9 @@ export function mirrorUnit(
   return launchdList(checked, { name, folder, log });
 }
 
-/** A name that differs for each folder: `ring-mirror-Documents` for one in the user's home, and with a hash for others. */
+/**
+ * A name that differs for each folder: `ring-mirror-Documents` for one in the user's home, and with a hash for others.
+ */
 function unitNameOf(path: string, home: string | undefined): string {
   const word = basename(path).replace(/\W+/g, "-").slice(0, 64).replace(/^-|-$/g, "");
   const isPlain = dirname(path) === home && word === basename(path);

@@ -155,7 +155,9 @@ function keepSecret(context: CommandContext, line: string): string {
   return path;
 }
 
-/** The program, or the first folder on its path, that other users cannot open; `undefined` if they can run the program. */
+/**
+ * The program, or the first folder on its path, that other users cannot open; `undefined` if they can run the program.
+ */
 export function privatePartOf(program: string): string | undefined {
   const folders: string[] = [];
   for (let path = program; path !== dirname(path); path = dirname(path)) folders.unshift(path);

@@ -15,7 +15,9 @@ import type { WrittenFolders } from "./systemd_units.ts";
 /** The errors if a file is missing, or belongs to another user. */
 const unreadable = [Deno.errors.NotFound, Deno.errors.PermissionDenied];
 
-/** The values of a flag, with absolute paths; `undefined` if it is not given. The given ones are relative to `folder`. */
+/**
+ * The values of a flag, with absolute paths; `undefined` if it is not given. The given ones are relative to `folder`.
+ */
 export function textsOf(
   given: GivenFlags,
   { flag, folder }: { readonly flag: Flag; readonly folder: string },

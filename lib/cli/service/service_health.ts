@@ -1,4 +1,7 @@
-/** The end of `ring service --install`: waits for the first certificate and the test message, and prints the problems of the ring. */
+/**
+ * The end of `ring service --install`: waits for the first certificate and the test message, and prints the problems of
+ * the ring.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import { Remote } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";

@@ -213,8 +213,8 @@ export function mirrorUserUnit({ state, command, folder }: { state: string; comm
 }
 
 /**
- * The unit `ring-mirror@FOLDER` for folders in a user's home. systemd reads a hyphen in that name as a slash (`%I`), and
- * people mean a hyphen (`%i`): the unit uses whichever of the two folders is a mirror.
+ * The unit `ring-mirror@FOLDER` for folders in a user's home. systemd reads a hyphen in that name as a slash (`%I`),
+ * and people mean a hyphen (`%i`): the unit uses whichever of the two folders is a mirror.
  */
 export function mirrorTemplateUnit(program: string): string {
   const isMirror = (folder: string) => `[ -e "${folder}/.ring/mirror.db" ]`;

@@ -246,8 +246,8 @@ function examine(staged: string, { file, folder }: { readonly file: string; read
 }
 
 /**
- * Restarts the service with the new program, and goes back to the old one if the new one does not answer. Returns the web
- * address at which it has answered, if one was asked.
+ * Restarts the service with the new program, and goes back to the old one if the new one does not answer. Returns the
+ * web address at which it has answered, if one was asked.
  */
 async function switchOver(
   service: Service,
@@ -293,7 +293,10 @@ async function switchOver(
   );
 }
 
-/** Stops a service, and copies its database, which the new program will convert. If that fails, starts the service again. */
+/**
+ * Stops a service, and copies its database, which the new program will convert. If that fails, starts the service
+ * again.
+ */
 function saveDatabase(service: Service, folder: string): PrivateFolder {
   if (!systemctl("stop", service.name)) {
     throw new LocalError(`Cannot stop the service ${service.name}: run this command with sudo`);

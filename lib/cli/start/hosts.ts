@@ -1,6 +1,9 @@
 /** Lists of hosts, as Deno's permission for the network takes them. */
 
-/** Loopback addresses, private networks (100.64.0.0/10 is also Tailscale), and the addresses for listening on all of them. */
+/**
+ * Loopback addresses, private networks (100.64.0.0/10 is also Tailscale), and the addresses for listening on all of
+ * them.
+ */
 export const privateHosts: readonly string[] = [
   "127.0.0.0/8",
   "[::1]",

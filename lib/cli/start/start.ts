@@ -51,8 +51,8 @@ export async function start(url: string, built: BuiltReach): Promise<void> {
 }
 
 /**
- * Deno's library for TLS measures the jitter of the processor before its first random number: a fifth of the time of a short
- * command. A key that nobody uses makes another thread do that, while this one loads the program.
+ * Deno's library for TLS measures the jitter of the processor before its first random number: a fifth of the time of a
+ * short command. A key that nobody uses makes another thread do that, while this one loads the program.
  */
 function seedRandomness(): void {
   if (navigator.hardwareConcurrency < 2) return;

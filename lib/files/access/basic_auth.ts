@@ -1,6 +1,6 @@
 /**
- * Basic authentication (RFC 7617): the names and passwords that give visitors access to a part of a site. Only hashes of
- * them are kept.
+ * Basic authentication (RFC 7617): the names and passwords that give visitors access to a part of a site. Only hashes
+ * of them are kept.
  */
 import { Buffer } from "node:buffer";
 import { hash, timingSafeEqual } from "node:crypto";

@@ -20,7 +20,9 @@ import { isProblem, RecentAnswers } from "./recent_answers.ts";
 /** The most invitations of computers that are valid at one time. */
 const invitationsMax = 1000;
 
-/** The computers of a ring. The async methods throw a {@linkcode ResourceError} if the ring cannot read or store a file. */
+/**
+ * The computers of a ring. The async methods throw a {@linkcode ResourceError} if the ring cannot read or store a file.
+ */
 export class Computers {
   readonly #backend: Backend;
   readonly #files: OwnFiles;

@@ -1,6 +1,6 @@
 /**
- * Guest marks: decides whether the content of a write is a guest's (`lib/protocol/records/guest_files.ts`). Every single write
- * and every line of a change passes here. The first case that applies decides:
+ * Guest marks: decides whether the content of a write is a guest's (`lib/protocol/records/guest_files.ts`). Every
+ * single write and every line of a change passes here. The first case that applies decides:
  *
  * 1. A write that has the mark keeps it: clients pass on the facts of a file that they move or restore.
  * 2. An upload of the content that the file has already keeps the mark as it is.
@@ -98,7 +98,10 @@ function isSentAlike(record: FileRecord, line: FileChange): boolean {
   return fieldsOf(record) === fieldsOf(line);
 }
 
-/** Whether a link has written a version at an older server, which has not marked it (`lib/server/older_releases/older_guest_files.ts`). */
+/**
+ * Whether a link has written a version at an older server, which has not marked it
+ * (`lib/server/older_releases/older_guest_files.ts`).
+ */
 function isOlderGuestVersion(backend: MarkingBackend, name: string, stamp: Stamp): boolean {
   const versions = backend.past.versions(name);
   const version = versions.find((record) => record.stamp === stamp);

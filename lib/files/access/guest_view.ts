@@ -10,7 +10,9 @@ import type { History } from "../history/history.ts";
 import type { Problem } from "../problem.ts";
 import type { Key } from "./key.ts";
 
-/** The status for a guest: it has only this server, without its address. Fields that are not named here are left out. */
+/**
+ * The status for a guest: it has only this server, without its address. Fields that are not named here are left out.
+ */
 export function statusForGuest(status: StatusAnswer): StatusAnswer {
   const { type, version, id, members, readOnly, undoBytes, isPrivate, site, mounts = [] } = status;
   return {

@@ -1,6 +1,6 @@
 /**
- * Every write passes here once, and gets the facts about its readers, or is refused. A ring with a site folder needs only
- * `site_folder.ts` for that. In other rings, privacy is a mark that each write has to carry (`no_site_folder/`).
+ * Every write passes here once, and gets the facts about its readers, or is refused. A ring with a site folder needs
+ * only `site_folder.ts` for that. In other rings, privacy is a mark that each write has to carry (`no_site_folder/`).
  */
 import { placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
 import { privacyAfter } from "../../protocol/own_files/privacy.ts";

@@ -54,7 +54,9 @@ export class Key {
   readonly folders: readonly string[];
   /** The folders that the key may write, sorted by name. None contains another. */
   readonly written: readonly string[];
-  /** The folders to which clients with the key may add files, without replacing any (`lib/files/uploads/additions.ts`). */
+  /**
+   * The folders to which clients with the key may add files, without replacing any (`lib/files/uploads/additions.ts`).
+   */
   readonly added: readonly string[];
   readonly limit: Limit | undefined;
   /** The name for people. */
@@ -66,8 +68,8 @@ export class Key {
   /** Whether it is the key of a link, which guests have. */
   readonly isLink: boolean;
   /**
-   * Whether it is a link that leaves out where photos were taken. Only HTTP has to know this: nobody gets the password of
-   * a link, which the ring's port and signatures need.
+   * Whether it is a link that leaves out where photos were taken. Only HTTP has to know this: nobody gets the password
+   * of a link, which the ring's port and signatures need.
    */
   readonly hidesGps: boolean;
   /** Whether messengers get a photo of the link. */
@@ -137,7 +139,9 @@ export class Key {
     return this.#backend.look(record.name)?.stamp === record.stamp && !this.hasEnded;
   }
 
-  /** Whether its time is over, or it is a link whose file or folder is gone. A link that has moved gets another `Key`. */
+  /**
+   * Whether its time is over, or it is a link whose file or folder is gone. A link that has moved gets another `Key`.
+   */
   get hasEnded(): boolean {
     const { name, until = Infinity } = this.#key;
     // Only a link whose first time is over has to look for a later one.
@@ -174,7 +178,9 @@ export class Key {
     return (isShared || isWithin(this.folders, name)) && this.#isCurrent();
   }
 
-  /** Whether a name is hidden within the folder of a link that cannot change files: the owner may never have seen it. */
+  /**
+   * Whether a name is hidden within the folder of a link that cannot change files: the owner may never have seen it.
+   */
   hides(name: string): boolean {
     if (!this.isLink || this.isWriter) return false;
     const normal = name.normalize();

@@ -26,7 +26,9 @@ const metMax = 100;
 /** How many records of a folder are read at a time. */
 const pageRecords = 1000;
 
-/** A key without what its password is made from, with the place that it opens now. Times are milliseconds since 1970. */
+/**
+ * A key without what its password is made from, with the place that it opens now. Times are milliseconds since 1970.
+ */
 type Share = Omit<AccessKey, "nonce" | "met" | "until"> & {
   readonly until: number | undefined;
   readonly made: number;
@@ -68,7 +70,9 @@ export async function listKeys(
   return lists;
 }
 
-/** Lists the keys and links that were removed, as far as their tombstones are kept. `at` is in milliseconds since 1970. */
+/**
+ * Lists the keys and links that were removed, as far as their tombstones are kept. `at` is in milliseconds since 1970.
+ */
 export async function listRemoved(backend: Backend): Promise<readonly { name: string; at: number }[]> {
   const records = await backend.list({ prefix: ownNames.keys, after: "", limit: sharesMax, tombstones: true }) ?? [];
   return records.filter(({ deleted }) => deleted)
@@ -95,8 +99,8 @@ export async function extendLink(
 }
 
 /**
- * Returns the stamp by which a link tells its file or folder from a later one (`AccessKey.met`). A folder gets a marker,
- * so that it stays when people delete its files one by one.
+ * Returns the stamp by which a link tells its file or folder from a later one (`AccessKey.met`). A folder gets a
+ * marker, so that it stays when people delete its files one by one.
  */
 export async function meetPlace(backend: Backend, place: string): Promise<Stamp> {
   if (place.endsWith("/")) await markFolder(backend, place);

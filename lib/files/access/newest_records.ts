@@ -1,8 +1,9 @@
 /**
  * Finds the newest records for a server that may lack some.
  *
- * Such a server answers with the files of all live servers, so it takes their permissions from all of them, too. Neither
- * its own disk nor one other server is enough: a new, empty server is `alive` until it learns of the others' files.
+ * Such a server answers with the files of all live servers, so it takes their permissions from all of them, too.
+ * Neither its own disk nor one other server is enough: a new, empty server is `alive` until it learns of the others'
+ * files.
  */
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { isOwnFile } from "../../protocol/records/name.ts";

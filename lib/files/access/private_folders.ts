@@ -11,8 +11,8 @@
  *   without any effect when such a folder was moved.
  *
  * A folder stays private when it is deleted: the tombstone of its marker keeps the permission, and `ring gc` keeps the
- * tombstone. In a ring with a site folder, no public folder has such marks (`site_folder.ts`), unless a server of an older
- * release has accepted one. That mark then counts, as its owner was told that the file is private.
+ * tombstone. In a ring with a site folder, no public folder has such marks (`site_folder.ts`), unless a server of an
+ * older release has accepted one. That mark then counts, as its owner was told that the file is private.
  */
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { isClosing, markerNameOf } from "../../protocol/own_files/marker.ts";
@@ -33,8 +33,8 @@ import { isProblem, RecentAnswers } from "./recent_answers.ts";
 const knownMax = 8192;
 
 /**
- * Writes the marker of the folder of a program or a link, which has a slash at its end. Without `access`, keeps a marker that already exists: the
- * answer then has status 412.
+ * Writes the marker of the folder of a program or a link, which has a slash at its end. Without `access`, keeps a
+ * marker that already exists: the answer then has status 412.
  */
 export async function markFolder(
   backend: Backend,
@@ -52,8 +52,8 @@ export async function markFolder(
 }
 
 /**
- * The folder whose permission a line in the list of a change sets, with a slash at its end; `undefined` for other lines.
- * Clients may write no other files of the ring's own.
+ * The folder whose permission a line in the list of a change sets, with a slash at its end; `undefined` for other
+ * lines. Clients may write no other files of the ring's own.
  */
 export function permittedFolder(file: ListedFile): string | undefined {
   const place = placeOf(file.name);

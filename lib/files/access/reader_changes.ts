@@ -1,6 +1,6 @@
 /**
- * Changes of readers, for the history on the page. The ring keeps no versions of its own files, so the log lacks them, and
- * only the last change of each folder is known.
+ * Changes of readers, for the history on the page. The ring keeps no versions of its own files, so the log lacks them,
+ * and only the last change of each folder is known.
  */
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { privateRingName } from "../../protocol/own_files/privacy.ts";

@@ -1,4 +1,6 @@
-/** Finds the files that a change would open and close. It asks the rules that the web front enforces, before and after. */
+/**
+ * Finds the files that a change would open and close. It asks the rules that the web front enforces, before and after.
+ */
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
 import { placeOf } from "../../protocol/own_files/own_files.ts";

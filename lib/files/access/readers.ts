@@ -30,7 +30,9 @@ export function isCovered({ users, isPrivate }: Readers, guard: Guard | undefine
   return guard.protection.users.every((user) => allowed.has(user));
 }
 
-/** The rules as they will be after a change. The line of a single small upload has its `body`, which is not stored yet. */
+/**
+ * The rules as they will be after a change. The line of a single small upload has its `body`, which is not stored yet.
+ */
 export async function rulesAfter(
   backend: Backend,
   lines: readonly (ListedFile & { readonly body?: Uint8Array })[],
@@ -97,7 +99,9 @@ export class ReaderFinder {
     return kept;
   }
 
-  /** The places that protect these files, as the answer to a LIST has them. `hasRules`: the client can read `_headers`. */
+  /**
+   * The places that protect these files, as the answer to a LIST has them. `hasRules`: the client can read `_headers`.
+   */
   async findPlaces(
     files: readonly FileRecord[],
     { prefix, hasRules }: { readonly prefix: string; readonly hasRules: boolean },

@@ -29,8 +29,8 @@ export class RecentAnswers<Answer> {
   }
 
   /**
-   * The answer about a file. Calls `ask` if it was not called recently, if this server has got or missed a record of the
-   * file since, or if the members have changed. Problems are not kept.
+   * The answer about a file. Calls `ask` if it was not called recently, if this server has got or missed a record of
+   * the file since, or if the members have changed. Problems are not kept.
    */
   get(name: string, ask: () => Promise<Answer | Problem>): Promise<Answer | Problem> {
     const last = this.#answers.get(name);

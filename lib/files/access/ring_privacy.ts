@@ -30,7 +30,10 @@ const unknown: Problem = {
 
 /** The privacy of the ring, as one server knows it. */
 export class RingPrivacy {
-  /** Whether `--private` or `--site` is not stored in the ring yet. Until then, this server treats a public ring as private. */
+  /**
+   * Whether `--private` or `--site` is not stored in the ring yet. Until then, this server treats a public ring as
+   * private.
+   */
   isRequested = false;
   /** Called with the stored privacy whenever it may have changed. */
   onStored: ((privacy: Privacy) => void) | undefined;

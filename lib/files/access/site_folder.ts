@@ -163,8 +163,8 @@ async function findClosedMeanwhile(backend: Backend, { files, privacy }: SiteCha
 }
 
 /**
- * Checks the folders that a change publishes. Returns the lines that delete the private markers of their empty folders: a
- * private mirror trusts these.
+ * Checks the folders that a change publishes. Returns the lines that delete the private markers of their empty folders:
+ * a private mirror trusts these.
  */
 async function clearPublished(
   backend: Backend,

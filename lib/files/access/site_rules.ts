@@ -76,7 +76,9 @@ export class SiteRules {
   readonly #parseHeaders = parser((text) => new SiteHeaders(text));
   readonly #parseRedirects = parser((text) => new Redirects(text));
   readonly #asked: RecentAnswers<SiteHeaders | undefined>;
-  /** The versions of each `_headers`, as a cache until any file changes: an undo asks for them for each of its files. */
+  /**
+   * The versions of each `_headers`, as a cache until any file changes: an undo asks for them for each of its files.
+   */
   readonly #past = new BoundedMap<string, readonly FileRecord[]>(pastHeadersMax);
   #pastVersion: number | undefined;
 
@@ -160,7 +162,9 @@ export class SiteRules {
     return (await this.#searchPublished(name, find))?.place;
   }
 
-  /** The folders in which the `_headers` of a folder may protect files. That of the site counts for other public ones. */
+  /**
+   * The folders in which the `_headers` of a folder may protect files. That of the site counts for other public ones.
+   */
   async foldersRuledBy(top: string): Promise<readonly string[]> {
     const { site, published = [] } = this.#backend.privacy.now;
     if (site === undefined || (top !== site && top !== "")) return [top];
@@ -448,7 +452,10 @@ export function usersOf({ protection }: Guard): readonly string[] {
 
 type FoundGuard = Guard | undefined | Promise<Guard | undefined>;
 
-/** Whether a file's password also opens its private place. It does only if that is a folder, and the password is for the same folder or a part of it. */
+/**
+ * Whether a file's password also opens its private place. It does only if that is a folder, and the password is for the
+ * same folder or a part of it.
+ */
 export function opens(password: Guard, closed: string): boolean {
   const isFolder = closed === "" || closed.endsWith("/");
   return isFolder && password.place.length >= closed.length;

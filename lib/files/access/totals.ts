@@ -1,6 +1,6 @@
 /**
- * Hides the number and the size of all files and their versions from clients that may not read the private folders. To count only the
- * files that such a client may read would take a scan of all files.
+ * Hides the number and the size of all files and their versions from clients that may not read the private folders. To
+ * count only the files that such a client may read would take a scan of all files.
  */
 import type { StatusAnswer } from "../../ring/request.ts";
 import type { Backend } from "../server_backend.ts";

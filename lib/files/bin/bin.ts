@@ -68,7 +68,9 @@ export class Bin {
     return { names };
   }
 
-  /** The file of this name, if it is in the bin, and was deleted since a time. For a log, that of its database counts. */
+  /**
+   * The file of this name, if it is in the bin, and was deleted since a time. For a log, that of its database counts.
+   */
   async find(name: string, since = 0): Promise<DeletedFile | undefined> {
     const file = this.#findAlone(name);
     if (file === undefined) return undefined;

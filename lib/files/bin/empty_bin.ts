@@ -1,8 +1,9 @@
 /**
  * Empties the bin: purges deleted files, and no others.
  *
- * It writes only marks, and each names the tombstone before which it purges. So a file that appears meanwhile stays, and
- * gets versions like any other. An older server would purge up to the mark itself, so the caller checks that there is none.
+ * It writes only marks, and each names the tombstone before which it purges. So a file that appears meanwhile stays,
+ * and gets versions like any other. An older server would purge up to the mark itself, so the caller checks that there
+ * is none.
  */
 import { isLongerThan } from "../../protocol/records/name.ts";
 import type { DeletedFile, EmptyAnswer, EmptyRequest, PurgedName } from "../../ring/bin_request.ts";

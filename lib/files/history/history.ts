@@ -1,9 +1,9 @@
 /**
  * The history of the files: which commands have changed them, and which steps undo a command.
  *
- * Nothing is stored for this. Each record contains the ID of its command (`lib/protocol/records/origin.ts`), and a store keeps
- * replaced records as versions. So the log of commands is a list of records, in the order of their stamps, and the
- * state of a file at a time is its record with the greatest stamp up to that time.
+ * Nothing is stored for this. Each record contains the ID of its command (`lib/protocol/records/origin.ts`), and a
+ * store keeps replaced records as versions. So the log of commands is a list of records, in the order of their stamps,
+ * and the state of a file at a time is its record with the greatest stamp up to that time.
  *
  * An undo and a restore are plans: a list of steps, one for each file, which the client then carries out. Each step is
  * a conditional write, so it does not overwrite what others have changed in the meantime.

@@ -1,6 +1,6 @@
 /**
- * The last command of each client that no undo takes back, such as `key remove ben`. Such commands are not in the log, so
- * each client has an empty file whose origin is that command. `ring undo` stops there.
+ * The last command of each client that no undo takes back, such as `key remove ben`. Such commands are not in the log,
+ * so each client has an empty file whose origin is that command. `ring undo` stops there.
  */
 import { hash } from "node:crypto";
 import { ownNames } from "../../protocol/own_files/own_files.ts";

@@ -1,4 +1,7 @@
-/** Finds the logs that an SQLite database had at an earlier time. A restore has to change them with it (`sqlite_files.ts`). */
+/**
+ * Finds the logs that an SQLite database had at an earlier time. A restore has to change them with it
+ * (`sqlite_files.ts`).
+ */
 import { logsOf, startsLikeDatabase } from "../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { PlannedStep } from "../../ring/request.ts";
@@ -19,8 +22,8 @@ interface Past {
  * The steps that make the logs of a database as they were at a time, in milliseconds since 1970. `former` is the name
  * that it had then.
  *
- * @returns `"forgotten"` if the database or a log of that time was dropped; `undefined` if the file has never had a log, or
- * is no database.
+ * @returns `"forgotten"` if the database or a log of that time was dropped; `undefined` if the file has never had a
+ * log, or is no database.
  */
 export async function findLogSteps(
   past: Past,

@@ -115,8 +115,8 @@ function isSameState(then: FileRecord | undefined, now: FileRecord | undefined, 
 }
 
 /**
- * The metadata that a client sends to restore a version. It omits the author, and adds `restores`: the server needs that
- * to look up the old permission. Clients of all releases pass it on.
+ * The metadata that a client sends to restore a version. It omits the author, and adds `restores`: the server needs
+ * that to look up the old permission. Clients of all releases pass it on.
  */
 export function factsToRestore(version: FileRecord, restores: Facts["restores"]): string {
   const facts = withFacts(factsWithoutOrigin(version), { restores });
@@ -164,7 +164,10 @@ export function undoStep(
   return isBlocked ? { ...step, sha256: step.to.sha256 } : step;
 }
 
-/** Whether others have made a folder of this name since, or a file of one of its folders. `isOwn` finds the undone writes. */
+/**
+ * Whether others have made a folder of this name since, or a file of one of its folders. `isOwn` finds the undone
+ * writes.
+ */
 function isNameTaken(store: UndoStore, { name, stamp }: FileRecord, isOwn: (record: FileRecord) => boolean): boolean {
   const inside = store.scan({ prefix: `${name}/`, after: "", limit: 1, tombstones: false });
   const above = foldersOf(name).flatMap((folder) => fileIn(store.look(folder)) ?? []);

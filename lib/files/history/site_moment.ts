@@ -1,6 +1,6 @@
 /**
- * The moment at which a ring has got its site folder. No undo or restore takes the site back across it: the site's files
- * had other names then, so visitors would get nothing, and the folder may have had private files.
+ * The moment at which a ring has got its site folder. No undo or restore takes the site back across it: the site's
+ * files had other names then, so visitors would get nothing, and the folder may have had private files.
  */
 import { siteNameOf } from "../../protocol/own_files/privacy.ts";
 import { quoteText } from "../../protocol/records/name.ts";

@@ -24,8 +24,8 @@ import { crossingError, findSiteMoment } from "./site_moment.ts";
 const plannedMax = 2000;
 
 /**
- * An undo without an ID skips the saves of mirrors for so many milliseconds after a command. If a mirror has saved later,
- * the user may mean that save, and has to give an ID.
+ * An undo without an ID skips the saves of mirrors for so many milliseconds after a command. If a mirror has saved
+ * later, the user may mean that save, and has to give an ID.
  */
 const skippedSavesMs = 600_000;
 
@@ -42,8 +42,8 @@ export class UndoPlanner {
   }
 
   /**
-   * The steps that undo a command. Without an ID, it is the last command of the `computer`, or else from this IP address,
-   * that has changed something and is not undone yet. So repeated undos go further back.
+   * The steps that undo a command. Without an ID, it is the last command of the `computer`, or else from this IP
+   * address, that has changed something and is not undone yet. So repeated undos go further back.
    */
   async plan(request: UndoRequest & Pick<Client, "computer">, client: string): Promise<PlanAnswer> {
     const { undo, after, lost } = request;
@@ -98,7 +98,9 @@ export class UndoPlanner {
     return await answer();
   }
 
-  /** Plans an undo without an ID. It never takes back what a mirror has saved: that would change every mirrored folder. */
+  /**
+   * Plans an undo without an ID. It never takes back what a mirror has saved: that would change every mirrored folder.
+   */
   async #planOfLast(client: Client): Promise<PlanAnswer> {
     const fixed = this.#source.read((store) => store.look(lastCommandFileOf(client)));
     const stop = fixed && refused(409, lastCommandText(originOf(fixed).what ?? ""));
@@ -146,8 +148,8 @@ export class UndoPlanner {
   }
 
   /**
-   * Finds another command that an undo without an ID may mean. For a computer, that is a later write of a program at its
-   * address. If the `chosen` command is a program's itself, it is the last one that was typed there.
+   * Finds another command that an undo without an ID may mean. For a computer, that is a later write of a program at
+   * its address. If the `chosen` command is a program's itself, it is the last one that was typed there.
    */
   async #findRival(chosen: DatedCommand, client: Client): Promise<Pick<PlanAnswer, "rival">> {
     const isOfComputer = client.computer !== undefined;

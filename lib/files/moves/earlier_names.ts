@@ -1,8 +1,8 @@
 /**
  * Follows a file through its recorded moves (`lib/protocol/records/move.ts`).
  *
- * Versions stay under the name that they had. The past of a file is that of its name, and its stays under earlier names.
- * Other files that had those names before or afterwards are no part of it.
+ * Versions stay under the name that they had. The past of a file is that of its name, and its stays under earlier
+ * names. Other files that had those names before or afterwards are no part of it.
  */
 import { movedFrom, movedTo } from "../../protocol/records/move.ts";
 import { originOf } from "../../protocol/records/origin.ts";

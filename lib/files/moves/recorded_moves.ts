@@ -1,4 +1,6 @@
-/** Records the moves of a change in its lines (`lib/protocol/records/move.ts`). Equal contents alone are never a move. */
+/**
+ * Records the moves of a change in its lines (`lib/protocol/records/move.ts`). Equal contents alone are never a move.
+ */
 import { factOf, factsBytesMax, type Move, withFacts } from "../../protocol/records/facts.ts";
 import { moveBetween, movedTo } from "../../protocol/records/move.ts";
 import { isLongerThan, isOwnFile } from "../../protocol/records/name.ts";

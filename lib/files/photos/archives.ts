@@ -1,8 +1,8 @@
 /**
  * Archives: downloads many files as one ZIP archive (`zip.ts`), which the server writes while it sends it.
  *
- * Each request lists the files again, as its client may read them now. The entity tag covers all that the bytes depend on,
- * so a browser that goes on after a break never joins parts of two archives.
+ * Each request lists the files again, as its client may read them now. The entity tag covers all that the bytes depend
+ * on, so a browser that goes on after a break never joins parts of two archives.
  */
 import { createHash, hash } from "node:crypto";
 import { crc32 } from "node:zlib";

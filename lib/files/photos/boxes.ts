@@ -2,8 +2,8 @@
  * Boxes: finds the metadata of MP4, QuickTime, HEIC and AVIF files (`metadata.ts`).
  *
  * Such a file is a tree of boxes. Each begins with its length and its type. Films have their tracks in the box `moov`,
- * and photos have a list of items in `meta`: both point into `mdat`. So no box may move, and one that is not needed gets
- * the type `free`.
+ * and photos have a list of items in `meta`: both point into `mdat`. So no box may move, and one that is not needed
+ * gets the type `free`.
  *
  * Sources: ISO/IEC 14496-12 and 23008-12.
  */
@@ -35,7 +35,10 @@ const metadataBoxes = ["udta", "meta", "uuid", "free", "skip", "XMP_", "smta"];
 /** The other boxes that `moov` may have. Cameras in cars add one that points to their positions. */
 const knownInMovie = ["mvhd", "mvex", "iods", "ctab"];
 
-/** The tracks with pictures, sound and time. Others are left out: phones, action cameras and drones may record their way there. */
+/**
+ * The tracks with pictures, sound and time. Others are left out: phones, action cameras and drones may record their way
+ * there.
+ */
 const pictureTracks = ["vide", "pict", "auxv"];
 const plainTracks = [...pictureTracks, "soun", "tmcd"];
 
@@ -159,8 +162,8 @@ async function* partsOfTrack(tree: Tree, track: { readonly box: Box; readonly de
 }
 
 /**
- * Where the samples of a track are. They are stored in chunks: `stco` or `co64` has the position of each chunk, `stsc` how
- * many samples it has, and `stsz` the size of each sample.
+ * Where the samples of a track are. They are stored in chunks: `stco` or `co64` has the position of each chunk, `stsc`
+ * how many samples it has, and `stsz` the size of each sample.
  */
 async function* samplesOf(tree: Tree, table: Box): AsyncGenerator<Part> {
   const boxes = await Array.fromAsync(tree.boxesIn(table));
@@ -188,8 +191,8 @@ async function* samplesOf(tree: Tree, table: Box): AsyncGenerator<Part> {
 }
 
 /**
- * When a film was taken, and its length. The date in its header has no zone, and an iPhone replaces it when it exports the
- * film. So Apple's own date counts first.
+ * When a film was taken, and its length. The date in its header has no zone, and an iPhone replaces it when it exports
+ * the film. So Apple's own date counts first.
  *
  * @throws {UnknownLayout}
  */

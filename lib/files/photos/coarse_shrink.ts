@@ -1,8 +1,8 @@
 /**
  * Shrinks a picture by a whole factor: each pixel becomes the mean of a square.
  *
- * ImageMagick's filters take as long as the decoder for a photo of 12 megapixels, and at first twice as long: V8 does not
- * replace the slow code of a WebAssembly function while it runs.
+ * ImageMagick's filters take as long as the decoder for a photo of 12 megapixels, and at first twice as long: V8 does
+ * not replace the slow code of a WebAssembly function while it runs.
  */
 import { ClassType, type IMagickImage, MagickGeometry } from "@imagemagick/magick-wasm";
 

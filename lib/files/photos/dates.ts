@@ -1,4 +1,6 @@
-/** Dates: reads when the photos and films of a folder were taken. The date of a file often says only when it was copied. */
+/**
+ * Dates: reads when the photos and films of a folder were taken. The date of a file often says only when it was copied.
+ */
 import { type ClientFile, StatusError } from "../backend.ts";
 import { endOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
@@ -20,7 +22,10 @@ const rememberedMax = 20_000;
 export class Dates {
   readonly #known = new ContentFacts<PhotoFacts>(rememberedMax);
 
-  /** The dates of the files directly in a `folder` whose names follow `after`. `files` are those that the client may read. */
+  /**
+   * The dates of the files directly in a `folder` whose names follow `after`. `files` are those that the client may
+   * read.
+   */
   async pageOf(
     files: Backend,
     { folder, after }: { readonly folder: string; readonly after: string },

@@ -1,8 +1,8 @@
 /**
  * GPS: sends a photo or a film without the GPS position where it was taken, for links that leave it out.
  *
- * The metadata are overwritten while the file is read. So the file keeps its size and its pixels, and lists and ranges stay
- * right. All other files are refused: a document, an archive or the subtitles of a drone may have a position, too.
+ * The metadata are overwritten while the file is read. So the file keeps its size and its pixels, and lists and ranges
+ * stay right. All other files are refused: a document, an archive or the subtitles of a drone may have a position, too.
  */
 import type { Problem } from "../problem.ts";
 import { withoutGps } from "../../protocol/exif.ts";
@@ -32,8 +32,8 @@ export const partFinders: Partial<Record<Format, (file: Window) => AsyncIterable
 const keptBytesMax = 2 * 1024 * 1024;
 
 /**
- * Returns a reader that leaves out the place, and closes `body` when it is closed. Returns `body` itself if the file cannot
- * have a place, and `undefined` if it has to be refused.
+ * Returns a reader that leaves out the place, and closes `body` when it is closed. Returns `body` itself if the file
+ * cannot have a place, and `undefined` if it has to be refused.
  */
 export async function removeGps(body: BodyReader): Promise<BodyReader | undefined> {
   if (body.size === 0) return body;

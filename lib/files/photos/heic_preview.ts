@@ -1,9 +1,10 @@
 /**
  * The small preview that phones put into a HEIC file. A tile of it takes a fiftieth of the time of one of the photo.
  *
- * A preview must not show what the photo no longer shows. That of a JPEG file may: it is a part of Exif, which editors copy
- * unseen. So it is never used. That of a HEIC file is a picture of its own, which a program has to encode when it saves
- * other pixels. But a program can crop, turn or cover a photo by changing only its description. So a preview counts only if:
+ * A preview must not show what the photo no longer shows. That of a JPEG file may: it is a part of Exif, which editors
+ * copy unseen. So it is never used. That of a HEIC file is a picture of its own, which a program has to encode when it
+ * saves other pixels. But a program can crop, turn or cover a photo by changing only its description. So a preview
+ * counts only if:
  *
  * 1. the photo is one picture or a grid, and has exactly one preview;
  * 2. neither is cropped, and both are turned and mirrored alike;

@@ -1,7 +1,7 @@
 /**
  * Metadata: finds all parts of a photo that are not needed to show it. `gps.ts` overwrites them, and `dates.ts` reads
- * them. The lists here name what is needed, so a part of an unknown kind counts as metadata. `boxes.ts` does the same for
- * HEIC, AVIF and films.
+ * them. The lists here name what is needed, so a part of an unknown kind counts as metadata. `boxes.ts` does the same
+ * for HEIC, AVIF and films.
  */
 import { crc32 } from "node:zlib";
 import { exifName, viewOf } from "../../protocol/exif.ts";
@@ -31,8 +31,8 @@ const jpegTypes = { start: 0xd8, end: 0xd9, scan: 0xda, firstOfApp: 0xe0, exif: 
 const colourSegment = /^(?:JFIF\0|ICC_PROFILE\0|Adobe)/;
 
 /**
- * The metadata of a JPEG file. That is a row of segments: `ff`, a type, and the length. The pixels follow the segment of a
- * scan. After the end, phones append further pictures and short films, which have GPS positions of their own.
+ * The metadata of a JPEG file. That is a row of segments: `ff`, a type, and the length. The pixels follow the segment
+ * of a scan. After the end, phones append further pictures and short films, which have GPS positions of their own.
  */
 export async function* partsOfJpeg(file: Window, { isHeadOnly = false } = {}): AsyncGenerator<Part> {
   let [at, isInScan] = [2, false];
@@ -56,8 +56,8 @@ export async function* partsOfJpeg(file: Window, { isHeadOnly = false } = {}): A
 }
 
 /**
- * The position of the data that Samsung's phones append, or the size of the file. They end with a directory, its length, and
- * `SEFT`. Each entry of the directory says how far before it a block begins.
+ * The position of the data that Samsung's phones append, or the size of the file. They end with a directory, its
+ * length, and `SEFT`. Each entry of the directory says how far before it a block begins.
  */
 async function findSamsungTrailer(file: Window): Promise<number> {
   const foot = await file.read(Math.max(0, file.size - 8), 8);
@@ -122,7 +122,10 @@ export async function* partsOfPng(file: Window): AsyncGenerator<Part> {
 
 const neededInWebp: ReadonlySet<string> = new Set(["VP8 ", "VP8L", "VP8X", "ALPH", "ANIM", "ANMF", "ICCP"]);
 
-/** The metadata of a WebP file. That is a row of chunks: a type, the length, and the content, filled up to an even length. */
+/**
+ * The metadata of a WebP file. That is a row of chunks: a type, the length, and the content, filled up to an even
+ * length.
+ */
 export async function* partsOfWebp(file: Window): AsyncGenerator<Part> {
   let at = 12;
   const last = Math.min(file.size, 8 + viewOf(await file.read(4, 4)).getUint32(0, true));

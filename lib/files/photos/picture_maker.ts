@@ -1,9 +1,9 @@
 /**
  * Makes small pictures, one at a time, in a worker (`picture_worker.ts`).
  *
- * The worker starts for the first picture, and ends when it is idle, which frees all its memory. It gets only a part of the
- * memory that the server has left. A photo that needs more, or takes too long, gets no picture, and the next photo gets a
- * new worker. The worker also ends if the server itself needs the memory.
+ * The worker starts for the first picture, and ends when it is idle, which frees all its memory. It gets only a part of
+ * the memory that the server has left. A photo that needs more, or takes too long, gets no picture, and the next photo
+ * gets a new worker. The worker also ends if the server itself needs the memory.
  */
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";

@@ -1,4 +1,7 @@
-/** The files of the worker that makes small pictures. A build has them beside its bundles (`lib/build/program_files.ts`). */
+/**
+ * The files of the worker that makes small pictures. A build has them beside its bundles
+ * (`lib/build/program_files.ts`).
+ */
 
 /** The worker's module, and ImageMagick in WebAssembly; `undefined` if the program runs from source. */
 export const builtFiles = import.meta.url.endsWith(".js")

@@ -33,15 +33,17 @@ export interface Drawing {
 }
 
 /**
- * The edge of a square tile, and the longer edge of a picture for a screen, in pixels; and the most bytes of each. A JPEG
- * file is shrunk while it is read, which saves most of the time and the memory, but not below `readEdge`.
+ * The edge of a square tile, and the longer edge of a picture for a screen, in pixels; and the most bytes of each. A
+ * JPEG file is shrunk while it is read, which saves most of the time and the memory, but not below `readEdge`.
  */
 const shapes = {
   tile: { edge: 320, readEdge: 320, bytesMax: 29_000 },
   screen: { edge: 2048, readEdge: 1200, bytesMax: 490_000 },
 } as const;
 
-/** The qualities that are tried in turn, until a picture has few enough bytes. After the last, the picture is shrunk. */
+/**
+ * The qualities that are tried in turn, until a picture has few enough bytes. After the last, the picture is shrunk.
+ */
 const qualities = [78, 62, 45];
 
 /** The longest colour profile that is kept, in bytes. Those of phones have less than a fifth of it. */
@@ -131,7 +133,10 @@ function draw({ bytes, format, size }: Drawing): Uint8Array<ArrayBuffer> {
   });
 }
 
-/** A tile gets its last pixels from a better filter. A picture for a screen may be up to a quarter smaller, and then needs none. */
+/**
+ * A tile gets its last pixels from a better filter. A picture for a screen may be up to a quarter smaller, and then
+ * needs none.
+ */
 function coarseFactorFor({ width, height }: IMagickImage, size: PictureSize): number {
   const { edge } = shapes[size];
   if (size === "tile") return Math.floor(Math.min(width, height) / (1.5 * edge));

@@ -1,12 +1,12 @@
 /**
  * Writes a ZIP archive, or any range of its bytes.
  *
- * Files are not compressed, as photos would not shrink. So the position of each byte follows from the names and the sizes:
- * a browser shows the progress, and goes on after a break, even at another server. Libraries write an archive only from
- * its start.
+ * Files are not compressed, as photos would not shrink. So the position of each byte follows from the names and the
+ * sizes: a browser shows the progress, and goes on after a break, even at another server. Libraries write an archive
+ * only from its start.
  *
- * An archive has a header, the content and a descriptor for each file; then a directory with a record for each file; then
- * its end. Numbers that need more than 32 bits are in further fields, called Zip64.
+ * An archive has a header, the content and a descriptor for each file; then a directory with a record for each file;
+ * then its end. Numbers that need more than 32 bits are in further fields, called Zip64.
  *
  * Source: PKWARE, APPNOTE.TXT 6.3.10.
  */

@@ -3,8 +3,8 @@
  * live site at the address of a preview, and a worker that a preview had installed would show the preview for good.
  *
  * The preview of a site with a worker therefore gets an origin of its own: the host name with a dot at its end, such as
- * `https://example.org./`. Browsers keep its workers and cookies apart, and it needs no other port, certificate or entry in
- * the DNS. Other sites keep their host name, as their links may have it.
+ * `https://example.org./`. Browsers keep its workers and cookies apart, and it needs no other port, certificate or
+ * entry in the DNS. Other sites keep their host name, as their links may have it.
  */
 import { isIP } from "node:net";
 import { isLoopback } from "../../ring/address.ts";
@@ -35,8 +35,8 @@ export function runsWorkers({ protocol, hostname }: URL): boolean {
 }
 
 /**
- * Whether the previews of a site can have an origin of their own. An IP address has no second spelling, and a proxy, which
- * has the certificate in place of the server, may refuse it.
+ * Whether the previews of a site can have an origin of their own. An IP address has no second spelling, and a proxy,
+ * which has the certificate in place of the server, may refuse it.
  */
 export function hasPreviewOrigin(
   { protocol, hostname }: URL,

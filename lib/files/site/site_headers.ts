@@ -77,8 +77,8 @@ export class SiteHeaders {
   /** The first line with passwords that protect nothing; `undefined` if there is none. */
   readonly flaw: LineProblem | undefined;
   /**
-   * The first line with a public path that stands directly above a path with passwords, as if both shared them. Unlike a
-   * `flaw`, it does not close a site that has the file already.
+   * The first line with a public path that stands directly above a path with passwords, as if both shared them. Unlike
+   * a `flaw`, it does not close a site that has the file already.
    */
   readonly stackedLine: number | undefined;
 
@@ -149,8 +149,9 @@ export class SiteHeaders {
   }
 
   /**
-   * The passwords for a decoded path; `undefined` if everybody may read it. The rule for the innermost folder decides. An
-   * exception counts only if it is the longest rule, too: `/*.html` opens nothing in `/staff/*`, nor the other way round.
+   * The passwords for a decoded path; `undefined` if everybody may read it. The rule for the innermost folder decides.
+   * An exception counts only if it is the longest rule, too: `/*.html` opens nothing in `/staff/*`, nor the other way
+   * round.
    */
   protectionOf(path: string): Protection | undefined {
     if (!this.hasPasswords) return undefined;

@@ -2,14 +2,14 @@
  * Additions: stores a file without replacing another one.
  *
  * - If a file has the name already, the new one gets a number: `photo (2).jpg`. It gets no more readers than that file.
- * - If one of these files has the same content, nothing is stored. A guest who cannot read the folder must not learn what
- *   is in it, so for such a guest only the files count that the same browser has added (the fact `sender`).
+ * - If one of these files has the same content, nothing is stored. A guest who cannot read the folder must not learn
+ *   what is in it, so for such a guest only the files count that the same browser has added (the fact `sender`).
  *
  * A link that only adds, or looks and adds, has no folder to write. So every other part of the ring refuses its writes.
  * The request that stores its file gets a receipt, with which the guest can take back exactly this version.
  *
- * Its files are only data (`lib/protocol/records/guest_files.ts`). A server of an older release does not know that, and may
- * join the ring at any time. So pages and scripts are stored as plain text, and no file gets the name of a rule.
+ * Its files are only data (`lib/protocol/records/guest_files.ts`). A server of an older release does not know that, and
+ * may join the ring at any time. So pages and scripts are stored as plain text, and no file gets the name of a rule.
  */
 import { contentTypeOf } from "../../protocol/records/content_type.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";

@@ -112,8 +112,8 @@ export class ResumableUploads {
 
   /**
    * Begins an upload, after all checks that need no bytes. A sender who names the hash or a sample of the file gets its
-   * earlier upload of that file. If an equal file is there, the upload is finished at once. With `isNew`, a name that is
-   * taken is refused with 412.
+   * earlier upload of that file. If an equal file is there, the upload is finished at once. With `isNew`, a name that
+   * is taken is refused with 412.
    */
   async begin(
     sender: Sender,
@@ -184,8 +184,8 @@ export class ResumableUploads {
   }
 
   /**
-   * Runs one request for an upload at a time. A client that has lost its connection asks again before the server notices
-   * that. So the earlier request is cut off, and its bytes are stored first.
+   * Runs one request for an upload at a time. A client that has lost its connection asks again before the server
+   * notices that. So the earlier request is cut off, and its bytes are stored first.
    */
   async #alone<Value>(request: UploadRequest, task: () => Promise<Value>, interrupt = () => {}): Promise<Value> {
     const path = pathOf(request);

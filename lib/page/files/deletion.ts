@@ -17,7 +17,8 @@ const namesMax = 5;
  * Deletes files and folders from all servers.
  *
  * @param names names of files, and of folders with a slash at their end
- * @param options `loss` is the reason why this cannot be undone; empty if it can. `bytes` is the known size of the files
+ * @param options `loss` is the reason why this cannot be undone; empty if it can. `bytes` is the known size of the
+ * files
  * @returns what was done, and the ID of the command for Undo; `undefined` if the user has cancelled
  */
 export async function deleteFiles(

@@ -46,7 +46,8 @@ const publishingUpload = {
 /**
  * Prepares the folders for new files.
  *
- * @param options `closes` decides whether the outermost new folder becomes private. With `asks`, the user has to confirm
+ * @param options `closes` decides whether the outermost new folder becomes private. With `asks`, the user has to
+ * confirm
  *   public folders, with this text and this button
  */
 export async function prepareFolders(
@@ -211,7 +212,9 @@ function close(folder: string, headers: Record<string, string>): ReturnType<type
   return send(ringUrl(home, `access?${query}`), { method: "POST", headers });
 }
 
-/** Whether one of these names is in a private folder, or is a private top folder. True if the server does not answer. */
+/**
+ * Whether one of these names is in a private folder, or is a private top folder. True if the server does not answer.
+ */
 async function hasPrivateFolder(names: readonly string[]): Promise<boolean> {
   for (const folder of new Set(names.map((name) => isTop(name) ? name : parentOf(name)))) {
     const found = await readJson(folderPath(folder));

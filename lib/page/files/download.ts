@@ -5,7 +5,9 @@ import { reasonIn, send } from "../command.ts";
 import { element } from "../shared/element.ts";
 import { formatSize } from "../../status/units.ts";
 
-/** The longest query that names the files itself, in characters. Such a download goes on after a restart of the server. */
+/**
+ * The longest query that names the files itself, in characters. Such a download goes on after a restart of the server.
+ */
 const queryLengthMax = 2000;
 
 /**

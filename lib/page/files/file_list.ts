@@ -1,6 +1,7 @@
 /**
  * The list of files: a folder, or the results of a search. This file sorts it, and shows the words around it.
- * `list_gallery.ts` chooses its look, `list_rows.ts` renders it, and `list_keys.ts` and `list_focus.ts` move through it.
+ * `list_gallery.ts` chooses its look, `list_rows.ts` renders it, and `list_keys.ts` and `list_focus.ts` move through
+ * it.
  */
 import { countText } from "../../runtime/counts.ts";
 import { announce } from "../controls/announcer.ts";

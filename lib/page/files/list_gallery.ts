@@ -1,4 +1,7 @@
-/** Chooses between rows, tiles and covers, loads the gallery for the last two, and holds tiles back until their order is known. */
+/**
+ * Chooses between rows, tiles and covers, loads the gallery for the last two, and holds tiles back until their order is
+ * known.
+ */
 import type { Arrangement } from "../../status/albums/arrangement.ts";
 import { isFolder, isSideFile, type Look, lookOf } from "../../status/albums/file_kind.ts";
 import { fileUrl } from "../addresses.ts";
@@ -12,7 +15,10 @@ import { readStored, store } from "../shared/stored.ts";
 import type { Entry, Folder } from "./folder.ts";
 import { hasOpeningTiles } from "./guest_head.ts";
 
-/** How long the first entries of a folder wait for their look and order, so that none moves under a finger; in milliseconds. */
+/**
+ * How long the first entries of a folder wait for their look and order, so that none moves under a finger; in
+ * milliseconds.
+ */
 const waitMsMax = 2000;
 
 /** The stored choice to show photos as rows, too. */

@@ -5,8 +5,8 @@ import { find } from "../shared/element.ts";
 import type { ListRows } from "./list_rows.ts";
 
 /**
- * The arrow keys move the focus from the search field through the rows, and Home and End move it to the first and the last
- * one. An open panel then shows the focused file. Space selects, and Delete deletes.
+ * The arrow keys move the focus from the search field through the rows, and Home and End move it to the first and the
+ * last one. An open panel then shows the focused file. Space selects, and Delete deletes.
  */
 export function startKeys(rows: ListRows, onDelete: (name: string) => void): void {
   find("files-search", HTMLElement).addEventListener("keydown", (event) => {

@@ -4,8 +4,8 @@
  */
 
 /**
- * A list of up to `wholeMax` entries has all of them; a longer one has only the visible lines, and `spareLines` above and
- * below.
+ * A list of up to `wholeMax` entries has all of them; a longer one has only the visible lines, and `spareLines` above
+ * and below.
  */
 const wholeMax = 100;
 const spareLines = 24;
@@ -23,8 +23,9 @@ type Range = { first: number; end: number };
 type Line = Range & { hasHeading: boolean; headed: number };
 
 /**
- * Breaks a list into lines. Each heading begins a line, unless all its entries fit beside those of the last heading: so an
- * album with one photo a day fills the screen, too. The styles of `#opening` in `photos.css` break the lines in the same way.
+ * Breaks a list into lines. Each heading begins a line, unless all its entries fit beside those of the last heading: so
+ * an album with one photo a day fills the screen, too. The styles of `#opening` in `photos.css` break the lines in the
+ * same way.
  *
  * @param starts the indexes of the entries that have headings, in ascending order
  */

@@ -21,7 +21,8 @@ import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 
 /**
- * The result as a sentence, the ID of the command, and the old and new names. Only the sentence if nothing had to be moved.
+ * The result as a sentence, the ID of the command, and the old and new names. Only the sentence if nothing had to be
+ * moved.
  */
 type Moved = { text: string; command?: string; names?: string[] };
 

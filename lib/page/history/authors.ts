@@ -1,4 +1,6 @@
-/** Authors: the words for the client that has made a change. The servers store the name of its key, or its IP address. */
+/**
+ * Authors: the words for the client that has made a change. The servers store the name of its key, or its IP address.
+ */
 import { isIp, splitAddress } from "../../status/members.ts";
 import type { Ring } from "../servers/ring.ts";
 

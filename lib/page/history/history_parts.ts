@@ -1,4 +1,7 @@
-/** Puts together all parts that show or change the past: the tabs "History" and "Deploys", "Lately", and the time slider. */
+/**
+ * Puts together all parts that show or change the past: the tabs "History" and "Deploys", "Lately", and the time
+ * slider.
+ */
 import { formatBriefly } from "../../status/units.ts";
 import { BinButton } from "../bin/bin.ts";
 import type { Done } from "../command.ts";

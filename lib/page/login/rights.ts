@@ -49,8 +49,8 @@ export function isGuest({ rights, isLink = false }: OwnStatus | undefined = {}):
 }
 
 /**
- * Leaves the page, with all that it shows, if the link of this user has ended. Returns whether it has. The server closes
- * the stream of events then, and answers with status 401.
+ * Leaves the page, with all that it shows, if the link of this user has ended. Returns whether it has. The server
+ * closes the stream of events then, and answers with status 401.
  *
  * @param isBusy whether uploads still try the link
  */

@@ -1,4 +1,6 @@
-/** The tiles of folders: a photo, the name, the months and the number of photos. Only those on the screen are asked for. */
+/**
+ * The tiles of folders: a photo, the name, the months and the number of photos. Only those on the screen are asked for.
+ */
 import type { Cover } from "../../protocol/photo_facts.ts";
 import { formatCounts, formatDates } from "../../status/albums/album_text.ts";
 import { timesOf } from "../../status/albums/arrangement.ts";

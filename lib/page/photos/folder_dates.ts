@@ -1,4 +1,7 @@
-/** When the photos of a folder were taken, and how long its films are. The server reads that (`lib/files/photos/dates.ts`). */
+/**
+ * When the photos of a folder were taken, and how long its films are. The server reads that
+ * (`lib/files/photos/dates.ts`).
+ */
 import { collectFacts, type PhotoFacts } from "../../protocol/photo_facts.ts";
 import type { Entry } from "../files/folder.ts";
 import { readJson } from "../read_json.ts";

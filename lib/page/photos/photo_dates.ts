@@ -19,8 +19,8 @@ export async function withPhotoDate(file: File): Promise<File> {
 }
 
 /**
- * When a JPEG photo was taken, in milliseconds since 1970; `undefined` if it does not say. A time without a zone is in the
- * zone of this device.
+ * When a JPEG photo was taken, in milliseconds since 1970; `undefined` if it does not say. A time without a zone is in
+ * the zone of this device.
  *
  * @param head the beginning of the file: a row of segments, each with `ff`, a type, and its length
  */

@@ -38,7 +38,9 @@ export function pictureUrl(file: Source, size: "tile" | "screen"): string | unde
   return ringUrl(home, `picture?${query}&${contentQuery(file)}`);
 }
 
-/** A parameter that names the content of a file. A browser keeps showing the picture that it has loaded for an address. */
+/**
+ * A parameter that names the content of a file. A browser keeps showing the picture that it has loaded for an address.
+ */
 export function contentQuery({ sha256, etag = "" }: Pick<Source, "sha256" | "etag">): string {
   return `content=${encodeURIComponent(sha256?.slice(0, 16) ?? etag)}`;
 }

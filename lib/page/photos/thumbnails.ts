@@ -18,7 +18,9 @@ const retryMs = 2000;
 /** How long to wait for a picture of a film, in milliseconds. */
 const filmMsMax = 10_000;
 
-/** How long to wait before new tiles are filled, in milliseconds: most that pass during fast scrolling are gone by then. */
+/**
+ * How long to wait before new tiles are filled, in milliseconds: most that pass during fast scrolling are gone by then.
+ */
 const startMs = 30;
 
 /** How many photos are read at a time. Of a browser's six connections, the events and the viewer each take one more. */

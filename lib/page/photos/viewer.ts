@@ -2,7 +2,8 @@
  * Photos and films in full size, one after the other: with buttons, arrow keys or a swipe.
  *
  * A photo is shown in three steps: its tile at once, then the picture for the screen, and the original when it is
- * enlarged. The viewer asks for one picture at a time, so the server makes none for the photos that the user has skipped.
+ * enlarged. The viewer asks for one picture at a time, so the server makes none for the photos that the user has
+ * skipped.
  */
 import { reasonIn } from "../command.ts";
 import { element, find, replaceContent, setAttributes, setText } from "../shared/element.ts";

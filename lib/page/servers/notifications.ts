@@ -76,8 +76,9 @@ export class Notifications {
 }
 
 /**
- * Stands in for the health if this user may not read it, or if the server that the page came from is gone: adds the servers
- * that the others report as gone to the `last` health. Their keys are those of the health, so each is shown once.
+ * Stands in for the health if this user may not read it, or if the server that the page came from is gone: adds the
+ * servers that the others report as gone to the `last` health. Their keys are those of the health, so each is shown
+ * once.
  */
 function withGoneServers(last: Health | undefined, ring: Ring): Health {
   const names = shortNames(ring.members);

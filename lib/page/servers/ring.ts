@@ -445,7 +445,8 @@ export class Ring {
   /** Opens streams to all live servers that accept this page, and always to the one that it came from. */
   #follow(): void {
     const heard = this.status === undefined || this.properHref !== "" ? [] : this.circle;
-    // In the network of this browser, another machine may have the address of a hidden server, and would get the ticket.
+    // In the network of this browser, another machine may have the address of a hidden server, and would get the
+    // ticket.
     const others = heard.flatMap(({ id, web, address }) =>
       web === undefined || id === this.ownId || isHidden(address) ? [] : [new URL(web).href]
     );

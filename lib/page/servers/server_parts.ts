@@ -50,7 +50,9 @@ export class ServerParts {
     else if (servers.length > 0) this.#panel.close();
   }
 
-  /** Scrolls to the command that adds a server, if the address asks for it. It is below the servers on narrow screens. */
+  /**
+   * Scrolls to the command that adds a server, if the address asks for it. It is below the servers on narrow screens.
+   */
   followRoute(): void {
     if (location.hash === addRoute) find("add", HTMLElement).scrollIntoView({ block: "center" });
   }

@@ -31,8 +31,8 @@ export function readChoice(list: FileList): NamedFile[] {
 }
 
 /**
- * Puts files into the folder that is shown. A single folder counts as a website if it has an `index.html`. Then its files
- * are stored without its name, as with `ring put folder/`.
+ * Puts files into the folder that is shown. A single folder counts as a website if it has an `index.html`. Then its
+ * files are stored without its name, as with `ring put folder/`.
  *
  * @param folder empty, or with a slash at its end
  */

@@ -1,9 +1,10 @@
 /**
- * The inbox: files that other apps of a phone have sent to the page with their share menu (Web Share Target). They wait in
- * the browser's cache storage until the user has chosen a folder.
+ * The inbox: files that other apps of a phone have sent to the page with their share menu (Web Share Target). They wait
+ * in the browser's cache storage until the user has chosen a folder.
  *
  * 1. The phone sends the files as a form to `/_ring/inbox`, as the manifest says.
- * 2. The service worker (`inbox_worker.ts`) gets this request in place of the server, stores the files, and opens the page.
+ * 2. The service worker (`inbox_worker.ts`) gets this request in place of the server, stores the files, and opens the
+ *    page.
  * 3. The page asks for a folder, and uploads the files like any others (`inbox_dialog.ts`).
  *
  * Every site can send such a form. So nothing is uploaded before the user agrees.
@@ -13,8 +14,8 @@
 export const inboxName = "ring-inbox";
 
 /**
- * Lets the installed page receive files. Browsers allow this only over HTTPS. The worker gets no other requests than those
- * for the inbox.
+ * Lets the installed page receive files. Browsers allow this only over HTTPS. The worker gets no other requests than
+ * those for the inbox.
  *
  * @param folder the URL of `/_ring/`
  */

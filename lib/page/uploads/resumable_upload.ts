@@ -21,7 +21,10 @@ const patchesMax = 5000;
 /** The first and the longest pause before another attempt, in milliseconds. */
 const pauseMs = { first: 300, max: 5000 };
 
-/** The end of an upload. `name` is the one that the file has got, if this user may know it. With the `receipt`, a guest can take it back. */
+/**
+ * The end of an upload. `name` is the one that the file has got, if this user may know it. With the `receipt`, a guest
+ * can take it back.
+ */
 export type Outcome = { type: "stored"; copies: number; name?: string | undefined; receipt?: string | undefined } | {
   type: "equal";
 } | {
@@ -39,8 +42,8 @@ interface UploadOptions {
   /** Called when the upload waits for the hash of the file. */
   onCheck: () => void;
   /**
-   * Called when the page's server has refused the sender `count` times in a row. Returns the reason to wait; `undefined`
-   * if the refusal is final.
+   * Called when the page's server has refused the sender `count` times in a row. Returns the reason to wait;
+   * `undefined` if the refusal is final.
    */
   onRefusal: (status: number, count: number) => Promise<string | undefined>;
 }

@@ -13,7 +13,8 @@ const bytesMax = 256 * 1024;
 const searchedMax = 1000;
 
 /**
- * Removes the files for a pack from those that wait, and returns them. Returns none if the next file is to be sent alone.
+ * Removes the files for a pack from those that wait, and returns them. Returns none if the next file is to be sent
+ * alone.
  */
 export function takePack<Waiting extends NamedFile & { isAlone?: boolean }>(waiting: Waiting[]): Waiting[] {
   const next = waiting.slice(0, searchedMax);

@@ -1,8 +1,8 @@
 /**
  * Uploads files, a few at a time, and shows each in a list. No file replaces another one unless the user says so.
  *
- * Small files are sent with one request, many of them together. All others, and the small ones whose request has failed, are
- * resumable uploads (`resumable_upload.ts`): these wait when the line breaks.
+ * Small files are sent with one request, many of them together. All others, and the small ones whose request has
+ * failed, are resumable uploads (`resumable_upload.ts`): these wait when the line breaks.
  */
 import { fileUrl, home, ringUrl } from "../addresses.ts";
 import { beginCommand, type Done, reasonIn, send } from "../command.ts";
@@ -29,7 +29,9 @@ const doneMs = 4000;
 /** The largest file that is sent with one request, in bytes. */
 const smallBytesMax = 256 * 1024;
 
-/** How often a guest's upload is tried again. While a link follows its folder, it refuses the old name, and seems ended. */
+/**
+ * How often a guest's upload is tried again. While a link follows its folder, it refuses the old name, and seems ended.
+ */
 const retriesMax = { forbidden: 2, ended: 5 };
 
 /** The header fields for a name that is taken, by what the user wants. */
@@ -198,8 +200,8 @@ export class Uploads {
   }
 
   /**
-   * Takes the next file, or a pack. Files of one name are sent one after the other: two uploads of an equal file would cut
-   * each other off.
+   * Takes the next file, or a pack. Files of one name are sent one after the other: two uploads of an equal file would
+   * cut each other off.
    */
   #takeJobs(): Job[] {
     const pack = this.#route.web === home ? takePack(this.#waiting) : [];
@@ -323,7 +325,10 @@ export class Uploads {
     this.#show();
   }
 
-  /** Keeps the screen on while there are uploads: a phone that sleeps sends nothing. Browsers allow that only with HTTPS. */
+  /**
+   * Keeps the screen on while there are uploads: a phone that sleeps sends nothing. Browsers allow that only with
+   * HTTPS.
+   */
   #keepScreenOn(): void {
     this.#wakeLock?.then((lock) => lock?.release());
     // The browser refuses if the battery is low. The note then still asks to keep the page open.
@@ -356,8 +361,8 @@ function describe([first, ...others]: readonly Job[]): string {
 }
 
 /**
- * Sends a small file, or a pack, with one request. A file without an outcome has to be sent as a resumable upload, which
- * waits for the line, compares it with the file that has its name, and gets a row with its own reason.
+ * Sends a small file, or a pack, with one request. A file without an outcome has to be sent as a resumable upload,
+ * which waits for the line, compares it with the file that has its name, and gets a row with its own reason.
  */
 async function sendSmall(
   jobs: readonly Job[],

@@ -28,8 +28,8 @@ export interface AccessKey {
   /** When it stops working, in milliseconds since 1970; absent if it works until it is removed. */
   readonly until?: number;
   /**
-   * Whether it is the key of a link, which guests have: their files are only data (`lib/protocol/records/guest_files.ts`). Other keys are
-   * for the owner's own programs, such as a deploy.
+   * Whether it is the key of a link, which guests have: their files are only data
+   * (`lib/protocol/records/guest_files.ts`). Other keys are for the owner's own programs, such as a deploy.
    */
   readonly isLink?: true;
   /**

@@ -1,6 +1,6 @@
 /**
- * The backups in the list of mirrors (`mirror_list.ts`). `ring backup` reports each result, so the ring notices a backup
- * that fails, and one that does not run any more.
+ * The backups in the list of mirrors (`mirror_list.ts`). `ring backup` reports each result, so the ring notices a
+ * backup that fails, and one that does not run any more.
  */
 import type { BackupReport } from "../../ring/request.ts";
 
@@ -77,8 +77,8 @@ export function withReport(
 }
 
 /**
- * The backups that the list keeps at the time `now`. A folder without a timer that was not used twice is no habit: it is
- * dropped when it is late, if its machine goes on with another one.
+ * The backups that the list keeps at the time `now`. A folder without a timer that was not used twice is no habit: it
+ * is dropped when it is late, if its machine goes on with another one.
  */
 export function currentBackups(backups: readonly ListedBackup[], now: number): readonly ListedBackup[] {
   const active = backups.filter((backup) => troubleOf(backup, now) === undefined);

@@ -1,5 +1,6 @@
 /**
- * The notes of a link: say that its file or folder is gone, has come back, or has moved (`lib/server/access/link_ends.ts`).
+ * The notes of a link: say that its file or folder is gone, has come back, or has moved
+ * (`lib/server/access/link_ends.ts`).
  *
  * A link has a note for each place that it has opened. The note for the place in its key has a file of its own. Older
  * servers read only that file, so for them a link that has moved has ended.
@@ -55,13 +56,17 @@ export function encodeMoveNotes(moves: readonly MoveNote[]): Uint8Array<ArrayBuf
   return encode({ moves });
 }
 
-/** Reads the note of the key with this stamp; `undefined` if it is that of another key. A damaged note ends the link. */
+/**
+ * Reads the note of the key with this stamp; `undefined` if it is that of another key. A damaged note ends the link.
+ */
 export function decodeLinkNote(text: string, key: Stamp): LinkNote | undefined {
   const value = parse(text);
   return isJsonObject(value) ? noteIn(value, key) : { key, ended: key };
 }
 
-/** Reads the notes of the key with this stamp. Without them the first note counts, which says that the link has ended. */
+/**
+ * Reads the notes of the key with this stamp. Without them the first note counts, which says that the link has ended.
+ */
 export function decodeMoveNotes(text: string, key: Stamp): readonly MoveNote[] {
   const value = parse(text);
   const moves: readonly unknown[] = isJsonObject(value) && Array.isArray(value.moves) ? value.moves : [];

@@ -15,7 +15,9 @@ export function encodeLinkTime(key: Stamp, until: number): Uint8Array<ArrayBuffe
   return new TextEncoder().encode(`1 ${key} ${until}\n`);
 }
 
-/** Reads the time for the key with this stamp; `undefined` if the file is damaged, or for an earlier key of that name. */
+/**
+ * Reads the time for the key with this stamp; `undefined` if the file is damaged, or for an earlier key of that name.
+ */
 export function decodeLinkTime(text: string, key: Stamp): number | undefined {
   const [, stamp, until] = /^1 (\S+) (\d+|Infinity)\n$/.exec(text) ?? [];
   return stamp === key ? Number(until) : undefined;

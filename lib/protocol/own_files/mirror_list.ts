@@ -1,13 +1,14 @@
 /**
  * The list of mirrors: one of the ring's own files, so it has no versions, and only the secret opens it.
  *
- * 1. A mirror sends a report with its WATCH when its state has changed. It sends no heartbeats: its connection shows that
- *    it runs.
- * 2. Its server writes the report into the list (`lib/server/news/mirror_keeper.ts`), and notes when the connection ends.
+ * 1. A mirror sends a report with its WATCH when its state has changed. It sends no heartbeats: its connection shows
+ *    that it runs.
+ * 2. Its server writes the report into the list (`lib/server/news/mirror_keeper.ts`), and notes when the connection
+ *    ends.
  * 3. `ring status` and the page show the list, and `--notify` sends its news.
  *
- * Backups report in the same way, once at their end (`backup_states.ts`). Both stay listed until the owner dismisses them
- * (`withoutDismissed` in `lib/status/health.ts`).
+ * Backups report in the same way, once at their end (`backup_states.ts`). Both stay listed until the owner dismisses
+ * them (`withoutDismissed` in `lib/status/health.ts`).
  */
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { MirrorEvent, MirrorReport } from "../../ring/request.ts";
@@ -180,7 +181,10 @@ export function encodeMirrorList(list: MirrorList): string {
   return `${JSON.stringify({ version: 1, ...list, ...splitEvents(list.events) })}\n`;
 }
 
-/** The fields for events in a report or a list. Older releases reject unknown types in `events`, but skip unknown fields. */
+/**
+ * The fields for events in a report or a list. Older releases reject unknown types in `events`, but skip unknown
+ * fields.
+ */
 export function splitEvents<Event extends MirrorEvent>(
   all: readonly Event[],
 ): { events: readonly Event[]; laterEvents?: readonly Event[] } {
@@ -193,8 +197,8 @@ export function asAway({ server: _, ...mirror }: ListedMirror): ListedMirror {
 }
 
 /**
- * The list as it is at the time `now`, within its limits. The mirrors of dead servers are away. A mirror that is away is
- * dropped when a later one has its machine and its path.
+ * The list as it is at the time `now`, within its limits. The mirrors of dead servers are away. A mirror that is away
+ * is dropped when a later one has its machine and its path.
  */
 export function currentList(
   list: MirrorList,

@@ -2,8 +2,8 @@
  * Mounts: the files of a mounted folder are stored in an S3 bucket of another store, and not in the ring.
  *
  * A mount is a small file of the ring's own, `_ring/keys/_ring/mounts/FOLDER`, so all servers know it. The credentials
- * of the bucket in this file are encrypted with a key that is derived from the ring's secret. So this file alone, without
- * the secret, gives no access to the bucket.
+ * of the bucket in this file are encrypted with a key that is derived from the ring's secret. So this file alone,
+ * without the secret, gives no access to the bucket.
  */
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
 import { Buffer } from "node:buffer";
@@ -130,7 +130,8 @@ function keyOf(secret: Secret, folder: string): Uint8Array {
 }
 
 /**
- * Decrypts the credentials for a bucket; `undefined` if they were encrypted with another secret or for another location.
+ * Decrypts the credentials for a bucket; `undefined` if they were encrypted with another secret or for another
+ * location.
  */
 function decrypt(
   bytes: Buffer,

@@ -1,16 +1,18 @@
 /**
  * The privacy of a whole ring: in a private ring, visitors read only the folders and files that are published.
  *
- * Empty files of the ring's own store it, so every server has it, and no undo, move or restore of other files changes it:
+ * Empty files of the ring's own store it, so every server has it, and no undo, move or restore of other files changes
+ * it:
  *
  * - `all` exists while the ring is private.
  * - A publication, such as `folders/www`, exempts one place. It counts only if it is not older than `all`.
  * - `site/www` gives the ring a site folder. Such a ring is private, and publishes only whole top folders. It has the
  *   other two records as well, so an older server stays closed.
  *
- * With a site folder, {@linkcode isPublished} and the passwords of `_headers` are all that decides about visitors. Without
- * one, this is a second lock, besides the marks on folders and files (`lib/files/access/no_site_folder/`). A read then needs both,
- * and neither replaces the other: so a folder that was made private stays private when the ring becomes public.
+ * With a site folder, {@linkcode isPublished} and the passwords of `_headers` are all that decides about visitors.
+ * Without one, this is a second lock, besides the marks on folders and files (`lib/files/access/no_site_folder/`). A
+ * read then needs both, and neither replaces the other: so a folder that was made private stays private when the ring
+ * becomes public.
  */
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile, Privacy } from "../../ring/request.ts";
@@ -111,8 +113,8 @@ export function isPublishedAlone({ published = [] }: Privacy, name: string): boo
 }
 
 /**
- * The lines of a change that the ring's privacy needs when a place gets a permission. The empty place is the whole ring.
- * The server itself ends the publications in a place that is closed.
+ * The lines of a change that the ring's privacy needs when a place gets a permission. The empty place is the whole
+ * ring. The server itself ends the publications in a place that is closed.
  */
 export function privacyLines(privacy: Privacy, place: string, acl: Acl): readonly ListedFile[] {
   if (place === "") {

@@ -1,6 +1,6 @@
 /**
- * The IDs of commands: all writes of a command have the same, and `ring undo` takes it. The live page makes IDs as well,
- * so this file imports nothing.
+ * The IDs of commands: all writes of a command have the same, and `ring undo` takes it. The live page makes IDs as
+ * well, so this file imports nothing.
  */
 
 /** The unit of the time in a command ID, in milliseconds. */

@@ -89,7 +89,9 @@ const siteReasons: readonly ExclusionReason[] = ["confidential", "conflict", "pa
 /** Lock files and temporary files that a site leaves out as hidden ones. */
 const passingNames = /^([.~].*\.(tmp|lock|lck)|.*\.kdbx\.lock|\.goutputstream-.*)$/i;
 
-/** As {@linkcode exclusionReason}, for a private folder: it has all of a person's files, but not the state of a mirror. */
+/**
+ * As {@linkcode exclusionReason}, for a private folder: it has all of a person's files, but not the state of a mirror.
+ */
 export function privateExclusionReason(name: string, options: ExclusionOptions = {}): ExclusionReason | undefined {
   if (name.toLowerCase() === ".ring" || (!options.isLasting && passingNames.test(name))) return "system";
   return patternsFor(options).find(([reason, pattern]) => !siteReasons.includes(reason) && pattern.test(name))?.[0];

@@ -75,8 +75,8 @@ export interface Facts {
   /** The permission to read the file. In the marker of a folder (`name.ts`), it is for the whole folder. */
   readonly acl?: Acl | undefined;
   /**
-   * Present if the ring has made a file or a folder private automatically (`lib/files/access/no_site_folder/`). It names the
-   * source of the copy. If it is empty, all further copies are private, too.
+   * Present if the ring has made a file or a folder private automatically (`lib/files/access/no_site_folder/`). It
+   * names the source of the copy. If it is empty, all further copies are private, too.
    */
   readonly aclFrom?: string | undefined;
   /** The password that opens a private copy again (`lib/files/access/no_site_folder/carried_readers.ts`). */
@@ -84,8 +84,8 @@ export interface Facts {
   /** Whether the name of a file with `public-read` is private again for its next content. */
   readonly staysPrivate?: true | undefined;
   /**
-   * The protection of the record that this one has replaced (`lib/files/access/readers.ts`). `private` is the depth of the
-   * private folder: 1 for one at the top, 0 in the marker of that folder.
+   * The protection of the record that this one has replaced (`lib/files/access/readers.ts`). `private` is the depth of
+   * the private folder: 1 for one at the top, 0 in the marker of that folder.
    */
   readonly was?: { readonly private?: number; readonly password?: true } | undefined;
   /**
@@ -98,18 +98,23 @@ export interface Facts {
   readonly moved?: Move | undefined;
   /** Only in the mark of a purge that spares newer files: the stamp of the tombstone before which it purges. */
   readonly purgesBefore?: Stamp | undefined;
-  /** The version that a client of S3 has made the newest one, by deleting those above it (`lib/web/s3/version_stack.ts`). */
+  /**
+   * The version that a client of S3 has made the newest one, by deleting those above it
+   * (`lib/web/s3/version_stack.ts`).
+   */
   readonly uncovers?: Stamp | undefined;
   /**
-   * Whether a guest has written the content, with a link. It stays with the content, which is only data. `false` tells a
-   * link's upload of the owner's content from a write at an older server, which marks nothing.
+   * Whether a guest has written the content, with a link. It stays with the content, which is only data. `false` tells
+   * a link's upload of the owner's content from a write at an older server, which marks nothing.
    */
   readonly guest?: boolean | undefined;
-  /** The browser with which a guest has added the file, if the guest cannot read it (`lib/files/uploads/additions.ts`). */
+  /**
+   * The browser with which a guest has added the file, if the guest cannot read it (`lib/files/uploads/additions.ts`).
+   */
   readonly sender?: string | undefined;
   /**
-   * Only in a deletion: the depth of the folder that the client has removed, 1 for one at the top; or 0 if it has removed
-   * only this file (`lib/files/place_end.ts`).
+   * Only in a deletion: the depth of the folder that the client has removed, 1 for one at the top; or 0 if it has
+   * removed only this file (`lib/files/place_end.ts`).
    */
   readonly removes?: number | undefined;
   /** The entity tag for S3: the MD5 of the content, or the MD5 of the MD5s of N parts with `-N`. */
@@ -134,19 +139,25 @@ export interface Facts {
   readonly since?: number | undefined;
   /** The content type as a client of S3 has sent it, if HTTP sends another, such as with `charset=utf-8`. */
   readonly type?: string | undefined;
-  /** The kind of writer that the file belongs to (`lib/files/access/put_by.ts`). A deploy deletes only its own files. */
+  /**
+   * The kind of writer that the file belongs to (`lib/files/access/put_by.ts`). A deploy deletes only its own files.
+   */
   readonly putBy?: "sync" | "mirror" | "link" | "program" | undefined;
-  /** With `putBy: "sync"`: the depth of the last deploy that had it; 0 for the whole ring, 1 for a folder at the top. */
+  /**
+   * With `putBy: "sync"`: the depth of the last deploy that had it; 0 for the whole ring, 1 for a folder at the top.
+   */
   readonly deployDepth?: number | undefined;
   /** Only in a marker: whether a mirror, a link or a program has made its folder (`isClaiming` in `marker.ts`). */
   readonly claimed?: boolean | undefined;
   /** Whether the file has the executable bit in the folders of `ring mirror`. */
   readonly executable?: true | undefined;
-  /** Only in a write or a deletion of a mirror (`lib/sync/mirror/plan.ts`). Older releases copy it into other writes. */
+  /**
+   * Only in a write or a deletion of a mirror (`lib/sync/mirror/plan.ts`). Older releases copy it into other writes.
+   */
   readonly series?: Series | undefined;
   /**
-   * Only in the staging area: a client has chosen these bytes, as the content of a file. So they are no preview, whatever
-   * they look like: a preview may name any hash.
+   * Only in the staging area: a client has chosen these bytes, as the content of a file. So they are no preview,
+   * whatever they look like: a preview may name any hash.
    */
   readonly isContent?: true | undefined;
   /** Whether the file is in a bucket. Only lists for clients have this; `etag` is then the tag from the bucket. */
@@ -245,8 +256,8 @@ export function withFacts(more: string | undefined, facts: Facts): string {
 }
 
 /**
- * Encodes the field `more` of a record: the facts in `facts`, with the origin of a new write. If the result is too long,
- * `what` is left out, and then `from`.
+ * Encodes the field `more` of a record: the facts in `facts`, with the origin of a new write. If the result is too
+ * long, `what` is left out, and then `from`.
  */
 export function encodeMore(
   { by, computer, command, what, from }: Pick<Facts, "by" | "computer" | "command" | "what" | "from">,

@@ -3,9 +3,11 @@
  *
  * 1. The server marks each write of a link with the fact `guest`, and keeps the mark with the content
  *    (`lib/files/access/guest_marks.ts`).
- * 2. Replies with a marked file have header fields that keep browsers from running it (`lib/web/files/guest_fields.ts`).
+ * 2. Replies with a marked file have header fields that keep browsers from running it
+ *    (`lib/web/files/guest_fields.ts`).
  * 3. The server ignores a marked file when it looks for rules. A link cannot write or delete a file with such a name.
- * 4. Files that links have written at older servers get the mark later (`lib/server/older_releases/older_guest_files.ts`).
+ * 4. Files that links have written at older servers get the mark later
+ *    (`lib/server/older_releases/older_guest_files.ts`).
  */
 import { factOf } from "./facts.ts";
 
@@ -43,8 +45,8 @@ export function isActiveType(contentType: string): boolean {
 export const plainTextType = "text/plain; charset=utf-8";
 
 /**
- * Whether a path has a part that file managers hide. Phones keep deleted photos under names with a dot, and Synology keeps
- * small copies of photos in `@eaDir`.
+ * Whether a path has a part that file managers hide. Phones keep deleted photos under names with a dot, and Synology
+ * keeps small copies of photos in `@eaDir`.
  */
 export function isHiddenPath(path: string): boolean {
   return /(?:^|\/)(?:\.|@eaDir(?:\/|$))/.test(path);

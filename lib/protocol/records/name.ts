@@ -64,7 +64,10 @@ export function foldersAbove(name: string): string[] {
   return foldersOf(name).map((folder) => `${folder}/`);
 }
 
-/** The folder that contains a file or a folder, with a slash at its end: `a/` for `a/b` and `a/b/`, and empty at the top. */
+/**
+ * The folder that contains a file or a folder, with a slash at its end: `a/` for `a/b` and `a/b/`, and empty at the
+ * top.
+ */
 export function folderAbove(place: string): string {
   return place.slice(0, place.lastIndexOf("/", place.length - 2) + 1);
 }
@@ -79,7 +82,10 @@ export function isFolderName(name: string): boolean {
   return name.endsWith("/");
 }
 
-/** Whether a name is that of a place, or is in it. A place is a file, a folder with a slash at its end, or empty for all files. */
+/**
+ * Whether a name is that of a place, or is in it. A place is a file, a folder with a slash at its end, or empty for all
+ * files.
+ */
 export function isWithin(name: string, place: string): boolean {
   return name === place || ((place === "" || place.endsWith("/")) && name.startsWith(place));
 }
@@ -102,8 +108,8 @@ export function isHeadersFile(name: string): boolean {
 }
 
 /**
- * Whether this is the name of one of the ring's own files, or a prefix that only their names have. `lib/protocol/own_files/own_files.ts` has
- * the kinds of them.
+ * Whether this is the name of one of the ring's own files, or a prefix that only their names have.
+ * `lib/protocol/own_files/own_files.ts` has the kinds of them.
  */
 export function isOwnFile(name: string): boolean {
   return name.startsWith(ownFolder);

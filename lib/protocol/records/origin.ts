@@ -63,8 +63,8 @@ export function putByOf(record: Pick<FileRecord, "more" | "deleted"> | undefined
 }
 
 /**
- * The depth of the folder whose deploy has put a file; `undefined` if none has, or if that is not known. Older releases have
- * left the folder only in the text of their command.
+ * The depth of the folder whose deploy has put a file; `undefined` if none has, or if that is not known. Older releases
+ * have left the folder only in the text of their command.
  */
 export function deployDepthOf(record: Pick<FileRecord, "more" | "deleted">): number | undefined {
   if (putByOf(record) !== "sync") return undefined;
@@ -75,7 +75,9 @@ export function deployDepthOf(record: Pick<FileRecord, "more" | "deleted">): num
   return foldersOf(folder.join("")).length;
 }
 
-/** Whether a mirror has made a command. `putBy` cannot tell: it stays when others edit the file, and deletions lack it. */
+/**
+ * Whether a mirror has made a command. `putBy` cannot tell: it stays when others edit the file, and deletions lack it.
+ */
 export function isMirrorCommand(origin: Pick<Origin, "what">): boolean {
   return commandKindOf(origin).type === "mirror";
 }

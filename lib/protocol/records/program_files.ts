@@ -31,7 +31,9 @@ export function beginsAsState(body: Uint8Array): boolean {
   return /"serial":\s*\d/.test(start) && /"(?:terraform_version|lineage|outputs)":/.test(start);
 }
 
-/** Whether an upload begins a repository, or is a state. `program` is known from the request, and `body` if it is small. */
+/**
+ * Whether an upload begins a repository, or is a state. `program` is known from the request, and `body` if it is small.
+ */
 export function isProgramFile(
   { name, body }: { readonly name: string; readonly body?: Uint8Array | undefined },
   { program }: { readonly program?: string } = {},

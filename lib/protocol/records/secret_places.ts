@@ -1,4 +1,6 @@
-/** Secret places: the files and folders that stay private when a folder around them is opened, because of their names. */
+/**
+ * Secret places: the files and folders that stay private when a folder around them is opened, because of their names.
+ */
 import { exclusionReason } from "./excluded_names.ts";
 import { foldersOf } from "./name.ts";
 

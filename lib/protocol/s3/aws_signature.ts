@@ -34,12 +34,17 @@ export function encodeText(text: string): string {
   );
 }
 
-/** A text as the value of a header field: its UTF-8, with a character for each byte, as `node:http` reads and sends it. */
+/**
+ * A text as the value of a header field: its UTF-8, with a character for each byte, as `node:http` reads and sends it.
+ */
 export function fieldValueOf(text: string): string {
   return Buffer.from(text).toString("latin1");
 }
 
-/** Removes what a signature ignores in the value of a field. Other white space may be a part of a letter: `à` ends with `\xa0`. */
+/**
+ * Removes what a signature ignores in the value of a field. Other white space may be a part of a letter: `à` ends with
+ * `\xa0`.
+ */
 export function trimField(value: string): string {
   return value.replace(/^[ \t]+|[ \t]+$/g, "").replace(/ +/g, " ");
 }

@@ -99,8 +99,8 @@ export function fileOf({ bucket, key }: ObjectName): string {
 }
 
 /**
- * The marker that has an object without content, if its key ends with a slash: it is a folder (`ownNames.markers`). Returns
- * `undefined` for all others.
+ * The marker that has an object without content, if its key ends with a slash: it is a folder (`ownNames.markers`).
+ * Returns `undefined` for all others.
  */
 export function markerOf({ bucket, key }: ObjectName): string | undefined {
   return key.endsWith("/") ? ownNames.markers + fileOf({ bucket, key: key.slice(0, -1) }) : undefined;
@@ -113,8 +113,8 @@ export function namesOf(object: ObjectName): readonly string[] {
 }
 
 /**
- * The file in the index for an object, or the prefix of those for all keys that begin with a text. Without this file, S3
- * shows the name of the object's file as its key.
+ * The file in the index for an object, or the prefix of those for all keys that begin with a text. Without this file,
+ * S3 shows the name of the object's file as its key.
  */
 export function indexNameOf({ bucket, key }: ObjectName): string {
   return `${ownNames.objectIndex}${bucket}/${Buffer.from(key).toString("hex")}`;

@@ -124,8 +124,8 @@ export function dayOf(date: Date): string {
   return date.toISOString().slice(0, 10);
 }
 
-// PEM files (RFC 7468) may contain several blocks of several kinds, and other text around them. Not all libraries accept
-// such files, so each library gets only the blocks that it needs.
+// PEM files (RFC 7468) may contain several blocks of several kinds, and other text around them. Not all libraries
+// accept such files, so each library gets only the blocks that it needs.
 
 /** A PEM block. It cannot contain the beginning of another one, so the search takes linear time. */
 const block = /-----BEGIN ([A-Z0-9 ]+)-----((?:(?!-----).)*)-----END \1-----/gs;

@@ -17,8 +17,8 @@ export function entranceOf({ address, members }: Pick<StatusAnswer, "address" | 
 }
 
 /**
- * The address of the server's page. If the server has a domain, it is at the domain: the certificate does not know the IP
- * address.
+ * The address of the server's page. If the server has a domain, it is at the domain: the certificate does not know the
+ * IP address.
  */
 export function pageAddress(
   { id, members, page, sites = [] }: Pick<StatusAnswer, "id" | "members" | "page" | "sites">,

@@ -19,8 +19,8 @@ export interface FirstSuccessOptions<Result> {
 type End<Result> = { readonly index: number } & ({ readonly result: Result } | { readonly error: unknown });
 
 /**
- * Returns the first result, and aborts the other attempts. A failure starts the next attempt at once. An attempt that is
- * only slow can still be the first.
+ * Returns the first result, and aborts the other attempts. A failure starts the next attempt at once. An attempt that
+ * is only slow can still be the first.
  *
  * @throws {AggregateError} if all attempts fail: their errors, in the order of the attempts.
  */

@@ -15,8 +15,9 @@
  *   nonces. Two sides with marked nonces and no TLS know that somebody prevents the encryption: a downgrade attack.
  * - An invited machine (`invitation.ts`) sends `"invitation":END` in its HELLO. Both sides then prove that they know
  *   the key of the invitation instead of the secret.
- * - A client with a key (`lib/protocol/own_files/access_key.ts`) sends `"key":NAME` in its HELLO. The proofs are then made with the key's
- *   password. A computer does the same, and asks for its key with `"wantsKey":true` beside its invitation.
+ * - A client with a key (`lib/protocol/own_files/access_key.ts`) sends `"key":NAME` in its HELLO. The proofs are then
+ *   made with the key's password. A computer does the same, and asks for its key with `"wantsKey":true` beside its
+ *   invitation.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { releasesWithout } from "../../ring/abilities.ts";
@@ -73,7 +74,9 @@ export interface Party {
   readonly inviterOf?: (end: number) => Promise<Secret | undefined>;
 }
 
-/** The result of a handshake: the other side knows the secret, has an invitation, asks for a key with one, or has a key. */
+/**
+ * The result of a handshake: the other side knows the secret, has an invitation, asks for a key with one, or has a key.
+ */
 export type Admitted = "member" | "guest" | "applicant" | "key";
 
 /**

@@ -32,7 +32,10 @@ export const logCommandsMax = 64;
 /** The most names of files that one command of the log has. */
 export const logNamesMax = 3;
 
-/** How many records are read for one page of the log. If a command is listed with that many writes, they were not all counted. */
+/**
+ * How many records are read for one page of the log. If a command is listed with that many writes, they were not all
+ * counted.
+ */
 export const logRecordsMax = 100_000;
 
 const readCommandId = textThat(isCommandId, "the ID of a command: 10 letters and digits");

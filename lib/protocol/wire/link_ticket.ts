@@ -1,6 +1,6 @@
 /**
- * The address of a link: `_ring/?ticket=NAME.PROOF`. The proof has 128 bits, and is derived from the password of the link's
- * key, so it is the same each time, and ends with the key and with the ring's secret.
+ * The address of a link: `_ring/?ticket=NAME.PROOF`. The proof has 128 bits, and is derived from the password of the
+ * link's key, so it is the same each time, and ends with the key and with the ring's secret.
  *
  * The address of one file of a link has `NAME.PART.PROOF`, with the proof of a key that opens only this file.
  *

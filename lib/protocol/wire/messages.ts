@@ -1,8 +1,8 @@
 /**
  * Decodes and encodes the messages of the ring: JSON objects on the wire, typed messages in the code.
  *
- * Everything from outside is checked here, field by field (`lib/protocol/field.ts`); all other code trusts the types. A message may
- * be followed by a body of `size` raw bytes. The body is read only after its message has been accepted.
+ * Everything from outside is checked here, field by field (`lib/protocol/field.ts`); all other code trusts the types. A
+ * message may be followed by a body of `size` raw bytes. The body is read only after its message has been accepted.
  */
 import { addressLengthMax } from "../../ring/address.ts";
 import { assert } from "../../ring/assert.ts";
@@ -782,8 +782,8 @@ export function encodeRequest(request: ClientRequest | BodyMessage | FetchMessag
 }
 
 /**
- * Encodes an answer. The caller sends the body of a successful GET, READ or FETCH after it. Other answers have no `size`, as
- * that would announce a body.
+ * Encodes an answer. The caller sends the body of a successful GET, READ or FETCH after it. Other answers have no
+ * `size`, as that would announce a body.
  */
 export function encodeAnswer(answer: ClientAnswer | FetchAnswer): Uint8Array {
   if (!("size" in answer) || hasBody(answer)) return encodeFrame(answer);

@@ -7,15 +7,16 @@
  * - A session is in a cookie (RFC 6265). A browser gets it when its user logs in.
  * - A ticket is in a URL. A page gets it with the status of its server, and uses it to listen to the events of the
  *   other servers, for which the browser has no session. It permits nothing else, and has the nonce of the session.
- * - An upload ticket is in a header field. With it, the page goes on with its uploads at another server (`lib/web/tus.ts`).
+ * - An upload ticket is in a header field. With it, the page goes on with its uploads at another server
+ *   (`lib/web/tus.ts`).
  * - A pass is in a URL, and starts a session: the code that `ring login` prints, or a link of an older release
  *   (`link_ticket.ts` has the present form).
  *
- * A browser can also log in with the password of a key (`lib/web/auth/keys.ts`). Its tokens begin with the name of the key and a
- * colon.
+ * A browser can also log in with the password of a key (`lib/web/auth/keys.ts`). Its tokens begin with the name of the
+ * key and a colon.
  *
- * If a computer has asked for the login, the nonce of each token ends with the ID of that computer. Older servers refuse
- * such a nonce: they would not know that the computer has ended.
+ * If a computer has asked for the login, the nonce of each token ends with the ID of that computer. Older servers
+ * refuse such a nonce: they would not know that the computer has ended.
  */
 import { randomBytes } from "node:crypto";
 import { loginIdDigits } from "../own_files/login_files.ts";
@@ -37,8 +38,8 @@ const codeSeconds = 60;
 const storedMark = "0".repeat(12);
 
 /**
- * Scripts cannot read the cookie. Browsers send it when the user follows a link from a mail, but not with other requests
- * of other sites.
+ * Scripts cannot read the cookie. Browsers send it when the user follows a link from a mail, but not with other
+ * requests of other sites.
  */
 const attributes = "Path=/; HttpOnly; SameSite=Lax";
 
@@ -62,7 +63,9 @@ export interface Token {
   readonly proof: string;
 }
 
-/** The origin for which a session is made: that of the ring's page, or that of the site, which may have the page, too. */
+/**
+ * The origin for which a session is made: that of the ring's page, or that of the site, which may have the page, too.
+ */
 export type SessionOrigin = "page" | "site";
 
 /** A session in the cookies of a request. */
@@ -197,8 +200,8 @@ export function isPass(pass: Token, secret: Secret): boolean {
 }
 
 /**
- * Whether a pass is a code, which works once, and not a link that shares a folder. A link has a key, and lasts for days.
- * The clock that has made a code may be ahead.
+ * Whether a pass is a code, which works once, and not a link that shares a folder. A link has a key, and lasts for
+ * days. The clock that has made a code may be ahead.
  */
 export function isCode({ user, end }: Token): boolean {
   return user === undefined || end - Date.now() / 1000 <= 2 * codeSeconds;

@@ -158,8 +158,8 @@ export class Broadcasts {
     for (const [id, deed] of statuses) {
       if (!isForAll && id !== self && isFinal(deed)) visited.push({ id, deed });
     }
-    // Most servers have the bodies by then; the others fetch them from this one. Nobody can fetch a pack: this server has
-    // only its files.
+    // Most servers have the bodies by then; the others fetch them from this one. Nobody can fetch a pack: this server
+    // has only its files.
     const { errand } = broadcast.payload;
     const isPacked = errand.type === "WRITE" && errand.records.some(isPack);
     const isBodyKnown = attempt > 0 && !isPacked && statuses.get(self) === "stored";

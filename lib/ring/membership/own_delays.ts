@@ -2,8 +2,8 @@
  * Own delays: how a server notices that it was stopped itself, or gets too little CPU time.
  *
  * The others cannot tell such a server from a dead one. They go on without it, and confirm writes that it lacks. So it
- * has to notice its delay before they have declared it dead, and catch up before it answers from its store. There are two
- * signs:
+ * has to notice its delay before they have declared it dead, and catch up before it answers from its store. There are
+ * two signs:
  *
  * 1. A pause: there was no step for seconds, or a timer has waited for as long.
  * 2. Unread messages: its timers are late, and it has read no answer to the CHECKs of the last seconds.
@@ -11,9 +11,10 @@
  * It begins to catch up when a new CHECK has been answered (`hasBacklog`). By then it has answered the CHECKs that were
  * waiting, and the others count its missed answers from zero.
  *
- * Until it has caught up, it waits much longer for silent members (`mayBeLeftBehind`). Servers on a busy machine are slow
- * in turn: the member that has gone on without this server may be the slow one now. The wait ends when another member
- * answers that is alive: that one has had no delay, or has caught up, so the silent one has not gone on without it.
+ * Until it has caught up, it waits much longer for silent members (`mayBeLeftBehind`). Servers on a busy machine are
+ * slow in turn: the member that has gone on without this server may be the slow one now. The wait ends when another
+ * member answers that is alive: that one has had no delay, or has caught up, so the silent one has not gone on without
+ * it.
  */
 import type { Parts } from "../parts.ts";
 import type { Now } from "../step.ts";
@@ -165,8 +166,8 @@ export class OwnDelays {
   }
 
   /**
-   * For how long this server has had no CPU time: the time since the last step, or for which the next `wake` is overdue.
-   * The failure detector ticks once an interval, so a longer gap shows a stop.
+   * For how long this server has had no CPU time: the time since the last step, or for which the next `wake` is
+   * overdue. The failure detector ticks once an interval, so a longer gap shows a stop.
    */
   #waitedMs({ monotonic }: Now): number {
     if (this.#steppedAt === undefined) return 0;

@@ -2,9 +2,9 @@
  * Positions: where a member is on the circle, as text, with room for another one between any two.
  *
  * A position is a fraction of the circle in hexadecimal digits, so text order is the order on the circle ("fractional
- * indexing"). The position of a newcomer between two others is computed from its id. So if two servers insert newcomers into
- * the same gap at the same time, they get different positions, and all servers see the same order. Each insertion into the
- * same gap takes about a bit and a half, because a random position leaves, on average, a gap 1/e as wide.
+ * indexing"). The position of a newcomer between two others is computed from its id. So if two servers insert newcomers
+ * into the same gap at the same time, they get different positions, and all servers see the same order. Each insertion
+ * into the same gap takes about a bit and a half, because a random position leaves, on average, a gap 1/e as wide.
  */
 import { assert } from "../assert.ts";
 import type { MemberId } from "./member.ts";
@@ -19,8 +19,8 @@ export const positionDigitsMax = 512;
 const positionsMin = 1n << 24n;
 
 /**
- * Returns a position strictly between `low` and `high`; without `high`, between `low` and the end. Returns `undefined` if
- * the gap is so narrow that the position would have more than {@linkcode positionDigitsMax} digits.
+ * Returns a position strictly between `low` and `high`; without `high`, between `low` and the end. Returns `undefined`
+ * if the gap is so narrow that the position would have more than {@linkcode positionDigitsMax} digits.
  */
 export function positionBetween(
   { low, high }: { low: string; high: string | undefined },

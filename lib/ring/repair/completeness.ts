@@ -1,8 +1,8 @@
 /**
  * Completeness: whether a server knows that it has everything.
  *
- * `alive` does not say that. A server that has 393 of 600 files is `alive` as soon as all others are gone: it is the best
- * that is left. So a server keeps two facts:
+ * `alive` does not say that. A server that has 393 of 600 files is `alive` as soon as all others are gone: it is the
+ * best that is left. So a server keeps two facts:
  *
  * 1. For each member: whether it has compared with that member since it was last away, and if not, how many of the
  *    member's files it is known to lack (`Peer.lacking`). It has compared after a pull without a failure, or if their
@@ -10,11 +10,11 @@
  *    while one server has stayed up.
  * 2. Up to which stamp tombstones were dropped. A later file of which it has no record was not deleted.
  *
- * A start counts as an absence, so only the known lack and that stamp are saved. A member that is forgotten is no doubt any
- * more, unless files are known to be lost with it.
+ * A start counts as an absence, so only the known lack and that stamp are saved. A member that is forgotten is no doubt
+ * any more, unless files are known to be lost with it.
  *
- * No server can know of writes on the other side of a partition, or that its own disk is an old copy if it is alone. The
- * second fact holds then, too.
+ * No server can know of writes on the other side of a partition, or that its own disk is an old copy if it is alone.
+ * The second fact holds then, too.
  */
 import type { MemberId } from "../membership/member.ts";
 import type { Page } from "../message.ts";
@@ -39,7 +39,10 @@ export interface CompletenessReport {
   readonly isComplete: boolean;
   /** The members that may have files which it lacks. */
   readonly uncompared: readonly MemberId[];
-  /** How many files it is known to lack, the ring's own included. During a pull, and after one that broke off, an estimate. */
+  /**
+   * How many files it is known to lack, the ring's own included. During a pull, and after one that broke off, an
+   * estimate.
+   */
   readonly lacking: number;
   /** A file with a greater stamp was not deleted unless there is a tombstone. */
   readonly collectedUpTo: Stamp;

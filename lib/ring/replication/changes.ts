@@ -10,8 +10,8 @@
  * 4. If a listed name, or every name, has a greater claim, that write goes first: the creator waits a moment, and
  *    claims again. It also claims again if the search has taken too long: the next one is faster, as servers remember
  *    the result of the comparison.
- * 5. Otherwise the list is sent as a WRITE with that stamp. All servers store its records with the same stamp, and report
- *    greater claims. The change is acknowledged when these have reached this server, too.
+ * 5. Otherwise the list is sent as a WRITE with that stamp. All servers store its records with the same stamp, and
+ *    report greater claims. The change is acknowledged when these have reached this server, too.
  *
  * No write is lost in between: each server stamps its later writes above the claim, so they are newer than the change.
  */
@@ -36,8 +36,8 @@ const underWayMsMax = 2 * writeMovingMsMax;
 const claimMsMax = 4000;
 
 /**
- * How many times as long as a conditional write a change waits before its next claim. With the same pause, a change that
- * cannot go on could overtake each claim of a write at the same server.
+ * How many times as long as a conditional write a change waits before its next claim. With the same pause, a change
+ * that cannot go on could overtake each claim of a write at the same server.
  */
 const pauseFactor = 2;
 

@@ -6,8 +6,8 @@ type ListNames = (folder: string) => readonly string[];
 /**
  * The paths that a path with slashes stands for, in alphabetical order; none if its pattern matches nothing.
  *
- * `*` stands for any text within a name, and `?` for one character. Neither matches the dot at the beginning of a hidden
- * name. Case is ignored. No name on Windows has these characters, so they need no escape.
+ * `*` stands for any text within a name, and `?` for one character. Neither matches the dot at the beginning of a
+ * hidden name. Case is ignored. No name on Windows has these characters, so they need no escape.
  */
 export function expandPattern(path: string, listNames: ListNames): readonly string[] {
   // `//?/C:/` begins a long path.

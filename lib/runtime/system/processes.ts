@@ -1,8 +1,8 @@
 /**
  * Starts and ends the programs of other people, for `ring grade`.
  *
- * A program gets only a few environment variables, and so none of the user's secrets. Its children end with it. This is no
- * sandbox: the program can do everything that the user can.
+ * A program gets only a few environment variables, and so none of the user's secrets. Its children end with it. This is
+ * no sandbox: the program can do everything that the user can.
  */
 import { win32 } from "node:path";
 import { system } from "./system.ts";
@@ -66,7 +66,8 @@ const unixPrograms: Programs = {
     }
     return Promise.resolve();
   },
-  // A limit of the kernel, such as `ulimit -v`, would count the address space. Java, Go and Node reserve gigabytes of it.
+  // A limit of the kernel, such as `ulimit -v`, would count the address space. Java, Go and Node reserve gigabytes of
+  // it.
   async measureMemory() {
     const ps = new Deno.Command("ps", { args: ["-A", "-o", "pgid=", "-o", "rss="] });
     try {
@@ -138,8 +139,8 @@ function findOnWindows(name: string, directory = "."): string | undefined {
 }
 
 /**
- * The paths that the first word of a command may stand for on Windows. Unlike cmd, this looks for a bare name only in the
- * `PATH`, and only for programs: in a student's folder, cmd would take `node.js` for `node`.
+ * The paths that the first word of a command may stand for on Windows. Unlike cmd, this looks for a bare name only in
+ * the `PATH`, and only for programs: in a student's folder, cmd would take `node.js` for `node`.
  */
 export function windowsCandidates(
   name: string,

@@ -1,9 +1,10 @@
 /**
  * The differences between Linux, macOS and Windows: one record for each system. Other code asks {@linkcode system}, and
- * never which system it is. The records only decide, so all three are tested on Linux; `files.ts` and `processes.ts` act.
+ * never which system it is. The records only decide, so all three are tested on Linux; `files.ts` and `processes.ts`
+ * act.
  *
- * Inside the program, local paths have slashes, which Windows accepts too. They are converted where they come in: from the
- * command line, from the environment, from events, and from `realPath`.
+ * Inside the program, local paths have slashes, which Windows accepts too. They are converted where they come in: from
+ * the command line, from the environment, from events, and from `realPath`.
  */
 import { linux, macOs } from "./unix.ts";
 import { windows } from "./windows.ts";
@@ -44,8 +45,8 @@ export interface System {
   /** The numbers of the errors of a disk that cannot sync, and of a full disk or quota. */
   readonly errors: Readonly<Record<"noSync" | "full", readonly number[]>>;
   /**
-   * The folders that together have all local files. A server gets its permissions for these, as Deno cannot revoke a part
-   * of an unlimited permission.
+   * The folders that together have all local files. A server gets its permissions for these, as Deno cannot revoke a
+   * part of an unlimited permission.
    */
   readonly fileRoots: readonly string[];
   /** Why a server cannot store its files on a disk; absent if it can. */

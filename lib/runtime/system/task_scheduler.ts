@@ -17,7 +17,9 @@ export interface ScheduledTask {
   readonly needs?: string;
 }
 
-/** The first word that a task cannot pass on. The scheduler and cmd both replace `%NAME%`, and have no escape for it. */
+/**
+ * The first word that a task cannot pass on. The scheduler and cmd both replace `%NAME%`, and have no escape for it.
+ */
 export function findUnusable({ words, folder }: ScheduledTask): string | undefined {
   return [...words, folder].find((word) => /["%\p{Cc}]/u.test(word));
 }

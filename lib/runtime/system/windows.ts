@@ -54,7 +54,8 @@ export const windows: System = {
     full: [39, 112, 1295],
   },
   fileRoots: Array.from("ABCDEFGHIJKLMNOPQRSTUVWXYZ", (drive) => `${drive}:/`),
-  // After a failed sync, `lib/storage/database/write_ahead_log.ts` has to rename the open log. SQLite does not allow that here.
+  // After a failed sync, `lib/storage/database/write_ahead_log.ts` has to rename the open log. SQLite does not allow
+  // that here.
   whyNoStore: "on Windows, a server could lose confirmed files after an error of the disk. " +
     "Run it on Linux or in WSL; for a trial, add --memory",
   // Deno 2.9 uses notify 8.2, which does not watch again after its buffer has overflowed.
@@ -63,14 +64,16 @@ export const windows: System = {
   portsCommand: "netstat -ano",
 };
 
-/** `E:\` becomes `E:/.`, and `E:` becomes `E:.`: these keep their meanings when a slash is added or removed at the end. */
+/**
+ * `E:\` becomes `E:/.`, and `E:` becomes `E:.`: these keep their meanings when a slash is added or removed at the end.
+ */
 function portablePath(path: string): string {
   return path.replaceAll("\\", "/").replace(/^[a-z]:\/*$/i, "$&.");
 }
 
 /**
- * Replaces everything that Windows refuses or misreads in one part of a path. It would take `a.` for the file `a`, `a:b`
- * for a hidden stream of that file, and `con.txt` for the console.
+ * Replaces everything that Windows refuses or misreads in one part of a path. It would take `a.` for the file `a`,
+ * `a:b` for a hidden stream of that file, and `con.txt` for the console.
  */
 export function withoutReserved(part: string): string {
   return part.replace(/[<>:"|?*]|[ .]$/g, "_").replace(devices, "$1_");

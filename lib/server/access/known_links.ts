@@ -1,4 +1,7 @@
-/** Reads the links of a ring and their notes from this server's disk, and stores notes. `link_ends.ts` decides about them. */
+/**
+ * Reads the links of a ring and their notes from this server's disk, and stores notes. `link_ends.ts` decides about
+ * them.
+ */
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import type { findEnd, KnownPlace } from "../../files/place_end.ts";
 import type { Backend } from "../../files/server_backend.ts";
@@ -112,8 +115,8 @@ export class KnownLinks {
   }
 
   /**
-   * Changes the note for the place of a link. A new `resumed` makes this the place that the link opens. Returns the stamp of
-   * that write; `undefined` if it has failed.
+   * Changes the note for the place of a link. A new `resumed` makes this the place that the link opens. Returns the
+   * stamp of that write; `undefined` if it has failed.
    */
   async note(link: Link, state: Omit<LinkNote, "key">): Promise<Stamp | undefined> {
     const { key: { name }, place, record } = link;

@@ -1,12 +1,12 @@
 /**
- * Decides which file or folder a link opens: it follows its folder, or ends with it, and never opens a later one of that
- * name.
+ * Decides which file or folder a link opens: it follows its folder, or ends with it, and never opens a later one of
+ * that name.
  *
- * 1. Each server finds the end from its records (`lib/files/place_end.ts`). That also works for a deletion by a server that
- *    did not know the link: one of an older release, or one on the other side of a partition.
- * 2. Versions and tombstones are dropped some day, so the result is stored in a note. The server that makes the deletion
- *    writes it before it answers. Otherwise a server writes it that has found the same end for a minute: while it
- *    receives missed writes in any order, it may see an end that never was.
+ * 1. Each server finds the end from its records (`lib/files/place_end.ts`). That also works for a deletion by a server
+ *    that did not know the link: one of an older release, or one on the other side of a partition.
+ * 2. Versions and tombstones are dropped some day, so the result is stored in a note. The server that makes the
+ *    deletion writes it before it answers. Otherwise a server writes it that has found the same end for a minute: while
+ *    it receives missed writes in any order, it may see an end that never was.
  * 3. A move ends the link at its old place in the same way. If one change moves the whole folder
  *    (`lib/files/place_move.ts`) to a name that is unused and not public, its server then writes a note for that place.
  *    So whatever fails, the link opens no more than before.
@@ -245,7 +245,9 @@ export class LinkEnds implements Job {
     return versions.every(({ stamp }) => stamp < ended) && versions.some(isOfLink);
   }
 
-  /** Whether a write restores a version at the place of a link that was written with its end, or before it came back. */
+  /**
+   * Whether a write restores a version at the place of a link that was written with its end, or before it came back.
+   */
   #bringsOtherFile(link: Link, lines: readonly ListedFile[]): boolean {
     const { pauses = [] } = this.#links.noteOf(link) ?? {};
     return pauses.length > 0 && lines.some((line) => {
@@ -341,7 +343,9 @@ export class LinkEnds implements Job {
   }
 }
 
-/** Tells the client what has become of links: in the answer, and over HTTP in the reply. Guests learn nothing of others. */
+/**
+ * Tells the client what has become of links: in the answer, and over HTTP in the reply. Guests learn nothing of others.
+ */
 function withNews(answer: FileAnswer, changes: readonly LinkChange[]): FileAnswer {
   const client = currentRequester();
   if (changes.length === 0 || client?.isGuest) return answer;

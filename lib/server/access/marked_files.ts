@@ -1,9 +1,9 @@
 /**
- * Marked files: those with a permission of their own, and those of a deploy of the whole ring. In a private folder, a deploy
- * and `ring private` need only these few.
+ * Marked files: those with a permission of their own, and those of a deploy of the whole ring. In a private folder, a
+ * deploy and `ring private` need only these few.
  *
- * Their names are in memory, as older releases cannot open a database with another index. The first request after a start
- * lets the database search for them once.
+ * Their names are in memory, as older releases cannot open a database with another index. The first request after a
+ * start lets the database search for them once.
  */
 import type { Activity } from "../../status/traffic/activity.ts";
 import { factOf } from "../../protocol/records/facts.ts";
@@ -18,7 +18,9 @@ import type { Driver } from "../driver.ts";
 /** How many names are remembered. With more, a LIST has all files again. */
 const markedNamesMax = 100_000;
 
-/** How long one request waits for the first reading of all records, in milliseconds: less than the timeout of a client. */
+/**
+ * How long one request waits for the first reading of all records, in milliseconds: less than the timeout of a client.
+ */
 const waitMsMax = 4000;
 
 /** The facts of each marked file have one of these texts. */

@@ -1,4 +1,6 @@
-/** The setting of a ring with a site folder: its first lines, and the changes of the privacy that such a ring refuses. */
+/**
+ * The setting of a ring with a site folder: its first lines, and the changes of the privacy that such a ring refuses.
+ */
 import { refusePrivacy } from "../../files/access/site_folder.ts";
 import type { Refused } from "../../files/change.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";

@@ -94,7 +94,9 @@ export class ListAnswers {
     }
   }
 
-  /** A page of a LIST that needs only some files; `undefined` if it needs all, or this server cannot choose them now. */
+  /**
+   * A page of a LIST that needs only some files; `undefined` if it needs all, or this server cannot choose them now.
+   */
   async #listFew(
     { marked, contents, ...query }: Record<"prefix" | "after", string> & {
       readonly limit: number;

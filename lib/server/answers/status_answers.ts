@@ -107,7 +107,8 @@ export class StatusAnswers {
       this.#own = { version, ...this.#store.count(ownFolder) ?? scanOwnFiles(this.#store) };
     }
     const { files, bytes } = this.#own;
-    // The summary counts a write at once, but the cache is renewed only after the fsync. Until then, it may be too large.
+    // The summary counts a write at once, but the cache is renewed only after the fsync. Until then, it may be too
+    // large.
     return {
       files: Math.max(0, summary.files - files),
       bytes: Math.max(0, summary.bytes - bytes),

@@ -1,6 +1,6 @@
 /**
- * Fetches large bodies from other servers (FETCH): only the pieces that a base lacks if that is possible, and only the rest
- * after a break. It asks one source after the other.
+ * Fetches large bodies from other servers (FETCH): only the pieces that a base lacks if that is possible, and only the
+ * rest after a break. It asks one source after the other.
  */
 import { logger } from "../../runtime/log.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
@@ -159,7 +159,9 @@ export class BodyFetches {
     return true;
   }
 
-  /** Adds the rest of a body from a base, and from the pieces that the base lacks. Returns whether that was possible. */
+  /**
+   * Adds the rest of a body from a base, and from the pieces that the base lacks. Returns whether that was possible.
+   */
   async #addPieces(address: Address, { record, body, onMoving }: Fetch): Promise<boolean> {
     using source = await this.#options.connections.dial(address);
     source.connection.stallMs = fetchStallMs;

@@ -11,8 +11,8 @@
  * body with the same upload name to the next server, which then discards its part. But if the upload has a label, all
  * servers keep their parts, and the client can go on at any of them.
  *
- * A body that a client has sent as a patch does not go round the ring. Each server fetches the pieces that it lacks when
- * the record arrives (`fetch_pieces.ts`).
+ * A body that a client has sent as a patch does not go round the ring. Each server fetches the pieces that it lacks
+ * when the record arrives (`fetch_pieces.ts`).
  */
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import type { ReceivedBody } from "../../files/backend.ts";
@@ -163,8 +163,8 @@ export class BodyTransfers {
   }
 
   /**
-   * Ends the upload with this label if it still arrives: its client has given up that connection. Returns how many bytes
-   * of the upload are kept.
+   * Ends the upload with this label if it still arrives: its client has given up that connection. Returns how many
+   * bytes of the upload are kept.
    */
   async interrupt(label: string): Promise<number> {
     for (const { upload, received } of [...this.#arrivals.values()]) {
@@ -197,8 +197,8 @@ export class BodyTransfers {
   }
 
   /**
-   * Stores the body of an upload, or its rest after a `part`, and sends it on while it arrives. Throws if the source or the
-   * store fails.
+   * Stores the body of an upload, or its rest after a `part`, and sends it on while it arrives. Throws if the source or
+   * the store fails.
    */
   receive(chunks: AsyncIterable<Uint8Array>, upload: Upload, part?: GrowingBody): Promise<StoredBody> {
     const { name, size, following, isInParts } = upload;

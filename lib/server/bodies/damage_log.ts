@@ -1,4 +1,6 @@
-/** Tells the operator about damage: in the log at once, and for older versions also in the answer to the next VERIFY. */
+/**
+ * Tells the operator about damage: in the log at once, and for older versions also in the answer to the next VERIFY.
+ */
 import { logger } from "../../runtime/log.ts";
 import { verifyNamesMax } from "../../protocol/wire/messages.ts";
 import type { FileRecord } from "../../ring/file_record.ts";

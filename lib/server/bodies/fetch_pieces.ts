@@ -1,6 +1,6 @@
 /**
- * Fetches only the pieces of a body that this server lacks (`lib/protocol/pieces.ts`). The base is the body that the other
- * server names, or else that of this server's file of the same name.
+ * Fetches only the pieces of a body that this server lacks (`lib/protocol/pieces.ts`). The base is the body that the
+ * other server names, or else that of this server's file of the same name.
  */
 import {
   applyPatch,

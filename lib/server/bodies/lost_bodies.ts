@@ -6,8 +6,8 @@
  * 3. A version is dropped only if every other member has answered that it lacks the body, too. If one cannot answer,
  *    the version waits. The record of a file is never dropped: a backup may bring its body back.
  *
- * A pass of the scrub takes many minutes with a million files. So after each start a quick search for missing small bodies
- * comes first: older releases have deleted such bodies while files still needed them.
+ * A pass of the scrub takes many minutes with a million files. So after each start a quick search for missing small
+ * bodies comes first: older releases have deleted such bodies while files still needed them.
  */
 import { logger } from "../../runtime/log.ts";
 import { nameError } from "../../protocol/records/name.ts";
@@ -34,7 +34,9 @@ const lostBodiesMax = 100_000;
 /** How many of them are tried again in each interval of the scrub. */
 const retriedMax = 64;
 
-/** The pause before a lost body is tried again, in milliseconds. Without it, two servers would ask each other for ever. */
+/**
+ * The pause before a lost body is tried again, in milliseconds. Without it, two servers would ask each other for ever.
+ */
 const retryMs = 2000;
 
 /** How many damaged files in one chain of differences are repaired at once. The scrub finds further ones. */
@@ -58,7 +60,9 @@ export interface LostBodiesOptions {
 export class LostBodies {
   readonly damage = new DamageLog();
   readonly #options: LostBodiesOptions;
-  /** The bodies that could not be fetched, each with the time of the last attempt. Some may have been uploaded since. */
+  /**
+   * The bodies that could not be fetched, each with the time of the last attempt. Some may have been uploaded since.
+   */
   readonly #lost = new Map<string, number>();
   /** The repairs that have not ended, by their hashes. They run one after the other. */
   readonly #queued = new Map<string, Promise<readonly string[]>>();

@@ -46,7 +46,9 @@ const pauseMsMin = 10;
 /** How many times as long as a step its pause is, if the server has answered requests meanwhile. */
 const busyPauseFactor = 20;
 
-/** The longest pause that follows from the time of a step, in milliseconds: the process may have been stopped during it. */
+/**
+ * The longest pause that follows from the time of a step, in milliseconds: the process may have been stopped during it.
+ */
 const stepMsMax = 60_000;
 
 /** How often to check after a start whether this server has reached the others, in milliseconds. */
@@ -121,7 +123,9 @@ export class Scrub {
     return this.#hasRepaired || this.lost.isFetchingFile;
   }
 
-  /** Searches for missing bodies as soon as this server is in its ring, and begins the first pass after one interval. */
+  /**
+   * Searches for missing bodies as soon as this server is in its ring, and begins the first pass after one interval.
+   */
   start(): void {
     this.#stopWaiting = every(joinedLookMs, () => {
       if (!this.#options.driver.isCurrent) return;

@@ -33,8 +33,8 @@ export function describe({ size, etag, contentType, modified, stamp }: BucketFil
 }
 
 /**
- * The record of a file for a LIST. In place of the hash of its content, which nobody knows, it has the hash of its entity
- * tag: clients of every version expect a `sha256`.
+ * The record of a file for a LIST. In place of the hash of its content, which nobody knows, it has the hash of its
+ * entity tag: clients of every version expect a `sha256`.
  */
 export function listedRecord(file: ClientFile): FileRecord {
   if (isInRing(file)) return file;

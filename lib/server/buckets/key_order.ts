@@ -1,10 +1,10 @@
 /**
- * Lists the keys of a bucket in the order of their bytes, as Amazon S3 does. All clients rely on this order to continue a
- * list after its last name.
+ * Lists the keys of a bucket in the order of their bytes, as Amazon S3 does. All clients rely on this order to continue
+ * a list after its last name.
  *
- * SeaweedFS lists folder by folder: `2019/a` comes before `2019-summer/a`, although `-` sorts before `/`. The two orders
- * differ only between a folder `NAME/` and its neighbours, whose names are `NAME` and then a character below `/`. So a
- * page of such a store lacks at most:
+ * SeaweedFS lists folder by folder: `2019/a` comes before `2019-summer/a`, although `-` sorts before `/`. The two
+ * orders differ only between a folder `NAME/` and its neighbours, whose names are `NAME` and then a character below
+ * `/`. So a page of such a store lacks at most:
  *
  * 1. the folders that the store has already passed, as the list continues in one of their neighbours;
  * 2. the neighbours of the folders in which the page ends.
@@ -73,7 +73,10 @@ async function listInOrderedStore(
   return found;
 }
 
-/** Lists the rest of the folder in which a list continues, then the rest of the folder above, and so on. It groups no keys. */
+/**
+ * Lists the rest of the folder in which a list continues, then the rest of the folder above, and so on. It groups no
+ * keys.
+ */
 async function listLevelByLevel(read: ReadPage, { prefix, after, limit }: KeyQuery): Promise<readonly ListedKey[]> {
   const found: ListedKey[] = [];
   while (found.length < limit) {
@@ -116,7 +119,10 @@ async function listInAnyStore(read: ReadPage, { prefix, limit, ...query }: KeyQu
   }
 }
 
-/** Reads at least one of the wanted keys, if there is any. `last` is the last one in the store's order, unless the list ends. */
+/**
+ * Reads at least one of the wanted keys, if there is any. `last` is the last one in the store's order, unless the list
+ * ends.
+ */
 async function readInStoreOrder(
   read: ReadPage,
   { prefix, after, limit, delimiter }: KeyQuery,

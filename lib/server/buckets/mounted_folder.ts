@@ -1,5 +1,6 @@
 /**
- * A mounted folder: its files are in a bucket of another store, and not in the ring (`lib/protocol/own_files/mount.ts`).
+ * A mounted folder: its files are in a bucket of another store, and not in the ring
+ * (`lib/protocol/own_files/mount.ts`).
  *
  * - Names, lists and conditions are those of the bucket. This server keeps no index, and asks the bucket each time. The
  *   stamp of a file is computed from its entity tag.
@@ -42,8 +43,8 @@ const heldMax = 64;
 const heldMsMax = 60_000;
 
 /**
- * How long a request is repeated if the store does not answer, and if it is busy, in milliseconds. Clients wait during this
- * time: `ring` gives up after 10 s.
+ * How long a request is repeated if the store does not answer, and if it is busy, in milliseconds. Clients wait during
+ * this time: `ring` gives up after 10 s.
  */
 const silentMs = 1500;
 const busyMs = 7000;

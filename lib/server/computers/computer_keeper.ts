@@ -2,8 +2,8 @@
  * The computer keeper: lets computers join, ends them, and does for them what needs the ring's secret.
  * `lib/files/access/COMPUTERS.md` has the design.
  *
- * `forget` ends a computer, and then lists what that has made. So each method stores first, then checks that its computer
- * has not ended, and only then gives out a password or the secret.
+ * `forget` ends a computer, and then lists what that has made. So each method stores first, then checks that its
+ * computer has not ended, and only then gives out a password or the secret.
  */
 import { randomBytes } from "node:crypto";
 import { Computers } from "../../files/access/computers.ts";
@@ -297,7 +297,9 @@ export class ComputerKeeper implements Job {
     }
   }
 
-  /** The file of a mount, encrypted with the ring's secret in place of `former`; `undefined` if that does not open it. */
+  /**
+   * The file of a mount, encrypted with the ring's secret in place of `former`; `undefined` if that does not open it.
+   */
   #seal({ folder, file }: { folder: string; file: string }, former: Secret): string | undefined {
     try {
       const mount = decodeMount(folder, file, former);

@@ -1,8 +1,8 @@
 /**
  * Disclosures: the notes that somebody has got the ring's secret through a computer.
  *
- * They are in `disclosures.json` in the data folder, and not in the ring: a thief with the secret can write every file of
- * the ring. The other servers get a copy, and one with `--notify` sends the message.
+ * They are in `disclosures.json` in the data folder, and not in the ring: a thief with the secret can write every file
+ * of the ring. The other servers get a copy, and one with `--notify` sends the message.
  */
 import { ResourceError } from "../../files/backend.ts";
 import { objectOf, readDate } from "../../protocol/field.ts";

@@ -1,7 +1,9 @@
 /**
- * The health watch: asks all live members for their status, and passes the facts to `healthOf` (`lib/status/health.ts`).
+ * The health watch: asks all live members for their status, and passes the facts to `healthOf`
+ * (`lib/status/health.ts`).
  *
- * It asks only when somebody wants to know: a client, the page, the metrics, or `--notify`. So a ring at rest pays nothing.
+ * It asks only when somebody wants to know: a client, the page, the metrics, or `--notify`. So a ring at rest pays
+ * nothing.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { ResourceError } from "../../files/backend.ts";
@@ -28,7 +30,9 @@ const againMs = 200;
 /** An earlier result dates a problem only for so many milliseconds: the problem may have ended in between. */
 const earlierMsMax = 11 * 60_000;
 
-/** The reason why a server was not admitted counts for so many milliseconds. Dead members are tried every few seconds. */
+/**
+ * The reason why a server was not admitted counts for so many milliseconds. Dead members are tried every few seconds.
+ */
 const distrustMs = 60_000;
 
 const log = logger("server");

@@ -109,7 +109,9 @@ export class Switchboard {
     return (await this.#expect(ticket, { callee: address, signal })).conn;
   }
 
-  /** Offers a connection that has shown a ticket. Returns whether the ticket is valid, and the connection taken over. */
+  /**
+   * Offers a connection that has shown a ticket. Returns whether the ticket is valid, and the connection taken over.
+   */
   redeem(ticket: Ticket, arrived: Ticketed): boolean {
     const expected = this.#expected.get(ticket);
     expected?.resolve(arrived);
@@ -117,7 +119,8 @@ export class Switchboard {
   }
 
   /**
-   * Serves a connection that has sent a request, until it has no further use. `host` is the IP address of the other side.
+   * Serves a connection that has sent a request, until it has no further use. `host` is the IP address of the other
+   * side.
    * @throws {ProtocolError} if the other side sends something invalid.
    */
   async serve(request: LineRequest, { connection, host }: Pick<Line, "connection" | "host">): Promise<void> {

@@ -2,16 +2,16 @@
  * The notifier: sends the problems of the ring to a webhook (`--notify`), once for the whole ring.
  *
  * 1. The servers that have the flag list themselves in a file that every server has. The first live one is the sender.
- * 2. The sender works out the health when its list or its files change, and every five minutes. Another server whose own
- *    condition has changed asks the sender for the health, and so makes it look at once.
- * 3. `ProblemNews` decides which problems are due. The sender notes in the file what the webhook has accepted, so no message
- *    is repeated after a restart, or by the next sender.
+ * 2. The sender works out the health when its list or its files change, and every five minutes. Another server whose
+ *    own condition has changed asks the sender for the health, and so makes it look at once.
+ * 3. `ProblemNews` decides which problems are due. The sender notes in the file what the webhook has accepted, so no
+ *    message is repeated after a restart, or by the next sender.
  *
  * The events of mirrors are in the list of mirrors, which also notes that they were sent.
  *
  * Each server sends a test message to a new webhook when it starts. So a wrong URL is noticed at once, and not when
- * something breaks. A webhook that has refused its last message is a problem of the ring. It gets the test message every
- * five minutes, and at each start, until it accepts one.
+ * something breaks. A webhook that has refused its last message is a problem of the ring. It gets the test message
+ * every five minutes, and at each start, until it accepts one.
  */
 import { createHash } from "node:crypto";
 import type { Backend } from "../../files/server_backend.ts";
@@ -54,8 +54,8 @@ const pausesMsDefault: readonly number[] = [5_000, 20_000, 60_000];
 const lookTimes = { min: 1 / 6, max: 10 };
 
 /**
- * The times for events of mirrors, in milliseconds: the greatest age, and the delay between two servers. The first server
- * may be of an older release, which sends none.
+ * The times for events of mirrors, in milliseconds: the greatest age, and the delay between two servers. The first
+ * server may be of an older release, which sends none.
  */
 const eventMs = { ageMax: 24 * 3_600_000, turn: 60_000 };
 
@@ -83,7 +83,9 @@ export class Notifier implements Job {
   readonly #settleMs: number;
   /** The fields `senders` and `tested`. Older releases read them, too, and keep further ones. */
   readonly #webhooks: SharedNotes;
-  /** The fields `senders`, `failed` and `told`. Older releases send no problems, so they are not among these senders. */
+  /**
+   * The fields `senders`, `failed` and `told`. Older releases send no problems, so they are not among these senders.
+   */
   readonly #problems: SharedNotes;
   readonly #mirrors: MirrorFile;
   readonly #news: ProblemNews;
@@ -108,7 +110,9 @@ export class Notifier implements Job {
   #isTested = false;
   /** Why the last attempt has failed; absent if it has not. */
   #failure: string | undefined;
-  /** The IDs of the events that this server has sent, as the ring may be unable to store that; and when to send more. */
+  /**
+   * The IDs of the events that this server has sent, as the ring may be unable to store that; and when to send more.
+   */
   #sentEvents: readonly string[] = [];
   #eventsAt = -Infinity;
 

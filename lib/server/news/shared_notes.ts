@@ -6,8 +6,8 @@ import { logger } from "../../runtime/log.ts";
 import { parseFields } from "../../protocol/wire/frame.ts";
 
 /**
- * How long to wait before the file is written again if the ring could not store it, and before a server that lacks files
- * reads it again from the others, in milliseconds.
+ * How long to wait before the file is written again if the ring could not store it, and before a server that lacks
+ * files reads it again from the others, in milliseconds.
  */
 const againMs = 60_000;
 

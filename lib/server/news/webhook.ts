@@ -1,5 +1,6 @@
 /**
- * Webhooks: sends a message to Slack, Discord, Google Chat, Teams, ntfy, Gotify, or any other program that accepts JSON.
+ * Webhooks: sends a message to Slack, Discord, Google Chat, Teams, ntfy, Gotify, or any other program that accepts
+ * JSON.
  *
  * The URL shows which program it is. Each program has its own escapes for plain text: otherwise the name of a machine
  * could mention everybody in a chat.

@@ -2,8 +2,8 @@
  * Older guest files: marks the files that links have written at older servers (`lib/protocol/records/guest_files.ts`).
  *
  * The record of such a file has the name of its link as `by`. After the end of the link, nothing tells that name from
- * the name of a key for a deploy, so the mark has to be stored before. Each server does this when it starts, and so does
- * the last one that is updated. The change is conditional: it never undoes what a client has written meanwhile.
+ * the name of a key for a deploy, so the mark has to be stored before. Each server does this when it starts, and so
+ * does the last one that is updated. The change is conditional: it never undoes what a client has written meanwhile.
  */
 import { findLink } from "../../files/access/guest_marks.ts";
 import { SiteRules } from "../../files/access/site_rules.ts";

@@ -41,7 +41,8 @@ export class Dialler {
 
   /**
    * Connects to a server. `stall` sets after how long without progress the connection is closed.
-   * @throws {Deno.errors.ConnectionRefused} when the host is up and no server listens there; never if one of the two is hidden.
+   * @throws {Deno.errors.ConnectionRefused} when the host is up and no server listens there; never if one of the two is
+   * hidden.
    * @throws {HandshakeError} when one of the two servers cannot prove to the other that it belongs to the ring.
    * @throws {Error} of another kind when the server cannot be reached in time.
    */

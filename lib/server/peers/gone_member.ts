@@ -7,8 +7,8 @@ import type { ListedMember, MemberAnswer } from "../../ring/request.ts";
 const idDigitsMin = 4;
 
 /**
- * Finds the member to forget, by its address, its name, or the beginning of its id. The status is 200 if it is dead or has left,
- * 409 if it is live or if several members match, and 404 if there is none.
+ * Finds the member to forget, by its address, its name, or the beginning of its id. The status is 200 if it is dead or
+ * has left, 409 if it is live or if several members match, and 404 if there is none.
  */
 export function findGone(members: readonly ListedMember[], text: string): MemberAnswer {
   const type = "FORGET";

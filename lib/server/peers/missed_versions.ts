@@ -7,8 +7,8 @@
  * 1. It asks every other server for the versions that have ended since it last had all of them: a new server for all.
  *    It also asks for all if the history of the other server begins earlier than its own.
  * 2. It fetches missing bodies by their hashes. If there is no room for all versions, it leaves out those that ended
- *    first. Versions of large files come last, the newest first. Each becomes a difference from the one before, and only
- *    then the next one is fetched: so this server needs no more room for them than the other.
+ *    first. Versions of large files come last, the newest first. Each becomes a difference from the one before, and
+ *    only then the next one is fetched: so this server needs no more room for them than the other.
  * 3. Until all servers have answered, the store reports that older versions may be missing (`Store.versionsFrom`), and
  *    this server does not plan what to restore. A server that has older versions does not leave the ring before another
  *    one has them, too, unless the user insists.

@@ -2,8 +2,8 @@
  * The change feed: tells clients which files have changed on this server, as soon as they are on its disk (WATCH).
  *
  * A client sends the cursor of the last answer with each request. While nothing has changed, the answer waits. The feed
- * keeps the names of the latest changes in memory. It does not know a cursor from before a restart, from another server, or
- * from too many changes ago. Then it answers `missed`, and the client compares all files.
+ * keeps the names of the latest changes in memory. It does not know a cursor from before a restart, from another
+ * server, or from too many changes ago. Then it answers `missed`, and the client compares all files.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { searchedForms } from "../../files/file_request.ts";
@@ -59,7 +59,9 @@ export class ChangeFeed {
     this.#store = store;
   }
 
-  /** Answers a WATCH with the newest records of the files that have changed. `files` has those that the client may see. */
+  /**
+   * Answers a WATCH with the newest records of the files that have changed. `files` has those that the client may see.
+   */
   async watch(
     { prefix, after, markers }: Extract<ClientRequest, { type: "WATCH" }>,
     files: { look(name: string): FileRecord | undefined },
@@ -134,7 +136,8 @@ export class ChangeFeed {
     }
     if (event.type !== "file") return;
     if (performance.now() - this.#askedAt > idleMsMax) return this.#forget();
-    // A store reports all files of a batch at once, and writes the next batch later: so the digest is that of these files.
+    // A store reports all files of a batch at once, and writes the next batch later: so the digest is that of these
+    // files.
     if (!this.#isInBatch) queueMicrotask(() => this.#endBatch());
     this.#isInBatch = true;
     if (placeOf(event.record.name) === undefined) return;

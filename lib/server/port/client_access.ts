@@ -1,6 +1,6 @@
 /**
- * Client access: what a client at the ring's port may use. That is found out once, when the client has proved who it is.
- * With the ring's secret, it may use everything. With a key, the rules for files are those of HTTP
+ * Client access: what a client at the ring's port may use. That is found out once, when the client has proved who it
+ * is. With the ring's secret, it may use everything. With a key, the rules for files are those of HTTP
  * (`lib/files/access/key_files.ts`). A computer may do all that clients do, except write the files that let others in.
  */
 import { chooseDeleted, chooseLog, chooseRecord } from "../../files/access/chosen_fields.ts";

@@ -144,7 +144,10 @@ export class RingPort {
     this.#sessions.set(session, run);
   }
 
-  /** Closes connections whose handshake takes too long, those that have been idle for long, and those of ended computers. */
+  /**
+   * Closes connections whose handshake takes too long, those that have been idle for long, and those of ended
+   * computers.
+   */
   #closeSilent(): void {
     // A late look means that this process stood still. It first has to read the data that has arrived meanwhile.
     const at = performance.now();

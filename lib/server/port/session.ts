@@ -280,7 +280,10 @@ export class Session {
     }
   }
 
-  /** Gives the connection to the switchboard, if the other side has proven the ring's secret. A computer gets only a relay. */
+  /**
+   * Gives the connection to the switchboard, if the other side has proven the ring's secret. A computer gets only a
+   * relay.
+   */
   async #passToSwitchboard(request: LineRequest, { size }: Received): Promise<void> {
     const { switchboard, connection, backend } = this.#options;
     await backend.computerKeeper?.admit(this.#access.computer);
@@ -654,8 +657,8 @@ function fetchedReply(
 }
 
 /**
- * Checks the hashes of the bodies in a FORWARD, and whether packs have files: a wrong body would be stored under the hash
- * that its record names.
+ * Checks the hashes of the bodies in a FORWARD, and whether packs have files: a wrong body would be stored under the
+ * hash that its record names.
  */
 function verified(message: Forward): Forward {
   const { errand } = message;

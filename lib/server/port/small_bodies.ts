@@ -1,4 +1,6 @@
-/** Answers a BODIES: the contents of many small files in one message, which takes a fraction of the time of their GETs. */
+/**
+ * Answers a BODIES: the contents of many small files in one message, which takes a fraction of the time of their GETs.
+ */
 import { Buffer } from "node:buffer";
 import { packedBytesMax } from "../../ring/file_record.ts";
 import { BytesReader } from "../../storage/body.ts";

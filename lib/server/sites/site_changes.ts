@@ -72,7 +72,9 @@ import { StoredPreviews } from "./stored_previews.ts";
 /** About how many bytes the refused files in an answer have at most. */
 const refusedBytesMax = 512 * 1024;
 
-/** How often a deploy is tried while others deploy other folders, and the pause before the next try, in milliseconds. */
+/**
+ * How often a deploy is tried while others deploy other folders, and the pause before the next try, in milliseconds.
+ */
 const triesMax = 16;
 const retryMs = 20;
 

@@ -1,8 +1,8 @@
 /**
  * Decides which contents of the staging area a client may use in a change.
  *
- * A hash proves nothing. So a client with a key gets a content only if the key has uploaded it, or if a file that the client
- * changes has it already. Any other content gets the same answer as one that does not exist.
+ * A hash proves nothing. So a client with a key gets a content only if the key has uploaded it, or if a file that the
+ * client changes has it already. Any other content gets the same answer as one that does not exist.
  *
  * The record of a staged content names its first uploader, at every server. Only the server that has got them remembers
  * later uploads.

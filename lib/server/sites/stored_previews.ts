@@ -1,8 +1,9 @@
 /**
  * Stored previews: finds and reads the previews of a site.
  *
- * A preview is a list in the staging area (`stagingFolder`), together with the bodies that it needs. Everybody who knows
- * the hash of the list can look at the preview, until it is published or expires. `site_changes.ts` makes and publishes it.
+ * A preview is a list in the staging area (`stagingFolder`), together with the bodies that it needs. Everybody who
+ * knows the hash of the list can look at the preview, until it is published or expires. `site_changes.ts` makes and
+ * publishes it.
  */
 import {
   type ChangingBackend,

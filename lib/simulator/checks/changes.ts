@@ -1,9 +1,9 @@
 /**
  * Checks of changes of several files at one moment.
  *
- * `whole`: after a client has read one file of a change, it reads no older version of the others from the same server. That
- * does not apply to a server that has missed the change, and gets its files from others one by one. When a change is
- * acknowledged, every server that is alive has all its files.
+ * `whole`: after a client has read one file of a change, it reads no older version of the others from the same server.
+ * That does not apply to a server that has missed the change, and gets its files from others one by one. When a change
+ * is acknowledged, every server that is alive has all its files.
  */
 import { decodeList } from "../../protocol/change_list.ts";
 import { changeName, type FileRecord } from "../../ring/file_record.ts";

@@ -36,8 +36,8 @@ export class Coverage {
   }
 
   /**
-   * Handles a circle that carries a write. Its creator may send it again in another circle: apart from other writes, or for a
-   * client that reads it.
+   * Handles a circle that carries a write. Its creator may send it again in another circle: apart from other writes, or
+   * for a client that reads it.
    */
   handleForward(circle: CircleName, stamp: Stamp): void {
     if (!stamp.endsWith(circle.creator)) return;

@@ -307,8 +307,8 @@ export class History {
 
   /**
    * Checks a server that begins to claim that it has everything. Unlike one that is only `alive`, it must also have the
-   * writes of servers that are gone. Exceptions: the ring was divided, a disk was damaged, or all servers that had the write
-   * are forgotten, or in another ring.
+   * writes of servers that are gone. Exceptions: the ring was divided, a disk was damaged, or all servers that had the
+   * write are forgotten, or in another ring.
    */
   handleComplete({ disk, name, process }: Server): void {
     if (this.#wasDamaged()) return;

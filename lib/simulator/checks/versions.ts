@@ -9,8 +9,8 @@
  * `digests`: whenever a process ends, and at the end, the digests of a disk are those of its records. They are updated
  * with each write, so an error stays.
  *
- * Servers that were away fetch the versions that they have missed outside the core (`lib/server/peers/missed_versions.ts`).
- * This is not simulated.
+ * Servers that were away fetch the versions that they have missed outside the core
+ * (`lib/server/peers/missed_versions.ts`). This is not simulated.
  */
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import { type Stamp, stampZero } from "../../ring/stamp.ts";

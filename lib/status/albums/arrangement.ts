@@ -1,8 +1,9 @@
 /**
  * The tiles of an album: their order, their days, and the files that share a tile.
  *
- * Times here are those on the clock where the photo was taken, counted as if that clock showed UTC. So an evening in Tokyo
- * stays on its day wherever the album is opened, and a camera that names no zone fits between the photos of a phone.
+ * Times here are those on the clock where the photo was taken, counted as if that clock showed UTC. So an evening in
+ * Tokyo stays on its day wherever the album is opened, and a camera that names no zone fits between the photos of a
+ * phone.
  */
 import { groupBy } from "../../runtime/group_by.ts";
 import { isRawPhoto, type PhotoFacts } from "../../protocol/photo_facts.ts";
@@ -28,7 +29,9 @@ export interface Arrangement<Entry> {
   readonly headings: ReadonlyMap<number, string>;
 }
 
-/** When photos and films were taken, by their names. A film in UTC gets the zone of the photo that is nearest in time. */
+/**
+ * When photos and films were taken, by their names. A film in UTC gets the zone of the photo that is nearest in time.
+ */
 export function timesOf(facts: ReadonlyMap<string, PhotoFacts>): Map<string, number> {
   const dates = [...facts].flatMap(([name, { taken = "" }]) => {
     const [, clock, zone] = /^(.+?)(Z|[+-]\d\d:\d\d)?$/.exec(taken) ?? [];
@@ -48,7 +51,8 @@ export function timesOf(facts: ReadonlyMap<string, PhotoFacts>): Map<string, num
 }
 
 /**
- * Arranges the entries of a folder. With `isByDay`, a photo that does not say when it was taken comes last on the day of its file.
+ * Arranges the entries of a folder. With `isByDay`, a photo that does not say when it was taken comes last on the day
+ * of its file.
  *
  * @param entries in the order that the user has chosen, folders first
  */

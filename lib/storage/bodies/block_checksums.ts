@@ -1,5 +1,6 @@
 /**
- * Block checksums: a CRC-32 for each block of a large body, in a file `checksums/<first 2 digits>/<SHA-256 of the body>`.
+ * Block checksums: a CRC-32 for each block of a large body, in a file
+ * `checksums/<first 2 digits>/<SHA-256 of the body>`.
  *
  * With them a read can check any range before it sends a byte, in a small part of the time that SHA-256 takes. They
  * describe the content, so they stay when a body becomes a difference.

@@ -1,4 +1,6 @@
-/** Writes a new large body to a temporary file (`large_bodies.ts`), and computes its hash and its checksums on the way. */
+/**
+ * Writes a new large body to a temporary file (`large_bodies.ts`), and computes its hash and its checksums on the way.
+ */
 import { createHash } from "node:crypto";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { BlockSummer } from "./block_checksums.ts";

@@ -175,7 +175,10 @@ export class LargeBodies {
   }
 }
 
-/** Opens a file, and creates `directory` if that fails without it. The error of a needless `mkdir` costs more than the call. */
+/**
+ * Opens a file, and creates `directory` if that fails without it. The error of a needless `mkdir` costs more than the
+ * call.
+ */
 function withDirectory(directory: string, open: () => Deno.FsFile): Deno.FsFile {
   return ifFound(open) ?? (makeDirectory(directory), open());
 }

@@ -1,8 +1,9 @@
 /**
- * The small pictures of photos (`lib/files/photos/pictures.ts`): files in `pictures/`, named by the SHA-256 of their photo.
+ * The small pictures of photos (`lib/files/photos/pictures.ts`): files in `pictures/`, named by the SHA-256 of their
+ * photo.
  *
- * They are a cache of this server. No record refers to them, and they are removed with the body of their photo. They are
- * not synced: each ends with a CRC, and one that a crash has damaged is made again.
+ * They are a cache of this server. No record refers to them, and they are removed with the body of their photo. They
+ * are not synced: each ends with a CRC, and one that a crash has damaged is made again.
  */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";

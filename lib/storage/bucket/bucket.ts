@@ -1,9 +1,9 @@
 /**
  * Buckets: a client for object stores that speak S3, such as Amazon's, MinIO, Ceph, or another ring.
  *
- * Memory is bounded: a download is read as it arrives, and an upload is cut into parts, of which a few are in memory at a time.
- * So each part can be sent again. Requests are repeated while a store is busy (`store_client.ts`). Errors are of the class
- * `BucketError`.
+ * Memory is bounded: a download is read as it arrives, and an upload is cut into parts, of which a few are in memory at
+ * a time. So each part can be sent again. Requests are repeated while a store is busy (`store_client.ts`). Errors are
+ * of the class `BucketError`.
  *
  * Source: Amazon S3 API Reference.
  */
@@ -164,8 +164,8 @@ export class Bucket {
   }
 
   /**
-   * Writes an object. A large one is sent in parts; it appears when all have arrived. If the source of the chunks fails, nothing
-   * is written.
+   * Writes an object. A large one is sent in parts; it appears when all have arrived. If the source of the chunks
+   * fails, nothing is written.
    *
    * @throws {BucketError} `conflict` if a condition does not hold.
    * @throws {RangeError} If the body has not `size` bytes.
@@ -212,8 +212,9 @@ export class Bucket {
   }
 
   /**
-   * Sends a write that has a condition: `write` gets the header fields for it. Most stores expect an ETag without quotes,
-   * and some with quotes, as in HTTP. Backblaze refuses conditions: then the client only checks the object beforehand.
+   * Sends a write that has a condition: `write` gets the header fields for it. Most stores expect an ETag without
+   * quotes, and some with quotes, as in HTTP. Backblaze refuses conditions: then the client only checks the object
+   * beforehand.
    *
    * @throws {BucketError} `conflict` if the condition does not hold.
    */
@@ -397,7 +398,9 @@ export class Bucket {
   }
 }
 
-/** Decodes a key in a list. One that is no UTF-8 stays as it is: no request can name it, but the others can be listed. */
+/**
+ * Decodes a key in a list. One that is no UTF-8 stays as it is: no request can name it, but the others can be listed.
+ */
 function decodeKey(text: string): string {
   try {
     return decodeURIComponent(text.replaceAll("+", " "));

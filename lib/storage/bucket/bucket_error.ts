@@ -59,7 +59,9 @@ export interface StoreReason {
   readonly date?: string | undefined;
 }
 
-/** The kinds of the codes of S3 (Amazon S3 API Reference, "Error responses"), and of some that only other stores have. */
+/**
+ * The kinds of the codes of S3 (Amazon S3 API Reference, "Error responses"), and of some that only other stores have.
+ */
 const kinds: ReadonlyMap<string, BucketErrorKind> = new Map([
   ["NoSuchBucket", "noBucket"],
   ["AccessDenied", "refused"],

@@ -2,7 +2,10 @@
 
 /** The part of a store that belongs to a client. */
 export interface BucketAddress {
-  /** `https://s3.example.com`, or `http://` for a store in your own network. The bucket is the first segment of each path. */
+  /**
+   * `https://s3.example.com`, or `http://` for a store in your own network. The bucket is the first segment of each
+   * path.
+   */
   readonly endpoint: URL;
   readonly bucket: string;
   /** The beginning of all keys, which the client adds and removes: `films/`, or empty for the whole bucket. */

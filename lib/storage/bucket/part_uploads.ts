@@ -1,6 +1,6 @@
 /**
- * Uploads whose parts come from elsewhere, for example from a client through several servers. The store keeps everything about
- * them, so a server that knows the ID of an upload can go on with it.
+ * Uploads whose parts come from elsewhere, for example from a client through several servers. The store keeps
+ * everything about them, so a server that knows the ID of an upload can go on with it.
  */
 import { childElements, escapeXml } from "../../protocol/xml.ts";
 import type { ObjectFields, WriteCondition } from "./bucket_types.ts";

@@ -1,8 +1,8 @@
 /**
  * Reads the answers of an HTTP/1.1 server from one connection.
  *
- * `node:http` reads a body in small pieces, each of which passes through several streams: an object of 1 MiB takes it twice the
- * time. Here each piece is read into its place.
+ * `node:http` reads a body in small pieces, each of which passes through several streams: an object of 1 MiB takes it
+ * twice the time. Here each piece is read into its place.
  *
  * Source: RFC 9112, sections 4 to 7.
  */
@@ -131,7 +131,9 @@ export class ResponseReader {
     return taken;
   }
 
-  /** Reads a text and the `mark` at its end, which is left out. Returns `undefined` if the connection ends before both. */
+  /**
+   * Reads a text and the `mark` at its end, which is left out. Returns `undefined` if the connection ends before both.
+   */
   async #readTo(mark: string): Promise<string | undefined> {
     for (let searched = 0;;) {
       const received = this.#buffer.subarray(this.#start, this.#end);

@@ -1,8 +1,9 @@
 /**
- * Requests to an object store: signs them, repeats them if the store cannot answer now, and turns its errors into sentences.
+ * Requests to an object store: signs them, repeats them if the store cannot answer now, and turns its errors into
+ * sentences.
  *
- * A request is repeated after a growing pause. That is harmless, as each request has the same result if it is made twice. Only a
- * write with a condition can fail because an earlier try was successful: `findWritten` finds that out.
+ * A request is repeated after a growing pause. That is harmless, as each request has the same result if it is made
+ * twice. Only a write with a condition can fail because an earlier try was successful: `findWritten` finds that out.
  */
 import { hash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";

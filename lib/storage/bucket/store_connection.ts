@@ -1,8 +1,8 @@
 /**
  * Connections to an object store: sends one HTTP request at a time over each, and reads the answer as it arrives.
  *
- * Connections are kept for later requests. `fetch` is not used: it resolves `..` in keys, decompresses objects that are stored with
- * `Content-Encoding: gzip`, and does not tell whether an upload still moves.
+ * Connections are kept for later requests. `fetch` is not used: it resolves `..` in keys, decompresses objects that are
+ * stored with `Content-Encoding: gzip`, and does not tell whether an upload still moves.
  */
 import { Buffer } from "node:buffer";
 import { connectTcp } from "../../protocol/wire/opening.ts";

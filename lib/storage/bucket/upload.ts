@@ -141,8 +141,8 @@ export class Upload {
 }
 
 /**
- * Cuts a body into parts of one size; only the last is smaller. An empty body is one empty part. The chunks are copied, as their
- * source may use their memory again.
+ * Cuts a body into parts of one size; only the last is smaller. An empty body is one empty part. The chunks are copied,
+ * as their source may use their memory again.
  *
  * @throws {RangeError} If the body has not `size` bytes.
  */

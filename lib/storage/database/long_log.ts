@@ -1,8 +1,9 @@
 /**
- * Lets the write-ahead log become longer while many files arrive. Each file changes random pages of the indexes, and a page
- * is copied into the database only once, however often the log has it.
+ * Lets the write-ahead log become longer while many files arrive. Each file changes random pages of the indexes, and a
+ * page is copied into the database only once, however often the log has it.
  *
- * - The reserve grows first, by as much as the log (`disk_space.ts`). So the log can be copied even if the disk fills up.
+ * - The reserve grows first, by as much as the log (`disk_space.ts`). So the log can be copied even if the disk fills
+ *   up.
  * - Both take only a small part of the room that the disk and the quota have left.
  * - Writes wait for each copy. So the log stays short on a slow disk.
  * - After the last files, the log and the reserve get their usual sizes again.

@@ -161,8 +161,8 @@ const heirQuery = `
 const searchedHashes = 1000;
 
 /**
- * Reads the beginnings of the next hashes after ?1 from the index. Returns the last one, and those of small bodies that no
- * row holds. It reads a row only if the index has no holder for its hash.
+ * Reads the beginnings of the next hashes after ?1 from the index. Returns the last one, and those of small bodies that
+ * no row holds. It reads a row only if the index has no holder for its hash.
  */
 const unheldQuery = `
   WITH hashes AS MATERIALIZED (
@@ -482,8 +482,8 @@ export class RecordTable {
   }
 
   /**
-   * Returns whether the small body that comes with a record is new, so that its row has to hold it. If another row holds
-   * it, and that copy is damaged, replaces the copy: the record is about to be acknowledged.
+   * Returns whether the small body that comes with a record is new, so that its row has to hold it. If another row
+   * holds it, and that copy is damaged, replaces the copy: the record is about to be acknowledged.
    */
   offerBody(record: FileRecord, body: Uint8Array): boolean {
     const { sha256 } = record;

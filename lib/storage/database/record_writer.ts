@@ -153,7 +153,8 @@ export class RecordWriter {
     const commit = () =>
       transactions.commit(() => {
         const result = body({ totals, add, released: new Set(), removals });
-        // Saved because the next start may set a longer time for keeping versions: those dropped by now will be missing.
+        // Saved because the next start may set a longer time for keeping versions: those dropped by now will be
+        // missing.
         if (changes.length > 0) {
           totals.versionsFrom = Math.max(totals.versionsFrom, versions.oldest);
         }
@@ -170,8 +171,8 @@ export class RecordWriter {
   }
 
   /**
-   * Adds a version that was never a record in this store, if its body is stored or comes with it. Returns the bytes of its
-   * content if that is new.
+   * Adds a version that was never a record in this store, if its body is stored or comes with it. Returns the bytes of
+   * its content if that is new.
    */
   addVersion(version: EndedVersion & { body?: Uint8Array | undefined }, changes: Changes): number {
     const { record, body } = version;

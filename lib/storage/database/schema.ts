@@ -285,9 +285,9 @@ function pragmaInteger(database: DatabaseSync, pragma: string): number {
 }
 
 /**
- * Marks a store whose bodies include differences (`differences/body_files.ts`). A program that knows none would remove these
- * versions as lost, so it has to refuse the data. The mark is the number of the format and an empty table: with only
- * another number, that program would take the database for damaged.
+ * Marks a store whose bodies include differences (`differences/body_files.ts`). A program that knows none would remove
+ * these versions as lost, so it has to refuse the data. The mark is the number of the format and an empty table: with
+ * only another number, that program would take the database for damaged.
  */
 export class FormatMark {
   readonly #database: DatabaseSync;

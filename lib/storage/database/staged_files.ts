@@ -55,7 +55,10 @@ export class StagedFiles {
     if (isNewBody) this.#records.restoreBody(record.sha256, body);
   }
 
-  /** The bytes of the staged files whose bodies no file or version has. Reads all their rows, and yields between its steps. */
+  /**
+   * The bytes of the staged files whose bodies no file or version has. Reads all their rows, and yields between its
+   * steps.
+   */
   *count(): Generator<void, number> {
     let bytes = 0;
     for (let after: SQLInputValue[] = [firstStagedSortKey, 0];; yield) {

@@ -74,7 +74,9 @@ export class VersionDropper {
     return true;
   }
 
-  /** Drops some versions that are too old, and entries of the log. Returns whether the log still takes too much room. */
+  /**
+   * Drops some versions that are too old, and entries of the log. Returns whether the log still takes too much room.
+   */
   expire(): boolean {
     const versions = this.#versions;
     const drop = (changes: Changes) => (versions.expire(pageRecordsMax, changes), changes.released);
@@ -97,8 +99,8 @@ export class VersionDropper {
   }
 
   /**
-   * Removes purged bytes from unused pages and from the log. If there are many such pages, or the disk is full, the next
-   * syncs and scrubs remove the rest. Pages in use have no such bytes: `secure_delete` overwrites them.
+   * Removes purged bytes from unused pages and from the log. If there are many such pages, or the disk is full, the
+   * next syncs and scrubs remove the rest. Pages in use have no such bytes: `secure_delete` overwrites them.
    */
   erasePurged(): void {
     this.#space.shrinkSome();

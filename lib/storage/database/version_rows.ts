@@ -5,8 +5,8 @@
  * for it as for any record.
  *
  * - Its name has a prefix that sorts it before all files (`versionNameOf`). So no list of files reads it.
- * - Its sort key is its end, as a negative number. So the index of sort keys has versions in the order of their ends, before
- *   all records.
+ * - Its sort key is its end, as a negative number. So the index of sort keys has versions in the order of their ends,
+ *   before all records.
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { type FileRecord, stagingFolder } from "../../ring/file_record.ts";
@@ -32,7 +32,9 @@ import {
 } from "./record_row.ts";
 import { insertStatement, type RecordTable, withBody } from "./record_table.ts";
 
-/** The sort key of a version that ended at 0 ms. All later ends, of 48 bits as in stamps, are negative sort keys, too. */
+/**
+ * The sort key of a version that ended at 0 ms. All later ends, of 48 bits as in stamps, are negative sort keys, too.
+ */
 export const firstSortKey = -(2 ** 48);
 
 /** After the names of all staged files. */

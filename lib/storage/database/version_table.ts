@@ -152,8 +152,8 @@ export class VersionTable implements KeptVersions {
   }
 
   /**
-   * Adds a version that was never a record in this store, or only its body if that was lost. Also adds staged files. The
-   * caller checks that the body is stored or given.
+   * Adds a version that was never a record in this store, or only its body if that was lost. Also adds staged files.
+   * The caller checks that the body is stored or given.
    */
   add({ record, ended, body }: EndedVersion & { readonly body?: Uint8Array | undefined }, changes: Changes): void {
     if (isStaged(record.name)) return this.staged.put({ record, body }, this.#date());
@@ -233,7 +233,9 @@ export class VersionTable implements KeptVersions {
     return this.#bodies?.dependentsOf(sha256) ?? [];
   }
 
-  /** Drops versions that `chooseVersions` has chosen. A body leaves the staging area, too. Returns whether a body went. */
+  /**
+   * Drops versions that `chooseVersions` has chosen. A body leaves the staging area, too. Returns whether a body went.
+   */
   dropChosen({ record, hasBody }: Droppable, changes: Changes): boolean {
     const how = { reason: "room", changes } as const;
     if (!hasBody) {

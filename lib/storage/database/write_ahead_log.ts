@@ -150,7 +150,9 @@ export interface WriteAheadLogOptions {
 
 /** The log of an open database that only this process uses. */
 export class WriteAheadLog implements Disposable {
-  /** The bytes that are added to all limits of its length and growth. The reserve has as many more (`disk_space.ts`). */
+  /**
+   * The bytes that are added to all limits of its length and growth. The reserve has as many more (`disk_space.ts`).
+   */
   extraBytes = 0;
   readonly #path: string;
   readonly #copyBytes: number;
@@ -305,7 +307,10 @@ export class WriteAheadLog implements Disposable {
     this.#syncing = undefined;
   }
 
-  /** Copies the log into the database file if it has become long, and returns whether it has. All of it has to be durable. */
+  /**
+   * Copies the log into the database file if it has become long, and returns whether it has. All of it has to be
+   * durable.
+   */
   copyIfLong(): boolean {
     if (this.#syncing !== undefined || this.#isBackgroundBusy) return false;
     if (this.isWithin({ bytes: this.#copyBytes, growth: copyGrowthBytes })) return false;

@@ -1,9 +1,10 @@
 /**
  * The large bodies of a store: each is a whole file (`../bodies/large_bodies.ts`), or a difference.
  *
- * An older version of a large file keeps only the bytes that a newer version, its **base**, lacks. This **difference** is a
- * file in `bodies/differences/`, named by the hash of the body. The base may be a difference, too. Every **chain** of bases
- * ends with a whole body, usually that of the current file. `compaction.ts` decides which bodies are differences.
+ * An older version of a large file keeps only the bytes that a newer version, its **base**, lacks. This **difference**
+ * is a file in `bodies/differences/`, named by the hash of the body. The base may be a difference, too. Every **chain**
+ * of bases ends with a whole body, usually that of the current file. `compaction.ts` decides which bodies are
+ * differences.
  *
  * The database knows nothing of this. After a crash at any moment each body can still be read, because of three rules:
  *
@@ -11,8 +12,8 @@
  * 2. A base is not removed while a difference needs it, even if no record refers to it.
  * 3. If a body has both files, the whole one counts, and the difference is removed.
  *
- * A read that fails its check (`../bodies/checked_reader.ts`) only makes the body **suspect**: it counts as missing, so that
- * requests go to other servers. A file is removed only by `check`, which has the SHA-256 as its proof.
+ * A read that fails its check (`../bodies/checked_reader.ts`) only makes the body **suspect**: it counts as missing, so
+ * that requests go to other servers. A file is removed only by `check`, which has the SHA-256 as its proof.
  */
 import { Turns } from "../../runtime/turn.ts";
 import { BlockSummer, ChecksumFiles } from "../bodies/block_checksums.ts";

@@ -1,12 +1,14 @@
 /**
- * Compaction: turns the bodies of older versions into differences (`body_files.ts`), and back. It works in the background,
- * on one body at a time, until these rules hold:
+ * Compaction: turns the bodies of older versions into differences (`body_files.ts`), and back. It works in the
+ * background, on one body at a time, until these rules hold:
  *
  * 1. The body of a current file is whole: it is read more often, and mirrors share its blocks.
  * 2. The body of an older version is a difference from the next newer version, if that saves half of its bytes.
- * 3. No difference has a base that was dropped or purged. It gets another base or becomes whole, and the old base is removed.
+ * 3. No difference has a base that was dropped or purged. It gets another base or becomes whole, and the old base is
+ *    removed.
  *
- * All bodies can be read at all times, so nothing waits for this work. Without room on the disk it is tried again later.
+ * All bodies can be read at all times, so nothing waits for this work. Without room on the disk it is tried again
+ * later.
  */
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import type { FileRecord } from "../../ring/file_record.ts";

@@ -32,8 +32,8 @@ interface Extent {
 }
 
 /**
- * Has only one file open at a time, however long the chain is. It finds each range when it gets there, so the bodies may
- * be stored in another way meanwhile. If the body is removed meanwhile, reading fails.
+ * Has only one file open at a time, however long the chain is. It finds each range when it gets there, so the bodies
+ * may be stored in another way meanwhile. If the body is removed meanwhile, reading fails.
  */
 export class JoinedBody implements UncheckedBody {
   readonly size: number;

@@ -24,8 +24,8 @@ export async function findSharedRanges(body: BodyReader, base: BodyReader): Prom
 }
 
 /**
- * Whether no sample of a body is near its offset in the base. Most files that are replaced by one of about the same size
- * have nothing in common with it, and cutting both would cost more than their upload.
+ * Whether no sample of a body is near its offset in the base. Most files that are replaced by one of about the same
+ * size have nothing in common with it, and cutting both would cost more than their upload.
  */
 async function seemsUnrelated(body: BodyReader, base: BodyReader): Promise<boolean> {
   const growth = base.size - body.size;

@@ -52,7 +52,9 @@ export class Capacity {
     return fits() || (this.#checkDiskAgain() && fits());
   }
 
-  /** Before a refusal: the log may have taken the room, or a purge may have made some. Returns whether that is possible. */
+  /**
+   * Before a refusal: the log may have taken the room, or a purge may have made some. Returns whether that is possible.
+   */
   #checkDiskAgain(): boolean {
     return attempt("look for room", () => this.#parts.space.shrinkLog());
   }

@@ -13,8 +13,8 @@ import { attempt, ifRoom } from "./disk_error.ts";
 import type { StoreParts } from "./store_parts.ts";
 
 /**
- * How many records of a change are written to the table in one step: at first, at least, and at most. A long step writes
- * each page of the indexes less often, but blocks the event loop.
+ * How many records of a change are written to the table in one step: at first, at least, and at most. A long step
+ * writes each page of the indexes less often, but blocks the event loop.
  */
 const appliedRecords = { first: 128, min: 32, max: 1024 };
 

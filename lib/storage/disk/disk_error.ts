@@ -24,8 +24,8 @@ const sqliteFull = 13;
 const sqliteUnreadable: readonly number[] = [266, 522];
 
 /**
- * `SQLITE_IOERR_WRITE` and `SQLITE_IOERR_TRUNCATE`, with their extensions. If a quota is used up, some file systems (btrfs)
- * cannot even shorten a file.
+ * `SQLITE_IOERR_WRITE` and `SQLITE_IOERR_TRUNCATE`, with their extensions. If a quota is used up, some file systems
+ * (btrfs) cannot even shorten a file.
  */
 const sqliteCannotWrite: readonly number[] = [778, 1546];
 

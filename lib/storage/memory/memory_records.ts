@@ -36,7 +36,10 @@ export class MemoryRecords {
   readonly totals = new RecordTotals();
   readonly #records = new Map<string, FileRecord>();
   readonly #names = new SortedNames();
-  /** The cursors of all records in the log of the store (`formatLogCursor`), and those of tombstones that may be dropped. */
+  /**
+   * The cursors of all records in the log of the store (`formatLogCursor`), and those of tombstones that may be
+   * dropped.
+   */
   readonly #log = new SortedNames();
   readonly #tombstones = new SortedNames();
   readonly #references = new BodyReferences();

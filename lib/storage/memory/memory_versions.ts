@@ -113,7 +113,9 @@ export class MemoryVersions {
     return receivedAt(version, this.#date());
   }
 
-  /** Keeps a version, unless it is too old or here already, and up to `max` of its name. Returns whether it was kept. */
+  /**
+   * Keeps a version, unless it is too old or here already, and up to `max` of its name. Returns whether it was kept.
+   */
   add({ record, ended }: EndedVersion, max = versionsMax): boolean {
     const { name, stamp } = record;
     const others = this.#byName.get(name) ?? [];

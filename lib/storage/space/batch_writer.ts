@@ -1,6 +1,6 @@
 /**
- * Writes records to a disk that may be full, and chooses where their room comes from (`room.ts`): new content may take that
- * of versions, and all other writes only the reserve.
+ * Writes records to a disk that may be full, and chooses where their room comes from (`room.ts`): new content may take
+ * that of versions, and all other writes only the reserve.
  */
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
@@ -20,7 +20,9 @@ import type { VersionTrimmer } from "../versions/version_trimmer.ts";
  */
 export const loggedBytesMax = 256 * 1024;
 
-/** About how many bytes a record adds to the database without its body and its texts: its row, a version, and the log. */
+/**
+ * About how many bytes a record adds to the database without its body and its texts: its row, a version, and the log.
+ */
 export const rowsBytes = 512;
 
 /** How many records of a change are written in one transaction on a full disk: it has to fit into the log. */

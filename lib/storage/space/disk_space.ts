@@ -10,8 +10,8 @@
  *    members, and for writes that give room back.
  * 2. Once a second the store tries to write the file again. If it fits, the disk has room again. This is more reliable
  *    than what a file system, a quota or a container reports.
- * 3. Another program may take all that was freed. So a small second file, `reserve.spare`, is removed only for the moment
- *    of a write that has no other room, and for a start.
+ * 3. Another program may take all that was freed. So a small second file, `reserve.spare`, is removed only for the
+ *    moment of a write that has no other room, and for a start.
  *
  * The log of the database is on the same disk. When the log is copied into the database file, that file grows, and the
  * reserve must have room for this. So the growth is limited: the log is copied early, and transactions are small.
@@ -40,7 +40,10 @@ const spareBytes = reserveBytes / 16;
 const reserveName = "reserve";
 const spareName = "reserve.spare";
 
-/** On a full disk, the log is emptied when it has this many bytes: it shares the reserve with the growth of the database. */
+/**
+ * On a full disk, the log is emptied when it has this many bytes: it shares the reserve with the growth of the
+ * database.
+ */
 const fullLogBytes = 256 * 1024;
 
 /**
@@ -55,8 +58,8 @@ export const transactionBytesMax = 2.5 * 1024 * 1024;
 export const checkIntervalMs = 1000;
 
 /**
- * Tests limit the pages of the database instead of the disk. The disk then counts as full if fewer than these are left, and
- * the reserve has as many.
+ * Tests limit the pages of the database instead of the disk. The disk then counts as full if fewer than these are left,
+ * and the reserve has as many.
  */
 const databasePagesMin = 16;
 
@@ -135,8 +138,8 @@ export class DiskSpace {
   }
 
   /**
-   * The free bytes that the file system reports; `undefined` without the permission to ask. The room of a longer log and
-   * its reserve counts as free: no version may be dropped for it.
+   * The free bytes that the file system reports; `undefined` without the permission to ask. The room of a longer log
+   * and its reserve counts as free: no version may be dropped for it.
    */
   get bytesLeft(): number | undefined {
     const bytes = freeBytes(this.directory);
@@ -240,7 +243,9 @@ export class DiskSpace {
     return left - bytes >= purgeBytes;
   }
 
-  /** Runs a write that must not fail. If the disk is full, it uses the space of the reserve, and then that of the spare. */
+  /**
+   * Runs a write that must not fail. If the disk is full, it uses the space of the reserve, and then that of the spare.
+   */
   withReserve<Result>(action: string, write: () => Result): Result {
     const tryWrite = () => ifRoom(action, () => ({ result: write() }));
     const done = tryWrite() ?? (this.releaseReserve(), tryWrite());
@@ -367,8 +372,8 @@ function writeRandom(path: string, size: number): true {
 
 /**
  * Cuts a file off, or fills it up, durably.
- * Writes random bytes, as a file system could compress zeros. They repeat, as making all of them takes 50 ms, and a full
- * disk is checked again and again.
+ * Writes random bytes, as a file system could compress zeros. They repeat, as making all of them takes 50 ms, and a
+ * full disk is checked again and again.
  */
 function resizeRandom(path: string, size: number): true {
   using file = Deno.openSync(path, { create: true, write: true });

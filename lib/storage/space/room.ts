@@ -3,9 +3,9 @@
  *
  * 1. A write that cannot fit is refused, and nothing is dropped for it.
  * 2. Leftovers go first: the parts of interrupted uploads, bodies whose records have not come, and small pictures.
- * 3. Versions go last, in the order of `version_choice.ts`. They go only for new content, and only if that is known to fit
- *    then. They go in steps, while the upload needs them: it may still be cancelled. An upload of unknown size takes only
- *    the first group.
+ * 3. Versions go last, in the order of `version_choice.ts`. They go only for new content, and only if that is known to
+ *    fit then. They go in steps, while the upload needs them: it may still be cancelled. An upload of unknown size
+ *    takes only the first group.
  * 4. A write without new content uses the reserve instead (`disk_space.ts`).
  *
  * A question whether there is room drops nothing, and neither does a disk that others have filled.
@@ -116,7 +116,10 @@ export class Room {
     return (known !== undefined && this.#isCurrent(known) ? known : this.#takeCensus(0)).lastCopies.deletedBytes;
   }
 
-  /** Whether a body can fit, if need be in the place of leftovers and versions. One of unknown size may, until the disk is full. */
+  /**
+   * Whether a body can fit, if need be in the place of leftovers and versions. One of unknown size may, until the disk
+   * is full.
+   */
   canHold(body: NewBody): boolean {
     const { space } = this.#options;
     if (body.isList) return true;
@@ -187,8 +190,8 @@ export class Room {
   }
 
   /**
-   * Measures the room before versions are dropped. Uploads that may never be finished, and small pictures, take none of it.
-   * Yields between its steps; the store may change meanwhile.
+   * Measures the room before versions are dropped. Uploads that may never be finished, and small pictures, take none of
+   * it. Yields between its steps; the store may change meanwhile.
    */
   *measureExactly(): Generator<void, StoreRoom> {
     const { space, bodies, cleaner, pictures, records, versions } = this.#options;

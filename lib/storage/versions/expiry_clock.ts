@@ -3,8 +3,8 @@
  *
  * A machine may start with a wrong clock, or get a wrong time, until somebody or something corrects it.
  *
- * 1. This time stands still after a start, and after the clock was set, until the clock has run evenly for an hour. If the
- *    server was really off for 40 days, old versions expire that much later.
+ * 1. This time stands still after a start, and after the clock was set, until the clock has run evenly for an hour. If
+ *    the server was really off for 40 days, old versions expire that much later.
  * 2. If the clock jumps ahead by a day or more, it may have been behind: then the versions from before are younger than
  *    their dates. So this time leaves out the jump for as long as versions are kept.
  */

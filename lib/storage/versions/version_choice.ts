@@ -2,15 +2,15 @@
  * Chooses the versions that make room for a write. All stores use it, on a full disk (`room.ts`) and at their limits
  * (`version_trimmer.ts`).
  *
- * The size of a version does not say what it frees: the versions that a renamed folder leaves share their bodies with the
- * files. So a **census** reads all versions, counts each body once, and sorts them into three groups. **They go in this
- * order, whatever is short:**
+ * The size of a version does not say what it frees: the versions that a renamed folder leaves share their bodies with
+ * the files. So a **census** reads all versions, counts each body once, and sorts them into three groups. **They go in
+ * this order, whatever is short:**
  *
  * 1. **Older versions** of existing files, except the newest of each. Files that have many lose theirs first.
- * 2. **Last copies**, which the undo of a recent mistake needs: deleted files, and the newest version of each existing file.
- *    The oldest go first. A version is of a deleted file if its name has no file, or if a deletion has ended it.
- * 3. **Rows**: tombstones, empty files, and versions whose body a file has. They free next to nothing, and an undo needs
- *    them. So they count for no limit, and go only on a full disk.
+ * 2. **Last copies**, which the undo of a recent mistake needs: deleted files, and the newest version of each existing
+ *    file. The oldest go first. A version is of a deleted file if its name has no file, or if a deletion has ended it.
+ * 3. **Rows**: tombstones, empty files, and versions whose body a file has. They free next to nothing, and an undo
+ *    needs them. So they count for no limit, and go only on a full disk.
  */
 import { movedTo } from "../../protocol/records/move.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -215,8 +215,8 @@ export interface Choice {
 }
 
 /**
- * The last group that may go for a write on a full disk. An upload of unknown size may still be refused after it has taken
- * versions, so it takes no last copy.
+ * The last group that may go for a write on a full disk. An upload of unknown size may still be refused after it has
+ * taken versions, so it takes no last copy.
  */
 export function lastGroupFor({ size, isInParts }: NewBody): Group {
   return size === undefined || isInParts ? "older" : "rows";
@@ -226,8 +226,8 @@ export function lastGroupFor({ size, isInParts }: NewBody): Group {
  * Returns the fewest versions that free `bytes`, in their order; all that can go, if they free less.
  *
  * 1. It takes the first versions until they free enough.
- * 2. The last one may free more than was missing. So it spares as many of the others as it can: those of the later group
- *    first, and of these the smallest.
+ * 2. The last one may free more than was missing. So it spares as many of the others as it can: those of the later
+ *    group first, and of these the smallest.
  */
 export function chooseVersions(bytes: number, { census, kept, upTo }: Choice): readonly Droppable[] {
   const candidates = groupsUpTo(upTo).flatMap((group) => census[group].first);

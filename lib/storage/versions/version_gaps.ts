@@ -1,6 +1,6 @@
 /**
- * Gaps: the versions that a store has dropped, or never had. An undo needs them to tell a new file from one whose earlier
- * version is gone. **A dropped version is a gap only in the history of its own file.**
+ * Gaps: the versions that a store has dropped, or never had. An undo needs them to tell a new file from one whose
+ * earlier version is gone. **A dropped version is a gap only in the history of its own file.**
  *
  * All times are the ends of versions, in milliseconds since 1970.
  */

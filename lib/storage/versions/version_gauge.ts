@@ -1,6 +1,6 @@
 /**
- * The bytes that the versions of a store really take, for its status. The totals count a body once for each version, also
- * if a file has it: after a rename, they may be larger than the disk.
+ * The bytes that the versions of a store really take, for its status. The totals count a body once for each version,
+ * also if a file has it: after a rename, they may be larger than the disk.
  */
 import { nextTurn } from "../../runtime/turn.ts";
 import { bytesIn, type KeptVersions, takeCensus } from "./version_choice.ts";

@@ -5,8 +5,8 @@
  * local to each store: digests, quotas and the ring ignore them. The content of a file at some time is the record or
  * version with the greatest stamp up to that time.
  *
- * **A write that stores no new content drops no version.** `removals.ts` lists the reasons for which a version goes, and
- * `version_choice.ts` which ones make room: at the limits of `excessOf` (`version_trimmer.ts`), or on a full disk
+ * **A write that stores no new content drops no version.** `removals.ts` lists the reasons for which a version goes,
+ * and `version_choice.ts` which ones make room: at the limits of `excessOf` (`version_trimmer.ts`), or on a full disk
  * (`room.ts`).
  *
  * Staged files (`stagingFolder`) are stored in the same way, for `stagedMs`.
@@ -27,7 +27,10 @@ export const keepMsDefault = 30 * dayMs;
 /** How long a staged file is kept, in milliseconds ({@linkcode stagingFolder}). */
 export const stagedMs = 7 * dayMs;
 
-/** A version that a store gets later than this after its end counts as ended then, in milliseconds. Clocks differ as much. */
+/**
+ * A version that a store gets later than this after its end counts as ended then, in milliseconds. Clocks differ as
+ * much.
+ */
 const lateMsMin = 60 * 1000;
 
 /** The most versions of one name after a write of new content. Renames and undos may add as many again. */
@@ -122,8 +125,8 @@ export interface VersionBytes {
 /** By how many bytes the versions of a store exceed each limit; negative if there is room. */
 export interface Excess {
   /**
-   * Older versions may take a tenth of the room, and also what is left of the quota, or half of what is left of the disk.
-   * No last copy goes for this limit (`version_choice.ts`).
+   * Older versions may take a tenth of the room, and also what is left of the quota, or half of what is left of the
+   * disk. No last copy goes for this limit (`version_choice.ts`).
    */
   readonly older: number;
   /** All versions may take what files leave of the quota and a tenth, and may fill the disk except for a twentieth. */
@@ -155,7 +158,9 @@ export function versionRoom(room: StoreRoom, versionBytes: number): number {
   return Math.min(quotaOfVersions(room), room.freeBytes + versionBytes);
 }
 
-/** The limit of the log, while it and the versions take `pastBytes`: a tenth of the disk. The quota is only for files. */
+/**
+ * The limit of the log, while it and the versions take `pastBytes`: a tenth of the disk. The quota is only for files.
+ */
 export function logRoom({ freeBytes, fileBytes }: StoreRoom, pastBytes: number): LogSize {
   return { entries: logEntriesMax, bytes: Math.max(logBytesMin, roomShare * (freeBytes + fileBytes + pastBytes)) };
 }
@@ -202,8 +207,8 @@ export function endedIn({ record }: RecordWrite, outcome: WriteOutcome): EndedVe
 }
 
 /**
- * Moves the end of a version to the time at which a store has made it, if that is much later: the store was away, or the
- * clock of the newer record was behind. So every version is kept for the whole time.
+ * Moves the end of a version to the time at which a store has made it, if that is much later: the store was away, or
+ * the clock of the newer record was behind. So every version is kept for the whole time.
  */
 export function receivedAt(version: EndedVersion, date: number): EndedVersion {
   return date - version.ended > lateMsMin ? { ...version, ended: Math.floor(date) } : version;
@@ -226,8 +231,8 @@ export function compareStamps(a: FileRecord, b: FileRecord): number {
 }
 
 /**
- * How many versions a name may have after a write. Only new content thins them out at `versionsMax`, and a deletion never
- * does.
+ * How many versions a name may have after a write. Only new content thins them out at `versionsMax`, and a deletion
+ * never does.
  */
 export function versionsMaxAfter({ deleted }: FileRecord, { isNewContent }: { isNewContent: boolean }): number {
   return deleted ? Infinity : isNewContent ? versionsMax : 2 * versionsMax;

@@ -1,8 +1,9 @@
 /**
  * Keeps the versions of a store within their limits (`excessOf` in `version_rules.ts`).
  *
- * Only new content pays for that: a write that stores some bytes may drop as many, in whole versions. If these free more,
- * the next writes drop nothing. So a deletion, an undo or a move drops nothing, however far the versions are over a limit.
+ * Only new content pays for that: a write that stores some bytes may drop as many, in whole versions. If these free
+ * more, the next writes drop nothing. So a deletion, an undo or a move drops nothing, however far the versions are over
+ * a limit.
  */
 import { bytesIn, bytesOf, chooseVersions, type Droppable, type KeptVersions, takeCensus } from "./version_choice.ts";
 import { excessOf, type StoreRoom } from "./version_rules.ts";
@@ -52,7 +53,9 @@ export class VersionTrimmer {
     return this.#isDue || this.#steps !== undefined;
   }
 
-  /** Notes that a write has stored new content. With 0, goes on with earlier writes whose versions have their size now. */
+  /**
+   * Notes that a write has stored new content. With 0, goes on with earlier writes whose versions have their size now.
+   */
   noteStored(bytes: number): void {
     this.#owedBytes = this.mayBeOver() ? this.#owedBytes + bytes : 0;
     this.#isDue = this.#owedBytes > this.#dueBytes;
@@ -70,7 +73,10 @@ export class VersionTrimmer {
     return this.isBusy;
   }
 
-  /** Whether the versions may be over a limit, also with so many more bytes. It counts all as older versions, without a census. */
+  /**
+   * Whether the versions may be over a limit, also with so many more bytes. It counts all as older versions, without a
+   * census.
+   */
   mayBeOver(moreBytes = 0): boolean {
     const bytes = this.#options.versionBytes() + moreBytes;
     if (bytes === 0) return false;

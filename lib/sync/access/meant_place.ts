@@ -1,4 +1,7 @@
-/** Finds the file or folder that a name without files probably means: `Payroll/` for `payroll/`, `members/` for `site/members/`. */
+/**
+ * Finds the file or folder that a name without files probably means: `Payroll/` for `payroll/`, `members/` for
+ * `site/members/`.
+ */
 import type { RingClient } from "../../client/client.ts";
 import { endOf } from "../../files/folder.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";

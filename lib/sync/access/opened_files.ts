@@ -1,6 +1,6 @@
 /**
- * The files that `ring public` opens with a folder. A private folder can have all of a person's files. Those that a deploy
- * would leave out as secrets stay private, by the same change that opens the others.
+ * The files that `ring public` opens with a folder. A private folder can have all of a person's files. Those that a
+ * deploy would leave out as secrets stay private, by the same change that opens the others.
  */
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
@@ -30,7 +30,8 @@ export interface Opening {
 
 /**
  * Plans to open a folder that is private now. Its name has a slash at its end, or is empty for all files. Downloads the
- * small files, to search them for keys. In a bucket, only their names count. A secret among the `named` places is opened.
+ * small files, to search them for keys. In a bucket, only their names count. A secret among the `named` places is
+ * opened.
  *
  * @throws {LocalError} If a secret cannot stay private.
  */

@@ -1,4 +1,7 @@
-/** The part of `ring private` and `ring public` that is about a ring that is private as a whole (`protocol/own_files/privacy.ts`). */
+/**
+ * The part of `ring private` and `ring public` that is about a ring that is private as a whole
+ * (`protocol/own_files/privacy.ts`).
+ */
 import type { RingClient } from "../../client/client.ts";
 import { isPublished, privacyLines } from "../../protocol/own_files/privacy.ts";
 import type { Acl } from "../../protocol/records/facts.ts";

@@ -1,6 +1,6 @@
 /**
- * Says who can read what after a command. The command asks the server at its end, and prints the answer: it works out no
- * readers itself. To tell what has changed, it compares that with the server's answer from before.
+ * Says who can read what after a command. The command asks the server at its end, and prints the answer: it works out
+ * no readers itself. To tell what has changed, it compares that with the server's answer from before.
  */
 import type { RingClient } from "../../client/client.ts";
 import { ReaderMap } from "../../client/reader_map.ts";
@@ -32,7 +32,9 @@ const printedMax = 50;
 /** More visitors read a file of a higher rank. */
 const ranks: Readonly<Record<Visitors, number>> = { nobody: 0, password: 1, everybody: 2 };
 
-/** The question at the end of a command. A place is a file, a folder with a slash at its end, or empty for all files. */
+/**
+ * The question at the end of a command. A place is a file, a folder with a slash at its end, or empty for all files.
+ */
 export interface ReadersQuestion {
   /** The server's answer before the command. */
   readonly before?: ReaderMap | undefined;
@@ -44,7 +46,10 @@ export interface ReadersQuestion {
   readonly closing?: readonly string[];
   /** The former names of moved files, by their new names. */
   readonly formerNames?: ReadonlyMap<string, string>;
-  /** Whether closed files are the rule, as outside a site folder. New public files are then named, and closed ones are not. */
+  /**
+   * Whether closed files are the rule, as outside a site folder. New public files are then named, and closed ones are
+   * not.
+   */
   readonly opensNew?: boolean;
   /** The sentence to add if some files are closed. */
   readonly advice?: string;
@@ -83,7 +88,9 @@ async function addListed(remote: Remote, { readers, places }: Asking): Promise<v
   if (places.length > 0) await remote.ask((client) => listPlaces(client, { readers, places: outermostOf(places) }));
 }
 
-/** Lists a few places one by one. For many, it lists the folder that contains them, unless that has mostly other files. */
+/**
+ * Lists a few places one by one. For many, it lists the folder that contains them, unless that has mostly other files.
+ */
 async function listPlaces(client: RingClient, { readers, places }: Asking): Promise<void> {
   if (places.length <= placesMax) {
     await Promise.all(places.map(async (place) => {
@@ -122,8 +129,8 @@ async function listUnlessOthers(client: RingClient, folder: string, { readers, p
 }
 
 /**
- * Adds the files that the lists of these places leave out, although their passwords count: those of the mounted folders below
- * them, and for a site folder those of the other published folders.
+ * Adds the files that the lists of these places leave out, although their passwords count: those of the mounted folders
+ * below them, and for a site folder those of the other published folders.
  */
 export async function addMounted(remote: Remote, { readers, places }: Asking): Promise<void> {
   const folders = places.filter((place) => place === "" || isFolderName(place));
@@ -140,7 +147,9 @@ export async function addMounted(remote: Remote, { readers, places }: Asking): P
   }
 }
 
-/** Prepares the question for a command that is about to change these files: a `_headers` among them may have passwords. */
+/**
+ * Prepares the question for a command that is about to change these files: a `_headers` among them may have passwords.
+ */
 export async function askBeforeRules(
   remote: Remote,
   files: readonly { readonly name: string }[],

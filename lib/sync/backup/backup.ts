@@ -3,11 +3,11 @@
  *
  * - The folder has the files, so people can read them without a ring. The rest is in the list of the
  *   backup (`backup_list.ts`), with the SHA-256 of each file.
- * - The next backup gets only files whose SHA-256 has changed. If the list does not tell what a local file has, as after
- *   an interrupted backup, the file is read.
+ * - The next backup gets only files whose SHA-256 has changed. If the list does not tell what a local file has, as
+ *   after an interrupted backup, the file is read.
  * - A file that the server lacks stays, unless it was deleted (`next_files.ts`).
- * - `guards.ts` checks the folder, `comparison.ts` finds what it has, `downloads.ts` gets the rest, and `backup_folder.ts`
- *   makes that durable.
+ * - `guards.ts` checks the folder, `comparison.ts` finds what it has, `downloads.ts` gets the rest, and
+ *   `backup_folder.ts` makes that durable.
  * - With `--keep`, each backup has a folder of its own (`kept_backups.ts`).
  *
  * Not in a backup: files in buckets, keys, mounts, locks, previews, and older versions.

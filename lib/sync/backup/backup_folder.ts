@@ -91,7 +91,9 @@ export class BackupFolder {
     }
   }
 
-  /** Syncs the files, and then writes the list. One sync of each file when it arrives would take several times as long. */
+  /**
+   * Syncs the files, and then writes the list. One sync of each file when it arrives would take several times as long.
+   */
   async writeList(heading: Heading, report: Report): Promise<void> {
     const progress = report.progress("save", { totalBytes: 0, totalFiles: this.#unsynced.size });
     await syncPaths(this.path, { paths: this.#unsynced, progress }).finally(() => progress.clear());

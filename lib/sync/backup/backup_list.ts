@@ -1,6 +1,6 @@
 /**
- * The list of a backup: the text file `.ringbackup` in its folder. It has what a folder cannot hold, in one line of JSON
- * for each file:
+ * The list of a backup: the text file `.ringbackup` in its folder. It has what a folder cannot hold, in one line of
+ * JSON for each file:
  *
  * ```
  * {"ringbackup":1,"made":"2026-12-21T01:00:04.117Z","lines":4,"about":"…"}
@@ -10,10 +10,11 @@
  * {"name":"_ring/folders/photos/new","size":0,…,"text":""}
  * ```
  *
- * `path` is there if the file has another path in the folder than its name in the ring (`lib/sync/folder/disk_paths.ts`). `text` is the
- * content of one of the ring's own files, which has no file in the folder: this one is the marker of an empty folder.
- * `pending` marks a file that had not arrived when the list was written: its path may have another content. `lost`
- * marks a file that the ring has lost although nobody deleted it (`next_files.ts`).
+ * `path` is there if the file has another path in the folder than its name in the ring
+ * (`lib/sync/folder/disk_paths.ts`). `text` is the content of one of the ring's own files, which has no file in the
+ * folder: this one is the marker of an empty folder. `pending` marks a file that had not arrived when the list was
+ * written: its path may have another content. `lost` marks a file that the ring has lost although nobody deleted it
+ * (`next_files.ts`).
  *
  * `lines` shows whether the list was cut off: its last lines say which folders are private. Kept backups are sorted by
  * `order`, or else by `made`. `servers` tells one ring from another. `retention` and `held` decide which

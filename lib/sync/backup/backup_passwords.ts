@@ -33,8 +33,8 @@ export async function keepProtected(context: Remote & Report, restore: Restore):
 }
 
 /**
- * Returns the files that the next backup keeps. Those with a password become private if a `_headers` above them changes:
- * the command that removed their password may have deleted them, too. `folder` has the files `before`.
+ * Returns the files that the next backup keeps. Those with a password become private if a `_headers` above them
+ * changes: the command that removed their password may have deleted them, too. `folder` has the files `before`.
  */
 export async function protectKept(
   { kept, current }: NextFiles,

@@ -28,7 +28,10 @@ export function recordsOfPrivacy(privacy: Privacy): readonly FileRecord[] {
   }));
 }
 
-/** The outermost folders, or else files, that contain the hidden ones of these files, and nothing published. Empty for all files. */
+/**
+ * The outermost folders, or else files, that contain the hidden ones of these files, and nothing published. Empty for
+ * all files.
+ */
 export function unpublishedPlaces(
   privacy: Privacy,
   files: readonly Pick<FileRecord, "name" | "more">[],

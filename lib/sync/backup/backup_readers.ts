@@ -1,6 +1,6 @@
 /**
- * The readers of the files in a backup, by the backup's own `_headers` and private folders. The ring may have other rules
- * by now, or none.
+ * The readers of the files in a backup, by the backup's own `_headers` and private folders. The ring may have other
+ * rules by now, or none.
  */
 import { join } from "node:path";
 import { guardAmong, readersAt } from "../../files/access/site_rules.ts";
@@ -42,7 +42,10 @@ export async function readBackupReaders(folder: string, files: readonly BackedFi
 /** Finds the passwords that an upload of a part of a backup would lose, as their `_headers` is outside the part. */
 export class LeftPasswords {
   readonly #folder: string;
-  /** The list of the backup, by paths. It is read only if a `_headers` needs it: a damaged list must not stop other uploads. */
+  /**
+   * The list of the backup, by paths. It is read only if a `_headers` needs it: a damaged list must not stop other
+   * uploads.
+   */
   #files: Promise<ReadonlyMap<string, BackedFile>> | undefined;
   /** The rules above each folder that was asked for. */
   readonly #readers = new Map<string, Promise<ReadersOf>>();

@@ -1,4 +1,7 @@
-/** The records of a ring that belong in a backup, and their lines in its list. `ring backup` and `ring restore` use them. */
+/**
+ * The records of a ring that belong in a backup, and their lines in its list. `ring backup` and `ring restore` use
+ * them.
+ */
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { optional } from "../../protocol/field.ts";

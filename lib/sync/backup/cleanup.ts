@@ -8,8 +8,8 @@ import type { BackedFile } from "./backup_list.ts";
 const replacedMin = 4;
 
 /**
- * Describes the loss if most files were deleted, also if the ring has others instead: perhaps the wrong folder was deployed.
- * Renamed files are not lost, and neither are the assets of a site's earlier build.
+ * Describes the loss if most files were deleted, also if the ring has others instead: perhaps the wrong folder was
+ * deployed. Renamed files are not lost, and neither are the assets of a site's earlier build.
  */
 export function describeCleanup(before: readonly BackedFile[], after: readonly BackedFile[]): string | undefined {
   const [old = [], files = []] = [before, after].map((list) => list.filter(({ text }) => text === undefined));

@@ -62,7 +62,9 @@ async function findFile(
   return file;
 }
 
-/** Keeps the content that one of the `sources` has for a file, at the path `from`. Leaves the file out if there is none. */
+/**
+ * Keeps the content that one of the `sources` has for a file, at the path `from`. Leaves the file out if there is none.
+ */
 export async function keepFile(
   folder: BackupFolder,
   { file, from = file.path, sources }: {

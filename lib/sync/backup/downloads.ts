@@ -49,7 +49,10 @@ export class Downloads {
     this.#hasEarlier = hasEarlier;
   }
 
-  /** Takes the files that the server has listed, and then did not have: they were deleted, or another server has answered. */
+  /**
+   * Takes the files that the server has listed, and then did not have: they were deleted, or another server has
+   * answered.
+   */
   takeGone(): readonly BackedFile[] {
     return this.#gone.splice(0);
   }

@@ -7,9 +7,9 @@
  * nas/incomplete/             while a backup is running, or after it was interrupted
  * ```
  *
- * Each folder has all files. Those that have not changed are hard links to the same file, and take no more room, as with
- * `rsync --link-dest`. So a file in a backup is never changed, only replaced. On a disk without hard links, each backup
- * downloads all files.
+ * Each folder has all files. Those that have not changed are hard links to the same file, and take no more room, as
+ * with `rsync --link-dest`. So a file in a backup is never changed, only replaced. On a disk without hard links, each
+ * backup downloads all files.
  */
 import { dirname, join } from "node:path";
 import { logger } from "../../runtime/log.ts";
@@ -53,7 +53,8 @@ export function nextOrder(folder: string): number {
 }
 
 /**
- * Returns the folder for the next backup, with the files of the last one. If a backup was interrupted, it goes on there.
+ * Returns the folder for the next backup, with the files of the last one. If a backup was interrupted, it goes on
+ * there.
  *
  * @throws {LocalError} If the folder itself is a backup.
  */

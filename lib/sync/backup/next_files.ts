@@ -4,8 +4,8 @@
  * - The server has a record of the name that is not older: the file, or its tombstone.
  * - Or it has no record, knows that it has everything, and `ring gc` has dropped tombstones since the file was written.
  *
- * Every other file is **kept**: the server lacks it, or has an older version. The same goes for the ring's own files, such as
- * the markers of empty and private folders.
+ * Every other file is **kept**: the server lacks it, or has an older version. The same goes for the ring's own files,
+ * such as the markers of empty and private folders.
  */
 import { join } from "node:path";
 import type { RingClient } from "../../client/client.ts";

@@ -1,5 +1,6 @@
 /**
- * Decides which kept backups (`kept_backups.ts`) a new one deletes. The list of each backup records two facts for the next:
+ * Decides which kept backups (`kept_backups.ts`) a new one deletes. The list of each backup records two facts for the
+ * next:
  *
  * - **The retention**: `--keep` and `--keep-monthly`. A flag that is left out has its last value.
  * - **The held backups**: the last one before each large cleanup. It stays until somebody gives `--yes`.
@@ -24,7 +25,9 @@ export interface RetentionFlags {
 export interface Rotation {
   /** The folder of the newest backup. */
   readonly last: string | undefined;
-  /** `undefined` if the folder has not recorded it, and the flags would delete several backups. Then none is deleted. */
+  /**
+   * `undefined` if the folder has not recorded it, and the flags would delete several backups. Then none is deleted.
+   */
   readonly retention: Retention | undefined;
   /** The folders of the held backups. */
   readonly held: readonly string[];

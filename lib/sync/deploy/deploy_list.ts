@@ -1,7 +1,7 @@
 /**
- * Lists the ring for a deploy. In a ring without a site folder, a small site may lie beside very many private files. If the
- * local folder lacks their folder, the deploy spares all of them but its own (`spared_files.ts`). So of such a folder it
- * lists only:
+ * Lists the ring for a deploy. In a ring without a site folder, a small site may lie beside very many private files. If
+ * the local folder lacks their folder, the deploy spares all of them but its own (`spared_files.ts`). So of such a
+ * folder it lists only:
  *
  * - the first files;
  * - its own files, and those that are public by their own permission;

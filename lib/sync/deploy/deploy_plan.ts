@@ -11,9 +11,9 @@ import type { Observed, WantedDeploy } from "./observe.ts";
 import { planRemembering, spareRule } from "./spared_files.ts";
 
 /**
- * How long a watched folder must be unchanged before a sync, in milliseconds: before one that only uploads, one that also
- * deletes, one that deletes pages or most files, and one that deletes while a program is still writing a file. Programs
- * that build a site delete the old one first.
+ * How long a watched folder must be unchanged before a sync, in milliseconds: before one that only uploads, one that
+ * also deletes, one that deletes pages or most files, and one that deletes while a program is still writing a file.
+ * Programs that build a site delete the old one first.
  */
 export const restMs = { upload: 200, deletion: 2000, drastic: 10_000, writing: 60_000 };
 
@@ -26,8 +26,8 @@ export interface DeployPlan extends SyncPlan {
   /** The steps that note the deploy in the records of unchanged files. */
   readonly remembering: readonly Copy[];
   /**
-   * Whether the user may have forgotten `--to`: files go to the site's folder without a start page, although the site has
-   * one or is empty.
+   * Whether the user may have forgotten `--to`: files go to the site's folder without a start page, although the site
+   * has one or is empty.
    */
   readonly mayBeNoSite: boolean;
 }
@@ -92,7 +92,8 @@ export function describeMissing(
 }
 
 /**
- * Whether a plan deletes everything, or more than half of the files. That may be a mistake: perhaps a disk is not mounted.
+ * Whether a plan deletes everything, or more than half of the files. That may be a mistake: perhaps a disk is not
+ * mounted.
  */
 export function isDrastic({ steps }: SyncPlan, { files, records }: SyncSides): boolean {
   return isDrasticDeletion({

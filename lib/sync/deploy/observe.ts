@@ -1,4 +1,6 @@
-/** The first part of a deploy: looks at the local folder and at the ring, and changes neither. `deploy_plan.ts` decides. */
+/**
+ * The first part of a deploy: looks at the local folder and at the ring, and changes neither. `deploy_plan.ts` decides.
+ */
 import { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -184,8 +186,8 @@ export function isInFolder({ folder, prefix }: WantedDeploy, name: string): bool
 }
 
 /**
- * Leaves out files for mounted folders within the folder that is synced: the list of the ring does not have these. Says how to
- * sync them.
+ * Leaves out files for mounted folders within the folder that is synced: the list of the ring does not have these. Says
+ * how to sync them.
  */
 function withoutMounted(
   report: Report,

@@ -1,6 +1,6 @@
 /**
- * Other sites: with `--domain a.org --domain b.org=b/`, the site of b.org is a folder in that of a.org. A sync of a.org must
- * not delete it, though its local folder has no `b/`.
+ * Other sites: with `--domain a.org --domain b.org=b/`, the site of b.org is a folder in that of a.org. A sync of a.org
+ * must not delete it, though its local folder has no `b/`.
  */
 import type { Remote } from "../../client/remote.ts";
 import { compareMembers } from "../../client/verification.ts";
@@ -27,8 +27,8 @@ interface SyncedFolder {
 }
 
 /**
- * Leaves out the files of other domains' sites, unless the local folder has these sites, too. Tells the user how to sync
- * or delete them.
+ * Leaves out the files of other domains' sites, unless the local folder has these sites, too. Tells the user how to
+ * sync or delete them.
  */
 export async function withoutOtherSites(
   context: Remote & Report,

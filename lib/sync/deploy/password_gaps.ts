@@ -48,7 +48,9 @@ export async function findPasswordGaps(
   return sentences;
 }
 
-/** Refuses a misnamed `_headers` that visitors could read. The servers keep one from them that is next to the real one. */
+/**
+ * Refuses a misnamed `_headers` that visitors could read. The servers keep one from them that is next to the real one.
+ */
 async function assertNotPublic(remote: Remote, { name, path }: LocalFile, files: readonly LocalFile[]): Promise<void> {
   if (readPasswords(files)(name) !== undefined) return;
   if ((await remote.ask((client) => findPublic(client, [name]))).length === 0) return;

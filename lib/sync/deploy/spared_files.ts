@@ -1,14 +1,14 @@
 /**
  * Spared files: those that a deploy leaves in the ring although its local folder lacks them.
  *
- * The record of a file names the last deploy that had it, also unchanged ({@linkcode planRemembering}). A deploy deletes
- * its own files everywhere, and all others unless their place is claimed:
+ * The record of a file names the last deploy that had it, also unchanged ({@linkcode planRemembering}). A deploy
+ * deletes its own files everywhere, and all others unless their place is claimed:
  *
  * - The folder of an inner deploy is claimed.
  * - In the site's folder, only the folder of a mirror is claimed besides that.
- * - Elsewhere, all that is private is claimed, and all that a mirror, a link or a program has made. The marker of a folder
- *   records that (`isClaiming`). A folder without a marker is claimed by the files in it: mirrors mark only their own
- *   folder, and older releases have marked fewer.
+ * - Elsewhere, all that is private is claimed, and all that a mirror, a link or a program has made. The marker of a
+ *   folder records that (`isClaiming`). A folder without a marker is claimed by the files in it: mirrors mark only
+ *   their own folder, and older releases have marked fewer.
  */
 import type { RingClient } from "../../client/client.ts";
 import type { ReaderMap } from "../../client/reader_map.ts";
@@ -72,7 +72,8 @@ export function spareRule(
     if (selection.isIgnored(name)) return true;
     if ((deployDepthOf(record) ?? Infinity) <= depth) return false;
     const above = [...foldersAbove(name), name].filter((place) => claimed.has(place));
-    // A mounted bucket does not store who has put a file. There, too, the folder that the user has named is the deploy's.
+    // A mounted bucket does not store who has put a file. There, too, the folder that the user has named is the
+    // deploy's.
     const isClaimed = isSite || factOf(record, "mounted")
       ? above.some((place) => place.length > length)
       : above.length > 0 || privacy.isPrivate === true;
@@ -90,7 +91,9 @@ function innerDeploys({ prefix, listed }: DeployedFolder): readonly string[] {
   });
 }
 
-/** The folders that mirrors have marked. Without such a marker, each folder with a mirror's file may be the mirror's. */
+/**
+ * The folders that mirrors have marked. Without such a marker, each folder with a mirror's file may be the mirror's.
+ */
 function mirroredFolders({ listed, markers }: DeployedFolder): readonly string[] {
   const isOfMirror = (record: FileRecord) => putByOf(record) === "mirror";
   const marked = new Set(markers.filter(isOfMirror).flatMap(({ name }) => placeOf(name.normalize()) ?? []));
@@ -136,7 +139,9 @@ export function planRemembering(
   ).filter(({ content }) => !isLongerThan(content.more ?? "", factsBytesMax));
 }
 
-/** Says how many files were spared, and names the public ones; with `isVerbose` all. Returns their names for `--json`. */
+/**
+ * Says how many files were spared, and names the public ones; with `isVerbose` all. Returns their names for `--json`.
+ */
 export function reportSpared(
   report: Report,
   { spared, readers, isVerbose, isWhole }: {

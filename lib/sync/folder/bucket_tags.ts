@@ -1,8 +1,10 @@
 /**
- * Remembers which entity tags buckets have given to the files that they encrypt: these tags are no hashes of the content.
+ * Remembers which entity tags buckets have given to the files that they encrypt: these tags are no hashes of the
+ * content.
  *
- * The user's cache folder has a file with a line for each: the hash, and the tag. Lines are only added, so several commands
- * can do this at the same time. If the cache cannot be read or written, or is deleted, the files are uploaded again.
+ * The user's cache folder has a file with a line for each: the hash, and the tag. Lines are only added, so several
+ * commands can do this at the same time. If the cache cannot be read or written, or is deleted, the files are uploaded
+ * again.
  */
 import { dirname } from "node:path";
 import { logger } from "../../runtime/log.ts";

@@ -142,8 +142,9 @@ const keyBytes = /^(?:30(?:[0-7].|80|81..|82.{4}|83.{6})0201(?:00(?:02|30)|0104|
 const keyStartBytes = 16;
 
 /**
- * Checks whether a file contains a private key or the secret of a ring, and returns a description of it, with the bytes of
- * the file. Files with keys are small. So a file of more than `textBytesMax` is not searched, only opened, to find out whether it is readable.
+ * Checks whether a file contains a private key or the secret of a ring, and returns a description of it, with the bytes
+ * of the file. Files with keys are small. So a file of more than `textBytesMax` is not searched, only opened, to find
+ * out whether it is readable.
  *
  * @throws An error of the system if the file cannot be read.
  */
@@ -160,8 +161,8 @@ export function readConfidential(
 }
 
 /**
- * Checks whether these bytes contain a private key or the secret of a ring, and returns a description of it. A page that
- * shows a key as an example does not count, nor do its script and the search index: `name` tells what it is.
+ * Checks whether these bytes contain a private key or the secret of a ring, and returns a description of it. A page
+ * that shows a key as an example does not count, nor do its script and the search index: `name` tells what it is.
  */
 export function confidentialIn(bytes: Uint8Array, name = ""): string | undefined {
   if (keyBytes.test(bytes.subarray(0, keyStartBytes).toHex())) return "a private key";

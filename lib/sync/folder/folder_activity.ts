@@ -12,8 +12,8 @@ const pauseMsMax = system.watcher.reportsClose ? 60_000 : 1000;
 const attributesMs = 1000;
 
 /**
- * Finds out from the events of a folder when it has changed, and which of its files are still being written. A file that is
- * being written changes the folder only when it is complete.
+ * Finds out from the events of a folder when it has changed, and which of its files are still being written. A file
+ * that is being written changes the folder only when it is complete.
  */
 export class FolderActivity {
   readonly #isWritten: (path: string) => boolean;
@@ -24,8 +24,8 @@ export class FolderActivity {
   readonly #closed = new Map<string, number>();
 
   /**
-   * `isWritten` tells whether the last change of a path was that a program wrote into a file. `pauseMs` shortens the pause
-   * after which an open file is complete.
+   * `isWritten` tells whether the last change of a path was that a program wrote into a file. `pauseMs` shortens the
+   * pause after which an open file is complete.
    */
   constructor(isWritten: (path: string) => boolean, { pauseMs = pauseMsMax } = {}) {
     this.#isWritten = isWritten;
@@ -79,8 +79,8 @@ function removeOlder(times: Map<string, number>, before: number): boolean {
 }
 
 /**
- * Whether the last change of a path was that a program wrote into a file. That sets the date and the change time to the same
- * time. A new name, permissions or a date set only the change time, which Deno returns in whole seconds.
+ * Whether the last change of a path was that a program wrote into a file. That sets the date and the change time to the
+ * same time. A new name, permissions or a date set only the change time, which Deno returns in whole seconds.
  */
 export function isJustWritten(path: string): boolean {
   try {

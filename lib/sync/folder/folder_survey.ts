@@ -21,8 +21,8 @@ export interface SurveyedFolder {
   /** The number of these folders at all depths, and the folder itself. */
   readonly count: number;
   /**
-   * Whether a recursive watch would cover these folders, and few others. Deno follows links, and then reports a folder under
-   * only one of its paths. It also enters folders that are left out, and stops at one that it may not read.
+   * Whether a recursive watch would cover these folders, and few others. Deno follows links, and then reports a folder
+   * under only one of its paths. It also enters folders that are left out, and stops at one that it may not read.
    */
   readonly isPlain: boolean;
   /** Whether it has a named pipe, which would block its watch (`watcher_thread.ts`). */
@@ -59,8 +59,8 @@ export async function surveyFolder(
 }
 
 /**
- * Whether a recursive watch may enter a folder that is left out: it can be read, and has no pipes, and no links to folders. And it has
- * few folders, or fewer than the `siblingCount` that would need watches of their own.
+ * Whether a recursive watch may enter a folder that is left out: it can be read, and has no pipes, and no links to
+ * folders. And it has few folders, or fewer than the `siblingCount` that would need watches of their own.
  */
 export function isHarmless(path: string, siblingCount = 0): boolean {
   const folders = [path];
@@ -106,7 +106,9 @@ export function listFolders(
   }
 }
 
-/** The facts of the thing at a path; `undefined` if it is gone, or cannot be read. By default, does not follow a link. */
+/**
+ * The facts of the thing at a path; `undefined` if it is gone, or cannot be read. By default, does not follow a link.
+ */
 export function infoOf(path: string, stat = Deno.lstatSync): Deno.FileInfo | undefined {
   try {
     return stat(path);

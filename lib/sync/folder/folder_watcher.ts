@@ -4,11 +4,12 @@
  * The system loses events silently: when its queue overflows, while a folder is closed, and for all that other
  * machines save on a network share. So:
  *
- * 1. `watched_tree.ts` watches the folders that take part, and `folder_activity.ts` finds the files that are being written.
+ * 1. `watched_tree.ts` watches the folders that take part, and `folder_activity.ts` finds the files that are being
+ *    written.
  * 2. The command scans all files as often as that is cheap, and more often where events are known to be missing.
  * 3. If a scan finds a change that no event has reported, all folders are watched again.
- * 4. On Windows a burst of changes ends the watch silently, after its first events. So a new watch and a scan follow all
- *    events there.
+ * 4. On Windows a burst of changes ends the watch silently, after its first events. So a new watch and a scan follow
+ *    all events there.
  *
  * The watcher has no timer: the loop of the command asks it when the next scan is due.
  */
@@ -86,7 +87,10 @@ export class FolderWatcher implements Disposable {
   readonly #tree: WatchedTree;
   readonly #isShare: boolean;
   #reported = new Reported();
-  /** The paths that the last scan found changed. Some are in every scan, such as a file that is left out for its content. */
+  /**
+   * The paths that the last scan found changed. Some are in every scan, such as a file that is left out for its
+   * content.
+   */
   #found: ReadonlySet<string> | "many" = new Set();
   #scan = { endedAt: -Infinity, tookMs: 0 };
   /** The scan that is under way: the events before it, and whether the watches were new. */

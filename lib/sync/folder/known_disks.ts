@@ -1,6 +1,6 @@
 /**
- * Notices that the disk of a folder is not mounted. The folder then looks new: a server would start an empty ring in it,
- * and a backup would fill the system's disk.
+ * Notices that the disk of a folder is not mounted. The folder then looks new: a server would start an empty ring in
+ * it, and a backup would fill the system's disk.
  *
  * The notes are in the user's configuration folder, as they have to be readable without that disk. Each mount point
  * has one file, with the folders that were used on its disk.

@@ -2,8 +2,8 @@
  * Remembers the hashes of the files in a folder, so that the next sync need not read them.
  *
  * The user's cache has a file for each folder, with a line for each file: its identity, and its hash. The identity
- * includes the change time, which is new after every write. Programs can set the date of a file, but not its change time.
- * (Where a file system has none, as sshfs, the date stands for it.)
+ * includes the change time, which is new after every write. Programs can set the date of a file, but not its change
+ * time. (Where a file system has none, as sshfs, the date stands for it.)
  *
  * Each sync replaces the cache of its folder. So a sync reads only as many lines as its own folder has had files. A
  * damaged line is equal to no file. If the cache cannot be read or written, or is deleted, files are read again.
@@ -22,8 +22,8 @@ const filesMax = 200_000;
 const foldersMax = 32;
 
 /**
- * How long a file must be unchanged to be remembered, in milliseconds. Deno returns the change time in whole seconds, so a
- * file that was just written may change again without a new change time.
+ * How long a file must be unchanged to be remembered, in milliseconds. Deno returns the change time in whole seconds,
+ * so a file that was just written may change again without a new change time.
  */
 const settledMs = 2000;
 

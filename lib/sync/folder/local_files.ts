@@ -120,7 +120,8 @@ interface Published {
  * Files in folders that do not belong on the web are left out. A file that is itself among `paths` is included, unless
  * it is confidential: that needs `all`.
  *
- * @throws {ArgumentError} if two files would get the same name, if `name` is given for a folder, or if there are too many.
+ * @throws {ArgumentError} if two files would get the same name, if `name` is given for a folder, or if there are too
+ * many.
  */
 export async function findLocalFiles(paths: readonly string[], options: FindOptions = {}): Promise<LocalFiles> {
   const { name, prefix = "", keepsFolderNames = false, secrets = [], all = false } = options;
@@ -170,7 +171,8 @@ async function addPublished(
 }
 
 /**
- * Checks that a file which the user names does not usually have passwords: neither itself nor its folder has such a name.
+ * Checks that a file which the user names does not usually have passwords: neither itself nor its folder has such a
+ * name.
  *
  * @throws {LocalError} if one of the names is that of such files.
  */
@@ -184,7 +186,10 @@ function folderNameOf(path: string): string {
   return /(^|\/)\.{0,2}$/.test(path) ? "" : `${basename(path)}/`;
 }
 
-/** Adds a path from the command line. The name of a file begins with `top`, those of the files in a folder with `prefix`. */
+/**
+ * Adds a path from the command line. The name of a file begins with `top`, those of the files in a folder with
+ * `prefix`.
+ */
 async function addPath(
   { path, name: given, top, prefix }: { path: string; name: string | undefined; top: string; prefix: string },
   search: Search,
@@ -300,7 +305,10 @@ function addFile({ path, name, entry: { isSymlink }, selection }: FoundEntry, se
   search.skipped.push(`Skipped ${quoteText(path)}: ${what}`);
 }
 
-/** The reason to leave out a file because of its content, or else the hash of a small file, and the bytes that were read. */
+/**
+ * The reason to leave out a file because of its content, or else the hash of a small file, and the bytes that were
+ * read.
+ */
 function examine(
   { path, name, selection }: Pick<FoundEntry, "path" | "name" | "selection">,
   { info, search: { known } }: { info: Deno.FileInfo; search: Search },

@@ -1,9 +1,9 @@
 /**
- * Parts: the incomplete files of downloads. A download that is interrupted leaves its part at a path that follows from the
- * name of the file, the **kept** path. The next download takes the pieces of that part (`../receive_pieces.ts`).
+ * Parts: the incomplete files of downloads. A download that is interrupted leaves its part at a path that follows from
+ * the name of the file, the **kept** path. The next download takes the pieces of that part (`../receive_pieces.ts`).
  *
- * A process that is killed cannot move its part there. So the part has a second known path while it **grows**, and the next
- * download moves it. A lock on the part tells whether its download still runs.
+ * A process that is killed cannot move its part there. So the part has a second known path while it **grows**, and the
+ * next download moves it. A lock on the part tells whether its download still runs.
  */
 import { hash, randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
@@ -85,7 +85,9 @@ export function recoverPart(kept: string): void {
   }
 }
 
-/** Removes an incomplete file. Moves a large one to `kept` instead, for the next download, unless a larger one is there. */
+/**
+ * Removes an incomplete file. Moves a large one to `kept` instead, for the next download, unless a larger one is there.
+ */
 export function removePart(path: string, kept: string | undefined): void {
   const sizeOf = (path: string) => exists(path) ? Deno.statSync(path).size : 0;
   try {

@@ -7,8 +7,8 @@
  *     payroll/
  *     docs/salaries.txt
  *
- * `ring get` writes it. When files from there are uploaded again, also into another ring, these parts are private before
- * they arrive (`lib/sync/send/private_places.ts`). The list itself is never uploaded.
+ * `ring get` writes it. When files from there are uploaded again, also into another ring, these parts are private
+ * before they arrive (`lib/sync/send/private_places.ts`). The list itself is never uploaded.
  *
  * People edit the list, too. A slip must not open anything: a line that names nothing as it stands counts for each file
  * or folder that it probably means.
@@ -43,8 +43,8 @@ export interface PrivateList {
 
 /**
  * Writes the list for a folder. `places` are private, relative to it; the name of a folder ends with a slash, and is
- * empty for all files. With `got`, the lines about other files than these stay. `from` is the folder of the ring that was
- * downloaded, if it is one; empty for all files.
+ * empty for all files. With `got`, the lines about other files than these stay. `from` is the folder of the ring that
+ * was downloaded, if it is one; empty for all files.
  */
 export async function writePrivateList(
   folder: string,
@@ -121,8 +121,8 @@ export class ListedPlaces {
   readonly #backups = new Map<string, LeftPasswords | undefined>();
 
   /**
-   * Adds the private parts of a folder or a file that is uploaded as `to`. Call it again for each folder inside that has
-   * a list of its own.
+   * Adds the private parts of a folder or a file that is uploaded as `to`. Call it again for each folder inside that
+   * has a list of its own.
    *
    * @throws {LocalError} If a list cannot be read.
    */

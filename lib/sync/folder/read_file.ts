@@ -60,8 +60,8 @@ export interface SmallContent extends Pick<UploadSource, "modified"> {
 }
 
 /**
- * Reads a small file, in a fraction of the time of {@linkcode openFile}. Returns `undefined` if that fails, or if the file
- * is too large: then `openFile` knows why.
+ * Reads a small file, in a fraction of the time of {@linkcode openFile}. Returns `undefined` if that fails, or if the
+ * file is too large: then `openFile` knows why.
  */
 export function readSmallFile(path: string): SmallContent | undefined {
   try {
@@ -130,8 +130,8 @@ export async function hashFile(path: string, size = Infinity): Promise<string> {
 }
 
 /**
- * Computes the entity tag that most buckets give a file of the ring (`lib/protocol/own_files/mount.ts`): its MD5, or if it has several parts,
- * the MD5 of the MD5s of all parts, and their number.
+ * Computes the entity tag that most buckets give a file of the ring (`lib/protocol/own_files/mount.ts`): its MD5, or if
+ * it has several parts, the MD5 of the MD5s of all parts, and their number.
  */
 export class BucketHash {
   readonly #partBytes: number;
@@ -198,8 +198,8 @@ export async function readTextFile(path: string, what: string): Promise<string> 
 }
 
 /**
- * Reads the lines of a text file of any size, in the encodings of {@linkcode decodeText}. Errors of the operating system are
- * passed on.
+ * Reads the lines of a text file of any size, in the encodings of {@linkcode decodeText}. Errors of the operating
+ * system are passed on.
  *
  * @throws {TypeError} if it has another encoding.
  */

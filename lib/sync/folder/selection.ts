@@ -1,9 +1,9 @@
 /**
  * The selection: decides which files of a local folder take part in `ring put`, `ring sync` and `ring mirror`.
  *
- * The commands find files in different ways: `local_files.ts` walks a folder once, and a mirror follows events. Both ask
- * here about each name, the entries of each folder, each file and its content. All names are those in the ring. The name
- * of a folder ends in a slash.
+ * The commands find files in different ways: `local_files.ts` walks a folder once, and a mirror follows events. Both
+ * ask here about each name, the entries of each folder, each file and its content. All names are those in the ring. The
+ * name of a folder ends in a slash.
  */
 import { Buffer } from "node:buffer";
 import { basename } from "node:path";
@@ -48,9 +48,13 @@ export interface SelectionOptions {
   readonly secrets: readonly string[];
   /** The ring's secret. The scope `private` uploads files with other secrets, but none that contains this one. */
   readonly secret?: Secret | undefined;
-  /** For a computer, whose `secret` is only its password: the fingerprints of the ring's secret, as far as it has them. */
+  /**
+   * For a computer, whose `secret` is only its password: the fingerprints of the ring's secret, as far as it has them.
+   */
   readonly fingerprints?: readonly Fingerprint[] | undefined;
-  /** Whether folders with the names of temporary files take part. A deploy leaves out `drafts~/`, which may be a backup. */
+  /**
+   * Whether folders with the names of temporary files take part. A deploy leaves out `drafts~/`, which may be a backup.
+   */
   readonly isMirror?: boolean;
 }
 
@@ -62,7 +66,10 @@ export class Selection {
   readonly #secrets: SecretFiles;
   readonly #secret: Secret | undefined;
   readonly #fingerprints: readonly Fingerprint[] | undefined;
-  /** The user's list, by the rules of `.gitignore`. Absent without rules: matching a name takes as long as finding a file. */
+  /**
+   * The user's list, by the rules of `.gitignore`. Absent without rules: matching a name takes as long as finding a
+   * file.
+   */
   readonly #list: { readonly ignored: Ignore; readonly wanted: Ignore } | undefined;
   /** Whether the user's list asks for a copy from a conflict by its name. */
   readonly #namesConflictCopy: boolean;

@@ -71,7 +71,9 @@ export function hasServiceWorker(files: readonly LocalFile[]): boolean {
     );
 }
 
-/** Returns a function that finds the readers of a file by the `_headers` among these files; `undefined` for everybody. */
+/**
+ * Returns a function that finds the readers of a file by the `_headers` among these files; `undefined` for everybody.
+ */
 export function readPasswords(files: readonly LocalFile[]): (name: string) => Readers | undefined {
   const rules = new Map<string, SiteHeaders>();
   for (const file of files) {

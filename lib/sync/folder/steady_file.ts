@@ -1,13 +1,14 @@
 /**
- * Reads a large file that other programs may write to meanwhile, so that the ring never stores a mixture of two versions.
+ * Reads a large file that other programs may write to meanwhile, so that the ring never stores a mixture of two
+ * versions.
  *
  * Size and date tell whether the file has changed. They do not tell a log, which only grows at its end, from a database
  * that is rewritten and grows, too. So the reader notes a checksum of each block:
  *
  * 1. When the file is opened, it notes the blocks at the end, where a program would write next.
  * 2. It notes every other block at its first read. A block that differs at a later read is an error.
- * 3. If the file has grown when a range is read, it reads all noted blocks again. If they are the same, the file has had
- *    all these bytes at one moment, and the new bytes are left out. Any other change is an error.
+ * 3. If the file has grown when a range is read, it reads all noted blocks again. If they are the same, the file has
+ *    had all these bytes at one moment, and the new bytes are left out. Any other change is an error.
  */
 import { crc32 } from "node:zlib";
 import { quoteText } from "../../protocol/records/name.ts";

@@ -83,7 +83,8 @@ export class WatchedFolder implements Disposable {
   }
 
   /**
-   * Stops a sync while `.ringignore` is gone: `git stash -u` and some builds remove it, and leave the files that it lists.
+   * Stops a sync while `.ringignore` is gone: `git stash -u` and some builds remove it, and leave the files that it
+   * lists.
    *
    * @throws {LocalError} if an earlier call has seen the file, and the folder lacks it now.
    */

@@ -1,9 +1,9 @@
 /**
  * Keeps the folders of a tree watched, while folders come and go.
  *
- * On Linux, each folder that takes part has a watch of its own. So links, folders that are left out and folders that may
- * not be read do no harm. But Deno compares the event of a deleted file with all watched paths. So in a large tree, a
- * plain part (`folder_survey.ts`) has one recursive watch. Other systems watch a whole tree by themselves.
+ * On Linux, each folder that takes part has a watch of its own. So links, folders that are left out and folders that
+ * may not be read do no harm. But Deno compares the event of a deleted file with all watched paths. So in a large tree,
+ * a plain part (`folder_survey.ts`) has one recursive watch. Other systems watch a whole tree by themselves.
  *
  * A root with few subfolders has no recursive watch: that would report all that a mirror writes in `.ring`.
  */

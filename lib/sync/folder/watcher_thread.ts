@@ -8,7 +8,8 @@
  * 2. If it is silent, its watchers report that events were lost. The next watcher gets a new worker.
  * 3. `folder_survey.ts` finds the pipe then, and its folder is not watched again.
  *
- * Deno 2.9 needs this. To try a newer one, watch a folder with `Deno.watchFs`, run `mkfifo` in it, and then save a file there. If the event of that file arrives, and a second `watchFs` returns, this thread can go.
+ * Deno 2.9 needs this. To try a newer one, watch a folder with `Deno.watchFs`, run `mkfifo` in it, and then save a file
+ * there. If the event of that file arrives, and a second `watchFs` returns, this thread can go.
  */
 import { system } from "../../runtime/system/system.ts";
 import type { FolderEvent, FolderEvents, WatchFs } from "./folder_events.ts";
@@ -16,7 +17,10 @@ import type { FolderEvent, FolderEvents, WatchFs } from "./folder_events.ts";
 /** The pause between two pings, in milliseconds. */
 const pingMs = 1000;
 
-/** How many pings may stay without an answer: usually, while the worker opens a watch, and while it starts or watches whole trees. */
+/**
+ * How many pings may stay without an answer: usually, while the worker opens a watch, and while it starts or watches
+ * whole trees.
+ */
 const silentPingsMax = { usual: 3, opening: 5, long: 120 } as const;
 
 /** How many blocked workers are replaced. Each keeps its memory until the process ends. */

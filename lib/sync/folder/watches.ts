@@ -1,8 +1,8 @@
 /**
  * The watches of the system for one tree of folders, with one stream of events.
  *
- * Deno compares each event with each watched path, until one of them is a folder above the event. With a watcher for each
- * folder, an event would take 30 ms in a tree of 2,000 folders. So there are two kinds of watchers:
+ * Deno compares each event with each watched path, until one of them is a folder above the event. With a watcher for
+ * each folder, an event would take 30 ms in a tree of 2,000 folders. So there are two kinds of watchers:
  *
  * - The listener watches the root. Deno also passes it the events of all other watches below the root.
  * - Holders keep the other watches alive. They ignore the root, which ends the comparison at once.
@@ -10,7 +10,9 @@
  * Deno counts the watchers of each path. So a new holder can replace an old one without a gap. But a new folder at the
  * path of an old one is watched only after that path was released.
  *
- * Deno 2.9 needs this. To try a newer one, call `Deno.watchFs` once for each of 2,000 folders, and save 1,000 files in one of them. If their events arrive as quickly as with a single watcher, a watcher for each folder can replace this file.
+ * Deno 2.9 needs this. To try a newer one, call `Deno.watchFs` once for each of 2,000 folders, and save 1,000 files in
+ * one of them. If their events arrive as quickly as with a single watcher, a watcher for each folder can replace this
+ * file.
  */
 import { system } from "../../runtime/system/system.ts";
 import { isMissing } from "../local_error.ts";

@@ -9,7 +9,9 @@ import { pathOn, systemRules } from "./disk_paths.ts";
 const privateFileMode = 0o600;
 const privateFolderMode = 0o700;
 
-/** The path at which to save the file `name` if the user gave `path`: in that folder, if it is one, or ends in a slash. */
+/**
+ * The path at which to save the file `name` if the user gave `path`: in that folder, if it is one, or ends in a slash.
+ */
 export async function outputOf(path: string, name: string): Promise<string> {
   if (!path.endsWith("/") && !await isFolder(path)) return path;
   return join(path, pathOn(systemRules(), name.slice(name.lastIndexOf("/") + 1)));

@@ -1,9 +1,9 @@
 /**
  * Finds out whether a newer record of the ring descends from the one in the state.
  *
- * A greater stamp does not show that. The servers may have been restored from a backup, and somebody may have changed last
- * week's file there. If the ring lacks the version of the state, and would have kept it, the file of the folder counts as
- * changed: this is a conflict.
+ * A greater stamp does not show that. The servers may have been restored from a backup, and somebody may have changed
+ * last week's file there. If the ring lacks the version of the state, and would have kept it, the file of the folder
+ * counts as changed: this is a conflict.
  *
  * This decides only between a conflict and a plain change. It never allows a file to be destroyed: see `proofs.ts`.
  */

@@ -1,6 +1,7 @@
 /**
- * The folder `.ring/replaced`: it keeps the files that have left a mirror without a proof (`proofs.ts`), or in doubt. Each day has a
- * few folders there, such as `2026-12-19` and `2026-12-19 2`, and a later folder has the later copy of a name.
+ * The folder `.ring/replaced`: it keeps the files that have left a mirror without a proof (`proofs.ts`), or in doubt.
+ * Each day has a few folders there, such as `2026-12-19` and `2026-12-19 2`, and a later folder has the later copy of a
+ * name.
  *
  * A copy ends for three reasons only: it is 30 days old, its name gets a fourth copy, or the disk is short of room.
  */
@@ -94,7 +95,10 @@ export class AsideFiles {
     return moved.at(-1) ?? path;
   }
 
-  /** The first free path for a name in the folders of a day whose numbers are above `after`; or `own`, if that comes first. */
+  /**
+   * The first free path for a name in the folders of a day whose numbers are above `after`; or `own`, if that comes
+   * first.
+   */
   #freePath(name: string, { day, after, own }: { day: string; after: number; own?: string }): string {
     for (let number = after + 1;; number++) {
       const folder = `${this.#path}/${day}${number === 1 ? "" : ` ${number}`}`;
@@ -104,7 +108,10 @@ export class AsideFiles {
     }
   }
 
-  /** Removes the copies that are too old, and with `checksRoom` the oldest ones if the disk is short. Call this regularly. */
+  /**
+   * Removes the copies that are too old, and with `checksRoom` the oldest ones if the disk is short. Call this
+   * regularly.
+   */
   sweep({ checksRoom }: { readonly checksRoom: boolean }): void {
     if (this.#clock.now() < this.#sweptAt + sweepMs) return;
     this.#sweptAt = this.#clock.now();

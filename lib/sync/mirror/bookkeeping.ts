@@ -26,8 +26,8 @@ import type { FileFacts, MirrorState, SyncedFile } from "./state.ts";
 import { beforeStart } from "./waiting.ts";
 
 /**
- * How long a file waits that could not be transferred, for example because a disk is full, in milliseconds: the first time,
- * and at most.
+ * How long a file waits that could not be transferred, for example because a disk is full, in milliseconds: the first
+ * time, and at most.
  */
 const postponedMsMin = 5000;
 const postponedMsMax = 80_000;
@@ -127,7 +127,10 @@ export class Bookkeeping {
     return this.#pending;
   }
 
-  /** Present while {@linkcode save} flushes folders. Downloads wait for it: their folders would block the loop at its end. */
+  /**
+   * Present while {@linkcode save} flushes folders. Downloads wait for it: their folders would block the loop at its
+   * end.
+   */
   get flushing(): Promise<void> | undefined {
     return this.#flushing;
   }
@@ -179,7 +182,9 @@ export class Bookkeeping {
       (where === "anywhere" && ring.changed.get(name) !== held.record);
   }
 
-  /** Notes that a name needs no step. If the ring has reported a record newer than `stamp`, that one is still planned. */
+  /**
+   * Notes that a name needs no step. If the ring has reported a record newer than `stamp`, that one is still planned.
+   */
   settle(name: string, stamp?: Stamp): void {
     const { folder, ring } = this.#parts;
     // Somebody may have saved the file during its transfer.
@@ -194,7 +199,10 @@ export class Bookkeeping {
     ring.settle(name, stamp);
   }
 
-  /** Notes that both sides have the same `file`. Without `file`, the name is deleted on both sides. `isSent` marks the mirror's own write. */
+  /**
+   * Notes that both sides have the same `file`. Without `file`, the name is deleted on both sides. `isSent` marks the
+   * mirror's own write.
+   */
   noteEqual(
     name: string,
     { stamp, isSent = false }: Pick<FileRecord, "stamp"> & { readonly isSent?: boolean },
@@ -238,8 +246,8 @@ export class Bookkeeping {
   }
 
   /**
-   * Flushes the changed folders to the disk, then saves the state. Otherwise the state could list a file that a power failure has lost,
-   * and the mirror would delete that file everywhere.
+   * Flushes the changed folders to the disk, then saves the state. Otherwise the state could list a file that a power
+   * failure has lost, and the mirror would delete that file everywhere.
    */
   async save(): Promise<void> {
     const { folder } = this.#parts;
@@ -286,7 +294,9 @@ export class Bookkeeping {
     this.planAgain(name);
   }
 
-  /** Lets a file wait that could not be transferred, so that others go on. One that has changed is only planned again. */
+  /**
+   * Lets a file wait that could not be transferred, so that others go on. One that has changed is only planned again.
+   */
   postpone(name: string, error: unknown): void {
     if (error instanceof FileChangedError) this.planAgain(name);
     else this.#wait(name, this.#parts.notes.explain(name, error));
@@ -340,7 +350,10 @@ export class Bookkeeping {
     }
   }
 
-  /** Whether a file has to wait at this time. Logs wait with their database. A change of one of them in the folder ends the wait. */
+  /**
+   * Whether a file has to wait at this time. Logs wait with their database. A change of one of them in the folder ends
+   * the wait.
+   */
   isPostponed(name: string, now: number): boolean {
     if (this.of(name).failure === undefined && !isLog(name)) return false;
     return [name, databaseOf(name)].some((waiting) => {

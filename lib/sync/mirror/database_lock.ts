@@ -2,8 +2,8 @@
  * Asks SQLite whether a program has a database open. A program holds a lock all the time with WAL or exclusive locking,
  * and otherwise during a transaction.
  *
- * The question goes to a hard link in another folder. There SQLite finds no log to apply, and so changes no byte. A program
- * that opens the database in these milliseconds is told that it is busy.
+ * The question goes to a hard link in another folder. There SQLite finds no log to apply, and so changes no byte. A
+ * program that opens the database in these milliseconds is told that it is busy.
  */
 import { DatabaseSync } from "node:sqlite";
 import { removeIfExists } from "../folder/write_file.ts";

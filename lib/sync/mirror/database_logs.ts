@@ -7,12 +7,13 @@
  * 2. A deleted log does not wait like other deletions if its database has changed. Mirrors delete files before they get
  *    others, so the log is gone when the database arrives.
  * 3. The ring accepts a log only together with its database, and only if nobody else has changed either.
- * 4. If both sides have changed some of these files, all files of the folder become one conflict copy. Dates do not decide:
- *    closing a database gives it a new one without any commit. For the same reason, a change does not win over a deletion.
+ * 4. If both sides have changed some of these files, all files of the folder become one conflict copy. Dates do not
+ *    decide: closing a database gives it a new one without any commit. For the same reason, a change does not win over
+ *    a deletion.
  * 5. If `.ringignore` leaves out a database, its logs take no part either (`mirrored_names.ts`).
- * 6. The mirror changes no file of an open database (`plan.ts`): the program would write its later commits into files that
- *    have no name any more. SQLite's lock tells (`database_lock.ts`). Where that cannot be asked, a database is open while it
- *    has a log that a program on this machine has made.
+ * 6. The mirror changes no file of an open database (`plan.ts`): the program would write its later commits into files
+ *    that have no name any more. SQLite's lock tells (`database_lock.ts`). Where that cannot be asked, a database is
+ *    open while it has a log that a program on this machine has made.
  */
 import { databaseOf, databaseStart, filesOfDatabase, isLog } from "../../protocol/records/sqlite_files.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
@@ -90,7 +91,9 @@ function hasRows(log: string, { tree }: MirrorParts): boolean {
   return log.endsWith("-wal") || mayStartWith(tree.pathOf(log), [journalStarts.duringCommit]);
 }
 
-/** Whether a database has rows in a log that the plan of these `contents` has not seen: an ignored one, or a new one. */
+/**
+ * Whether a database has rows in a log that the plan of these `contents` has not seen: an ignored one, or a new one.
+ */
 export function hasUnplannedLog(
   database: string,
   { contents, parts }: { contents: Contents; parts: MirrorParts },
@@ -113,7 +116,9 @@ function findOwnLogs(name: string, { tree, state }: MirrorParts): readonly strin
   });
 }
 
-/** Whether the first eight bytes of a file are among `starts`, in hex. True for a file that exists, and cannot be read. */
+/**
+ * Whether the first eight bytes of a file are among `starts`, in hex. True for a file that exists, and cannot be read.
+ */
 function mayStartWith(path: string, starts: readonly string[]): boolean {
   try {
     using file = Deno.openSync(path);

@@ -61,7 +61,8 @@ export async function withPast(
   if (contents?.some((version) => version.sha256 === sha256)) return { ...entry, remote, past: "had" };
   const isOlderThan = (record: FileRecord | undefined) => record !== undefined && modified <= stampMillis(record.stamp);
   if (isOlderThan(await findPurge(client, name))) return { ...entry, past: "purged" };
-  // The contents of a deleted file are dropped after 30 days. Without a state, nothing tells whether this was one of them.
+  // The contents of a deleted file are dropped after 30 days. Without a state, nothing tells whether this was one of
+  // them.
   const isUnknown = entry.doubt === "noState" && remote.deleted && contents?.length === 0;
   return isUnknown && isOlderThan(remote) ? { ...entry, past: "deleted" } : entry;
 }
@@ -84,7 +85,10 @@ async function findDoubt(entry: Entry, { contents, books, parts }: Sources): Pro
   return raised === "copy" && content.sha256 !== sha256 ? raised : undefined;
 }
 
-/** Whether a shorter file may be cut off: it is the start of the ring's file, or the ring's file has changed and cannot tell. */
+/**
+ * Whether a shorter file may be cut off: it is the start of the ring's file, or the ring's file has changed and cannot
+ * tell.
+ */
 async function mayBeCut(
   { synced, remote }: Entry,
   { content, parts }: { content: Content; parts: MirrorParts },
@@ -105,8 +109,8 @@ async function mayBeCut(
 }
 
 /**
- * Whether a power failure has shortened a file, rather than a program that saved it. `before` are its facts in the state. A
- * program can shorten a file and keep its date, too, but then the change time is a later one.
+ * Whether a power failure has shortened a file, rather than a program that saved it. `before` are its facts in the
+ * state. A program can shorten a file and keep its date, too, but then the change time is a later one.
  */
 export function isDamaged(
   { size, modified, changed }: FileFacts,

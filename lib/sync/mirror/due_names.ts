@@ -149,7 +149,10 @@ export class DueNames {
     return erased;
   }
 
-  /** Leaves a new file of the ring for a later turn if the budget is spent, unless it is a moved one. Returns whether it has. */
+  /**
+   * Leaves a new file of the ring for a later turn if the budget is spent, unless it is a moved one. Returns whether it
+   * has.
+   */
   #queues(name: string, { budget, erased }: Turn): boolean {
     const { folder, ring, state } = this.#parts;
     const [record, wasQueued] = [ring.changed.get(name), this.#books.is(name, "queued")];
@@ -161,7 +164,9 @@ export class DueNames {
     return isQueued;
   }
 
-  /** Whether more changes are likely to follow: many files have changed, or one has got an older date, as from a backup. */
+  /**
+   * Whether more changes are likely to follow: many files have changed, or one has got an older date, as from a backup.
+   */
   get expectsMore(): boolean {
     const { folder, tree, state } = this.#parts;
     const names = folder.changed.keys().filter((name) => !this.#books.is(name, "held")).take(togetherMin).toArray();
@@ -195,7 +200,8 @@ export class DueNames {
     const found = tree.look(name);
     if (found.type === "reserved") return this.#leaveReserved(name);
     const isChanged = synced !== undefined && (found.type !== "file" || !isSameFile(found.facts, synced.facts));
-    // The event of this change has not arrived yet, and may show a rename. The name waits until the event resets its time.
+    // The event of this change has not arrived yet, and may show a rename. The name waits until the event resets its
+    // time.
     if (isChanged && !folder.changed.has(name)) folder.noteChanged(name, clock.now() + waitMsMax.event);
     if (found.type === "file") return await this.#observeFile(entry, { found, synced, turn });
     // A folder has taken the place of the file, or only the case of its name has changed.
@@ -207,7 +213,9 @@ export class DueNames {
     return this.#observeObstacle(entry, { obstacle: found.type, turn });
   }
 
-  /** Whether a file of the ring needs no look, as its folder was absent in this turn. Its step checks the name again. */
+  /**
+   * Whether a file of the ring needs no look, as its folder was absent in this turn. Its step checks the name again.
+   */
   #isInFreeFolder(name: string, { free }: Turn): boolean {
     const { tree, folder } = this.#parts;
     if (folder.changed.has(name) || !system.allowsName(name)) return false;

@@ -79,8 +79,8 @@ export async function receiveFolders(parts: MirrorParts): Promise<void> {
 }
 
 /**
- * Removes the folders of a file that was deleted in the ring, if they are empty and were deleted with it. `isAlone` tells
- * that no other file was deleted: `ring delete FILE` and S3 do not record whether they mean the folder, too.
+ * Removes the folders of a file that was deleted in the ring, if they are empty and were deleted with it. `isAlone`
+ * tells that no other file was deleted: `ring delete FILE` and S3 do not record whether they mean the folder, too.
  */
 export function removeEmptied(
   { name, record, isAlone }: { name: string; record: FileRecord; isAlone: boolean },
@@ -96,7 +96,10 @@ export function removeEmptied(
   });
 }
 
-/** Removes a folder and those above it while they are empty, have no marker, and need not stay. Returns whether it is gone. */
+/**
+ * Removes a folder and those above it while they are empty, have no marker, and need not stay. Returns whether it is
+ * gone.
+ */
 function removeUpwards(name: string, parts: MirrorParts, stays = (_folder: string) => false): boolean {
   const { state, tree, writer } = parts;
   for (let folder = name; folder !== ""; folder = parentOf(folder)) {
@@ -112,8 +115,8 @@ function removeUpwards(name: string, parts: MirrorParts, stays = (_folder: strin
 }
 
 /**
- * Notes that the empty folders in a renamed one have moved with it. Their markers follow. An old name is a folder again while
- * the ring has its marker: a new empty folder may have taken the name.
+ * Notes that the empty folders in a renamed one have moved with it. Their markers follow. An old name is a folder again
+ * while the ring has its marker: a new empty folder may have taken the name.
  */
 export function renameFolders({ from, to }: Renaming, parts: MirrorParts): void {
   for (const name of parts.state.folders(from)) {
@@ -130,8 +133,8 @@ function receiveAgain(name: string, { state, ring }: MirrorParts): void {
 }
 
 /**
- * Gives the folders of a name the case that they have in the ring, on a disk that ignores case. A folder is renamed only
- * if it has no mirrored files any more: a `.DS_Store` may have kept it. Returns whether one was renamed.
+ * Gives the folders of a name the case that they have in the ring, on a disk that ignores case. A folder is renamed
+ * only if it has no mirrored files any more: a `.DS_Store` may have kept it. Returns whether one was renamed.
  */
 export function respellFolders(name: string, parts: MirrorParts): boolean {
   const { tree, state, writer } = parts;
@@ -160,8 +163,8 @@ export function doubtFolders(parts: MirrorParts, isDoubted = (_place: string) =>
 }
 
 /**
- * Prepares the ring for some steps. Marks the folders that they empty, so that other mirrors keep these. Deletes the markers
- * of folders that a file replaces.
+ * Prepares the ring for some steps. Marks the folders that they empty, so that other mirrors keep these. Deletes the
+ * markers of folders that a file replaces.
  */
 export async function prepareFolders(steps: readonly RingStep[], parts: MirrorParts): Promise<void> {
   const { state, folder } = parts;

@@ -1,6 +1,6 @@
 /**
- * Keeps the evidence that changes in the folder may be nobody's work, and notes a doubt in the record of each such name.
- * `doubted_files.ts` passes the doubts to the planner.
+ * Keeps the evidence that changes in the folder may be nobody's work, and notes a doubt in the record of each such
+ * name. `doubted_files.ts` passes the doubts to the planner.
  *
  * | doubt     | evidence                                              | names                                |
  * | --------- | ----------------------------------------------------- | ------------------------------------ |
@@ -68,8 +68,8 @@ export class Evidence {
   }
 
   /**
-   * The circumstances of a state that has not noted them: a new one, or that of an older release. A copy gives all files
-   * a new change time, so one file with all its old facts shows that the folder is the original.
+   * The circumstances of a state that has not noted them: a new one, or that of an older release. A copy gives all
+   * files a new change time, so one file with all its old facts shows that the folder is the original.
    */
   #guess(): Circumstances {
     const { tree, state } = this.#parts;
@@ -132,7 +132,10 @@ export class Evidence {
     }
   }
 
-  /** Doubts the files that a new state lacks. A first start fills a folder of the ring without files, whatever it has had. */
+  /**
+   * Doubts the files that a new state lacks. A first start fills a folder of the ring without files, whatever it has
+   * had.
+   */
   async #doubtUnknown(): Promise<void> {
     const { folder, ring, state } = this.#parts;
     if (state.fact("restored") === firstMerge.undecided) {
@@ -145,7 +148,10 @@ export class Evidence {
     });
   }
 
-  /** Lets the withheld files of a copy count as unknown ones. They may stay for years, and the copy is trusted meanwhile. */
+  /**
+   * Lets the withheld files of a copy count as unknown ones. They may stay for years, and the copy is trusted
+   * meanwhile.
+   */
   noteWithheld(names: readonly string[]): void {
     const { state, ring } = this.#parts;
     for (const name of names.filter((name) => this.#books.of(name).doubt === "copy")) {

@@ -37,7 +37,10 @@ import { batchBytesMax, cutBatches, groupSteps, type Transfers } from "./transfe
 /** How many files are copied on this machine at the same time. */
 const copiesAtOnceMax = 16;
 
-/** How many connections get large files at the same time: each waits for the disk after a file. Small files share one more. */
+/**
+ * How many connections get large files at the same time: each waits for the disk after a file. Small files share one
+ * more.
+ */
 const lanesMax = 8;
 
 /** How many deleted files get their proofs at a time. */
@@ -155,7 +158,8 @@ export class FolderChanges {
     const replaced = gets.filter(({ keep, sha256, record }) => !keep && sha256 !== record.sha256);
     let proving: Promise<ReadonlySet<string>> | undefined;
     const replacing = { contents, findProven: () => proving ??= prove(replaced) };
-    // Small files get their proofs before their download, large ones after it. The steps that need them report a failure.
+    // Small files get their proofs before their download, large ones after it. The steps that need them report a
+    // failure.
     if (gets.every(({ record }) => record.size <= batchBytesMax)) await replacing.findProven().catch(() => {});
     const inNewFolders = this.#findInNewFolders(gets);
     const wanted = [...inNewFolders];
@@ -199,7 +203,9 @@ export class FolderChanges {
     }
   }
 
-  /** The steps that only add a small file to a folder that does not exist yet: folder by folder, the outer ones first. */
+  /**
+   * The steps that only add a small file to a folder that does not exist yet: folder by folder, the outer ones first.
+   */
   #findInNewFolders(gets: readonly Get[]): ReadonlySet<Get> {
     const { tree, state } = this.#parts;
     const isPlain = ({ sha256, from, record }: Get) => (sha256 ?? from) === undefined && record.size <= inlineBytesMax;
@@ -237,7 +243,10 @@ export class FolderChanges {
     return true;
   }
 
-  /** Gets a file without a download. Returns whether the folder has it now, or that its content is `wanted` from the ring. */
+  /**
+   * Gets a file without a download. Returns whether the folder has it now, or that its content is `wanted` from the
+   * ring.
+   */
   async #getHere(step: Get, replacing: Replacing): Promise<boolean | "wanted"> {
     const { contents } = replacing;
     const { tree, writer, bodies } = this.#parts;
@@ -272,7 +281,10 @@ export class FolderChanges {
     return facts !== undefined && this.#handleGot(step, facts);
   }
 
-  /** Downloads files, and calls `use` for each. After a failure, waits for all connections: the next plan must not overlap with them. */
+  /**
+   * Downloads files, and calls `use` for each. After a failure, waits for all connections: the next plan must not
+   * overlap with them.
+   */
   async #download(steps: readonly Get[], use: (result: Received<Get>) => Promise<void>): Promise<void> {
     const { remote, writer, state, tree } = this.#parts;
     const isPieced = ({ record }: Get) => record.size >= piecedBytesMin;
@@ -333,7 +345,9 @@ export class FolderChanges {
     return this.#handleGot(step, facts);
   }
 
-  /** Ends a step if the folder has gone since the plan, or if a program has opened or written the database of this name. */
+  /**
+   * Ends a step if the folder has gone since the plan, or if a program has opened or written the database of this name.
+   */
   #assertChangeable(name: string, contents: Contents): void {
     const parts = this.#parts;
     // A new file needs a free name, so only a log can belong to an open database.

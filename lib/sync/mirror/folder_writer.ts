@@ -1,9 +1,11 @@
 /**
- * Writes into the folder of a mirror, so that no program sees a part of a file, and nothing that a program saves is lost.
+ * Writes into the folder of a mirror, so that no program sees a part of a file, and nothing that a program saves is
+ * lost.
  *
  * 1. A new file is written in `.ring/tmp`, and then renamed, if its destination is still as the plan expects.
  * 2. A file leaves the folder only through one gate, `#giveUp`, which has to be told where else its content is.
- * 3. If the ring has it (`proofs.ts`), or another file here, it stays in `.ring/tmp` for some seconds, as a program may still have it open.
+ * 3. If the ring has it (`proofs.ts`), or another file here, it stays in `.ring/tmp` for some seconds, as a program may
+ *    still have it open.
  * 4. Otherwise it is set aside (`aside_files.ts`).
  */
 import { dirname } from "node:path";
@@ -157,8 +159,8 @@ export class FolderWriter {
   }
 
   /**
-   * The gate: takes a file out of the folder, if it still has its facts. Returns the path at which it is now. The file at
-   * the path `successor` takes its place.
+   * The gate: takes a file out of the folder, if it still has its facts. Returns the path at which it is now. The file
+   * at the path `successor` takes its place.
    */
   #giveUp(
     name: string,
@@ -191,8 +193,8 @@ export class FolderWriter {
   }
 
   /**
-   * Takes a file away for the name of `record`, if it still has these facts. Returns its temporary path. The caller has to
-   * place it at once, or to call {@linkcode putBack}.
+   * Takes a file away for the name of `record`, if it still has these facts. Returns its temporary path. The caller has
+   * to place it at once, or to call {@linkcode putBack}.
    */
   take(record: FileRecord, { name, facts }: { name: string; facts: FileFacts }): string | undefined {
     return this.#giveUp(name, { facts, keptIn: "folder", record });
@@ -211,8 +213,8 @@ export class FolderWriter {
   }
 
   /**
-   * Renames the complete file at `path` to `name`, which must be the file `replaces`, or else be free. Returns its new facts;
-   * `undefined` if somebody has changed the name meanwhile.
+   * Renames the complete file at `path` to `name`, which must be the file `replaces`, or else be free. Returns its new
+   * facts; `undefined` if somebody has changed the name meanwhile.
    */
   place(
     record: FileRecord,

@@ -2,8 +2,8 @@
  * Recognizes the ring of a mirror. Another ring must not get the files by accident, as after `ring join`: it belongs to
  * other people, and does not know which files are private.
  *
- * A ring has no ID, so the state remembers its servers. If all of them were replaced meanwhile, or the state is older than
- * this check, the ring is recognized by a version of a file that the folder has had.
+ * A ring has no ID, so the state remembers its servers. If all of them were replaced meanwhile, or the state is older
+ * than this check, the ring is recognized by a version of a file that the folder has had.
  */
 import type { RingClient } from "../../client/client.ts";
 import { quoteText } from "../../protocol/records/name.ts";
@@ -59,8 +59,8 @@ export interface RingCheck {
 }
 
 /**
- * Finds out whether a client is connected to the ring of a folder, or to a new one that may get its files. Rings without a
- * secret have no private files, and may replace each other.
+ * Finds out whether a client is connected to the ring of a folder, or to a new one that may get its files. Rings
+ * without a secret have no private files, and may replace each other.
  *
  * @throws {LocalError} if it is connected to any other ring.
  */

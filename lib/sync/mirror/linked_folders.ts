@@ -1,4 +1,7 @@
-/** Tells the user when a move brings files within the reach of a link. A file manager does not show which folders have one. */
+/**
+ * Tells the user when a move brings files within the reach of a link. A file manager does not show which folders have
+ * one.
+ */
 import { ReaderMap } from "../../client/reader_map.ts";
 import { isWithin, parentOf, quoteText } from "../../protocol/records/name.ts";
 import { commonName } from "../places.ts";

@@ -4,8 +4,8 @@
  * with a hard link, a program that writes into one file does not change the other.
  *
  * - A file from the ring is a copy of the server's body (`lib/storage/bodies/large_bodies.ts`).
- * - After a file was put on such a disk, the server's body is replaced by a copy of the file. The other way round would be simpler, but a
- *   program that has the file open would go on writing into a deleted one.
+ * - After a file was put on such a disk, the server's body is replaced by a copy of the file. The other way round would
+ *   be simpler, but a program that has the file open would go on writing into a deleted one.
  *
  * Each copy is checked by its hash before it is used.
  */

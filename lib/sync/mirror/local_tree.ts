@@ -2,7 +2,8 @@
  * The tree of files in the folder of a mirror: tells what is under a name, without leaving the folder or its disk.
  *
  * All names are those of the ring. The folder may encode their accents in another way, as on a Mac. If it has one
- * name in two encodings, these are twins. Neither is mirrored: either could replace the other, or seem to delete its files.
+ * name in two encodings, these are twins. Neither is mirrored: either could replace the other, or seem to delete its
+ * files.
  */
 import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { system } from "../../runtime/system/system.ts";
@@ -177,8 +178,8 @@ export class LocalTree {
   }
 
   /**
-   * Whether a folder has an entry that `counts`. Remembers one from the middle of the list, so that a folder is seldom listed
-   * while its files are deleted one by one.
+   * Whether a folder has an entry that `counts`. Remembers one from the middle of the list, so that a folder is seldom
+   * listed while its files are deleted one by one.
    *
    * @throws {LocalError} if it cannot be read.
    */

@@ -3,8 +3,8 @@
  *
  * 1. If the folder itself is gone, perhaps with its disk, the mirror tells the ring, and waits until it is back with
  *    its state.
- * 2. Otherwise a backup was restored, or `.ring` was deleted. The mirror begins a new state, for the same place and ring.
- *    Without the old one, all files are doubted (`evidence.ts`).
+ * 2. Otherwise a backup was restored, or `.ring` was deleted. The mirror begins a new state, for the same place and
+ *    ring. Without the old one, all files are doubted (`evidence.ts`).
  */
 import { DatabaseSync } from "node:sqlite";
 import { ifFound } from "../../storage/disk/data_directory.ts";
@@ -24,8 +24,8 @@ import { firstMerge, MirrorState } from "./state.ts";
 const returnMs = 1000;
 
 /**
- * The pauses before a report that the folder is gone, in milliseconds: the first one, one after a failure, and a repeated
- * one. A server of an older release removes that fact from the list.
+ * The pauses before a report that the folder is gone, in milliseconds: the first one, one after a failure, and a
+ * repeated one. A server of an older release removes that fact from the list.
  */
 const reportMs = { first: 2000, retry: 30_000, again: 3_600_000 };
 
@@ -120,8 +120,8 @@ export async function regainState(
 }
 
 /**
- * Checks the state of a folder, which a copy may have mixed with the log of another state. Returns `undefined` unless it is
- * damaged. The result has its place, if that can still be read.
+ * Checks the state of a folder, which a copy may have mixed with the log of another state. Returns `undefined` unless
+ * it is damaged. The result has its place, if that can still be read.
  */
 function findDamage(folder: string): { readonly place?: MirroredPlace | undefined } | undefined {
   const path = MirroredFolder.statePath(folder);

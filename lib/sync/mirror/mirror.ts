@@ -4,9 +4,9 @@
  * 1. `mirrored_folder.ts` and `mirrored_ring.ts` collect the names that may have changed.
  * 2. `due_names.ts` looks at them, and `waiting.ts` chooses those that have come to rest.
  * 3. `plan.ts` decides what to do, after `doubted_files.ts` and `ancestry.ts` have added their observations.
- * 4. `ring_changes.ts` and `folder_changes.ts` carry out each step, if both sides are still as the plan expects. Otherwise
- *    the name is planned again. All that needs the line runs beside the loop (`transfers.ts`). A file of the folder is destroyed
- *    only with a proof (`proofs.ts`).
+ * 4. `ring_changes.ts` and `folder_changes.ts` carry out each step, if both sides are still as the plan expects.
+ *    Otherwise the name is planned again. All that needs the line runs beside the loop (`transfers.ts`). A file of the
+ *    folder is destroyed only with a proof (`proofs.ts`).
  * 5. `state.ts` remembers what both sides have in common then.
  * 6. `stuck_files.ts` and `unsent_files.ts` find what stays behind, and `reporter.ts` tells the ring.
  *
@@ -74,7 +74,9 @@ export class Mirror {
   #connection: unknown;
   /** The time at which many files began to change, by the monotonic clock. */
   #togetherSince = 0;
-  /** The stuck files when the user was told that the others are equal; `undefined` at the start, and after a failure. */
+  /**
+   * The stuck files when the user was told that the others are equal; `undefined` at the start, and after a failure.
+   */
   #toldExceptions: string | undefined;
   /** Whether the mirror has started, or has planned files, since both sides were equal last. */
   #hasWorked = true;

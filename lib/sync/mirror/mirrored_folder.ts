@@ -1,9 +1,10 @@
 /**
- * The folder of a mirror: notices which files may have changed. The system reports most changes. A scan compares all files
- * with the state: at the start, and whenever the watcher (`../folder/folder_watcher.ts`) asks for it.
+ * The folder of a mirror: notices which files may have changed. The system reports most changes. A scan compares all
+ * files with the state: at the start, and whenever the watcher (`../folder/folder_watcher.ts`) asks for it.
  *
- * A scan goes on in slices between the turns of the mirror, so that saves do not wait for it. Its results count only at its
- * end: half of them would show a renamed file as a new one. No turn begins before the first scan with new rules has ended.
+ * A scan goes on in slices between the turns of the mirror, so that saves do not wait for it. Its results count only at
+ * its end: half of them would show a renamed file as a new one. No turn begins before the first scan with new rules has
+ * ended.
  */
 import { basename } from "node:path";
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
@@ -26,15 +27,18 @@ import { beforeStart } from "./waiting.ts";
 const pauseMs = 10_000;
 
 /**
- * A new folder is read again after these times, in milliseconds. Within a recursive watch, Deno reports a folder before it
- * watches it, so the first files in it may have no events.
+ * A new folder is read again after these times, in milliseconds. Within a recursive watch, Deno reports a folder before
+ * it watches it, so the first files in it may have no events.
  */
 const againMs = [500, 5000];
 
 /** How many files and folders a scan looks at between two turns. */
 export const slicedNames = 1000;
 
-/** The user is told about files that are left out for these reasons. Dot files count only in a scan: many exist only for a moment. */
+/**
+ * The user is told about files that are left out for these reasons. Dot files count only in a scan: many exist only for
+ * a moment.
+ */
 const toldReasons: Readonly<Record<"scan" | "event", readonly Reason[]>> = {
   scan: ["confidential", "versionControl", "packages", "dotFile"],
   event: ["confidential", "versionControl", "packages"],
@@ -336,7 +340,9 @@ export class MirroredFolder implements Disposable {
     }
   }
 
-  /** Lets the dot files of a renamed folder go on taking part. They have the names, sizes and dates of missing files. */
+  /**
+   * Lets the dot files of a renamed folder go on taking part. They have the names, sizes and dates of missing files.
+   */
   #admitRenamed({ unknown, leftOut }: Search): void {
     if (unknown.length === 0) return;
     const { tree, selection, state } = this.#options;

@@ -1,6 +1,6 @@
 /**
- * Applies the selection (`lib/sync/folder/selection.ts`) to the names of a mirror, in both directions. Events name single files, so
- * this remembers the reasons of their folders.
+ * Applies the selection (`lib/sync/folder/selection.ts`) to the names of a mirror, in both directions. Events name
+ * single files, so this remembers the reasons of their folders.
  */
 import { basename, dirname } from "node:path";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
@@ -109,7 +109,10 @@ export class MirroredNames {
     return new Selection(lines, this.#options);
   }
 
-  /** Returns a test for a known file, or a folder with its slash: whether one of these texts of `.ringignore` leaves it out. */
+  /**
+   * Returns a test for a known file, or a folder with its slash: whether one of these texts of `.ringignore` leaves it
+   * out.
+   */
   coverageOf(texts: readonly string[]): (name: string) => boolean {
     const selections = texts.map((text) => this.withLines(text.split("\n")));
     return (name) =>
@@ -188,7 +191,8 @@ export class MirroredNames {
   }
 
   /**
-   * The private places that these files are in, by the lists in their folders and above. The names are those in the ring.
+   * The private places that these files are in, by the lists in their folders and above. The names are those in the
+   * ring.
    *
    * @throws {LocalError} if a list cannot be read.
    */
@@ -203,7 +207,9 @@ export class MirroredNames {
     return { places: [...listed.places].filter(isUsed), moved: [...listed.moved].filter(isUsed) };
   }
 
-  /** Whether a file is the log of an ignored database on this disk. The log of another machine would destroy its rows. */
+  /**
+   * Whether a file is the log of an ignored database on this disk. The log of another machine would destroy its rows.
+   */
   #isIgnoredLog(name: string): boolean {
     if (!isLog(name)) return false;
     const database = databaseOf(name);

@@ -4,8 +4,8 @@
  * 1. The first start chooses the place: by its flags, or at a terminal by a question.
  * 2. The state remembers it, so later starts need no `--to`. A private mirror stays private, also when it starts
  *    without `--private`.
- * 3. A private mirror makes its folder private before the first file, and checks that before each upload. It sends files
- *    that no site may have, such as passwords, and somebody may have opened the folder, or replaced the ring.
+ * 3. A private mirror makes its folder private before the first file, and checks that before each upload. It sends
+ *    files that no site may have, such as passwords, and somebody may have opened the folder, or replaced the ring.
  */
 import { basename, resolve } from "node:path";
 import type { RingClient } from "../../client/client.ts";

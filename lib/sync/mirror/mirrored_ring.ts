@@ -1,8 +1,8 @@
 /**
  * The ring of a mirror: notices which files have changed there, and finds another server if one fails.
  *
- * It waits for changes at one server (WATCH). At the start, and when it may have missed some, it compares the list of all
- * files with the state. It uses the names of the folder: without the prefix, and with composed accents.
+ * It waits for changes at one server (WATCH). At the start, and when it may have missed some, it compares the list of
+ * all files with the state. It uses the names of the folder: without the prefix, and with composed accents.
  */
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
@@ -197,7 +197,10 @@ export class MirroredRing {
     return { ...record, sha256, size, modified, ...more };
   }
 
-  /** Follows the changes until `signal` is aborted. Tries again after a failure. `onAnswer` is called at least every ten seconds. */
+  /**
+   * Follows the changes until `signal` is aborted. Tries again after a failure. `onAnswer` is called at least every ten
+   * seconds.
+   */
   async follow(
     signal: AbortSignal,
     { onFailure, onAnswer }: { onFailure: (error: unknown) => void; onAnswer: () => void },
@@ -272,7 +275,8 @@ export class MirroredRing {
     this.#noteServers(client, status, { dryRun });
     this.#acceptsNewRing = false;
     this.#mounts = mounts;
-    // The digest alone does not prove it: it returns to an earlier value if a file was added, deleted, and its tombstone dropped.
+    // The digest alone does not prove it: it returns to an earlier value if a file was added, deleted, and its
+    // tombstone dropped.
     const isKnown = digest === this.#state.fact("digest") && this.#changed.size === 0;
     if (!isKnown) await this.#compareAll(client, status);
     // An older server does not report markers, and an older mirror has not read them: the digest does not tell.
@@ -348,7 +352,10 @@ export class MirroredRing {
     }
   }
 
-  /** Notes an older record as the last one that both sides had. So the folder's changes and deletions since are sent again. */
+  /**
+   * Notes an older record as the last one that both sides had. So the folder's changes and deletions since are sent
+   * again.
+   */
   #goBackTo(record: FileRecord): void {
     const { stamp, sha256, size, modified = 0 } = record;
     const name = this.localName(record);

@@ -1,6 +1,6 @@
 /**
- * A file and a folder with one name are a conflict: the folder keeps the name, and the file becomes a conflict copy. The
- * ring refuses the one that comes second, and the mirror of that one makes the copy.
+ * A file and a folder with one name are a conflict: the folder keeps the name, and the file becomes a conflict copy.
+ * The ring refuses the one that comes second, and the mirror of that one makes the copy.
  */
 import type { RingClient } from "../../client/client.ts";
 import { markerNameOf } from "../../protocol/own_files/marker.ts";
@@ -36,7 +36,9 @@ export async function resolveClash(
   return true;
 }
 
-/** Whether the ring has a file or a marker below a name that this folder has never had, and so is not about to delete. */
+/**
+ * Whether the ring has a file or a marker below a name that this folder has never had, and so is not about to delete.
+ */
 async function hasNewFolder(
   name: string,
   { client, parts: { ring, state } }: { readonly client: RingClient; readonly parts: MirrorParts },

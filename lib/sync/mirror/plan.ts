@@ -1,8 +1,8 @@
 /**
  * The plan of `ring mirror`: how a folder and the ring become equal.
  *
- * Three trees decide: the files in the folder, the files in the ring, and the files as both had them when they were equal
- * last. The third tree tells which side has changed a file:
+ * Three trees decide: the files in the folder, the files in the ring, and the files as both had them when they were
+ * equal last. The third tree tells which side has changed a file:
  *
  * 1. If only one side has changed a file, the other side gets the change.
  * 2. A changed file wins over a deletion.
@@ -10,14 +10,16 @@
  *    folder that is empty or cut off never wins: a power failure leaves such files.
  * 4. A server that was away knows only older records. They change nothing.
  * 5. The side that has changed the executable bit decides about it, also if the other side has changed the content.
- * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names its
- *    `Series`. If the ring's record was written without knowing this folder's last write, that write counts as a change again.
+ * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names
+ *    its `Series`. If the ring's record was written without knowing this folder's last write, that write counts as a
+ *    change again.
  * 7. The files of an open database get no steps if one of them would be replaced, deleted, or in a conflict.
  * 8. A doubted name deletes nothing in the ring. A content that the ring has had loses; any other is a conflict. If the
  *    ring has deleted that content, and not only moved it, the file stays in the folder, and is withheld.
  *
- * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does nothing,
- * and the name is planned again. The three trees are from Dropbox's Nucleus, and so are the random histories that test them.
+ * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does
+ * nothing, and the name is planned again. The three trees are from Dropbox's Nucleus, and so are the random histories
+ * that test them.
  */
 import { factOf } from "../../protocol/records/facts.ts";
 import { isMirrorCommand, originOf } from "../../protocol/records/origin.ts";
@@ -52,14 +54,15 @@ export interface Entry {
   /** Whether the key of the mirror may only read the file. */
   readonly isReadOnly?: true;
   /**
-   * The result of a look at the versions of `remote` (`ancestry.ts`): its history lacks `synced`, or somebody has deleted `synced`
-   * in between, knowing it.
+   * The result of a look at the versions of `remote` (`ancestry.ts`): its history lacks `synced`, or somebody has
+   * deleted `synced` in between, knowing it.
    */
   readonly descent?: "unrelated" | "deleted";
   readonly doubt?: Doubt | undefined;
   /**
    * With a doubt: the ring has had the content of the file under this name. Or it has purged or deleted the name after
-   * the date of the file, and has no content to compare with. A file in a renamed folder may have the past of its old name.
+   * the date of the file, and has no content to compare with. A file in a renamed folder may have the past of its old
+   * name.
    */
   readonly past?: "had" | "purged" | "deleted" | "ignored";
 }
@@ -77,8 +80,9 @@ export type RingStep =
     /** A file of the ring with this content, so that it is not sent: this one, or one that the same plan removes. */
     readonly from?: string;
     /**
-     * Without `from`: another name that had this content when both sides were equal last, and has lost it in the folder.
-     * The file was renamed, but the ring cannot move it, as one side has a newer file or a tombstone at that name.
+     * Without `from`: another name that had this content when both sides were equal last, and has lost it in the
+     * folder. The file was renamed, but the ring cannot move it, as one side has a newer file or a tombstone at that
+     * name.
      */
     readonly oldName?: string;
     /** The file of the ring that loses a conflict. */
@@ -95,7 +99,10 @@ export type RingStep =
     readonly series: Series;
   };
 
-/** A step that changes the folder, if the folder still has the content `sha256` at `name`; or no file, if that is absent. */
+/**
+ * A step that changes the folder, if the folder still has the content `sha256` at `name`; or no file, if that is
+ * absent.
+ */
 export type FolderStep =
   & {
     /** Present if a doubt has decided the step. Unless there is a conflict copy, the file of the folder is set aside. */ readonly doubt?:
@@ -139,7 +146,8 @@ export interface Plan {
 }
 
 /**
- * Plans the steps for some names. The names in `waiting` have changed, too, but get no steps yet. If the folder is a copy, the original has made the writes up to the stamp `copied`.
+ * Plans the steps for some names. The names in `waiting` have changed, too, but get no steps yet. If the folder is a
+ * copy, the original has made the writes up to the stamp `copied`.
  */
 export function planMirror(
   entries: Iterable<Entry>,
@@ -322,7 +330,10 @@ function contentOf(step: Put | Get): string {
   return step.type === "put" ? step.sha256 : step.record.sha256;
 }
 
-/** Chooses the old names of equal files. In a renamed folder they keep the ends of their paths, and so their permissions. */
+/**
+ * Chooses the old names of equal files. In a renamed folder they keep the ends of their paths, and so their
+ * permissions.
+ */
 function pairByNames<Transfer extends Put | Get>(
   steps: readonly Transfer[],
   names: readonly string[],

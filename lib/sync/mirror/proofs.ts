@@ -1,6 +1,6 @@
 /**
- * Finds the one proof with which a mirror may destroy a file of its folder: the ring has this content now, as a file or as
- * a version. Without it, the file is set aside (`aside_files.ts`).
+ * Finds the one proof with which a mirror may destroy a file of its folder: the ring has this content now, as a file or
+ * as a version. Without it, the file is set aside (`aside_files.ts`).
  *
  * A record alone is no proof, as the server may have lost its body. So the mirror also reads some bytes of the content.
  */
@@ -42,7 +42,8 @@ async function select<Item>(items: readonly Item[], passes: (item: Item) => Prom
 /**
  * Whether the server can read a content.
  *
- * @throws {RingError} if it finds damage while it answers. It repairs or removes the body then, so the next try decides.
+ * @throws {RingError} if it finds damage while it answers. It repairs or removes the body then, so the next try
+ * decides.
  */
 async function isReadable(client: RingClient, content: Content): Promise<boolean> {
   if (content.size === 0) return true;

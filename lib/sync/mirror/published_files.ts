@@ -10,7 +10,9 @@ export function isAddition(step: RingStep): step is Put {
   return step.type === "put" && step.replaces === "" && (step.from ?? step.oldName) === undefined;
 }
 
-/** In a ring with a site folder, a move into a public folder publishes. Only a mirror of the whole ring can make one. */
+/**
+ * In a ring with a site folder, a move into a public folder publishes. Only a mirror of the whole ring can make one.
+ */
 export async function tellPublished(steps: readonly RingStep[], parts: MirrorParts): Promise<void> {
   const { remote, place, report, notes } = parts;
   const moved = steps.filter((step) => step.type === "put").filter(({ from, oldName }) => from ?? oldName);
@@ -25,7 +27,9 @@ export async function tellPublished(steps: readonly RingStep[], parts: MirrorPar
   notes.noteEvent({ type: "exposure", name, count: names.length });
 }
 
-/** Names the new files that a mirror of the whole ring has published, as a local folder has the name of a public one. */
+/**
+ * Names the new files that a mirror of the whole ring has published, as a local folder has the name of a public one.
+ */
 export async function tellAdded(done: readonly RingStep[], { remote, place, report }: MirrorParts): Promise<void> {
   const added = done.filter(isAddition).map(({ name }) => name.normalize()).filter((name) => name.includes("/"));
   if (place.prefix !== "" || added.length === 0) return;

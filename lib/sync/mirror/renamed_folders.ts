@@ -1,9 +1,9 @@
 /**
- * Handles folders that are renamed or deleted in the ring as a whole. The ring has only files, but a folder here has more:
- * its permissions, and files that take no part.
+ * Handles folders that are renamed or deleted in the ring as a whole. The ring has only files, but a folder here has
+ * more: its permissions, and files that take no part.
  *
- * A renamed folder is one step, which comes before all others. The state moves with it, so the next plan finds the changes
- * of both sides under their new names:
+ * A renamed folder is one step, which comes before all others. The state moves with it, so the next plan finds the
+ * changes of both sides under their new names:
  *
  * | the file here | the new folder of the ring has | result                                                   |
  * | ------------- | ------------------------------ | -------------------------------------------------------- |
@@ -197,7 +197,10 @@ export class RenamedFolders {
   }
 }
 
-/** For each folder that files leave, the new name that most of them get, with one of these moves. Outer folders come first. */
+/**
+ * For each folder that files leave, the new name that most of them get, with one of these moves. Outer folders come
+ * first.
+ */
 function findCandidates(moves: readonly Renaming[]): readonly { renaming: Renaming; move: Renaming }[] {
   // The moves between two folders that keep the names of their files all have the same renamings.
   const kept = moves.filter(({ from, to }) => basename(from) === basename(to));
@@ -227,7 +230,9 @@ function isFree({ from, to }: Renaming, { tree }: MirrorParts): boolean {
   return type === "absent" || (type === "spelling" && isOtherCase);
 }
 
-/** Whether no file would be sent under the new name that is left out under the old one, as by a line of `.ringignore`. */
+/**
+ * Whether no file would be sent under the new name that is left out under the old one, as by a line of `.ringignore`.
+ */
 async function staysLeftOut(renaming: Renaming, { tree, selection }: MirrorParts): Promise<boolean> {
   const [folders, turns] = [[renaming.from], new Turns()];
   for (const folder of folders) {

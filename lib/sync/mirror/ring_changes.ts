@@ -43,7 +43,10 @@ const losersAtOnceMax = 16;
 /** How many bytes at the end of a file are compared with the last printed line. */
 const tailBytes = 4096;
 
-/** From this number of files on, a return to older contents is an event. Editors and settings go back in one file all day. */
+/**
+ * From this number of files on, a return to older contents is an event. Editors and settings go back in one file all
+ * day.
+ */
 const revertedMin = 2;
 
 /** The plan that a batch is a part of. */
@@ -117,8 +120,8 @@ export class RingChanges {
   }
 
   /**
-   * Turns the moves of files that the key may not delete into plain uploads. The deletions then fail by themselves. An upload
-   * whose move has failed gets its old name, too.
+   * Turns the moves of files that the key may not delete into plain uploads. The deletions then fail by themselves. An
+   * upload whose move has failed gets its old name, too.
    */
   async withAllowedMoves(planned: readonly RingStep[]): Promise<readonly RingStep[]> {
     const { remote, ring, hasKey } = this.#parts;
@@ -166,8 +169,9 @@ export class RingChanges {
   }
 
   /**
-   * Begins to put the renamed files that the ring cannot move, unless their old names are plain public files. Each PUT names the
-   * old name as its source, so the file stays private, or keeps its guest mark. Returns whether there were such files.
+   * Begins to put the renamed files that the ring cannot move, unless their old names are plain public files. Each PUT
+   * names the old name as its source, so the file stays private, or keeps its guest mark. Returns whether there were
+   * such files.
    */
   async beginRenamed(steps: readonly RingStep[], contents: Contents): Promise<boolean> {
     const { remote, ring } = this.#parts;
@@ -263,7 +267,10 @@ export class RingChanges {
     if (done.length > 0) await this.#reportReverted(replacing.splice(0), remote);
   }
 
-  /** Reports the files to which a command gives the contents of older versions. A backup may have been copied by mistake. */
+  /**
+   * Reports the files to which a command gives the contents of older versions. A backup may have been copied by
+   * mistake.
+   */
   async #reportReverted(puts: readonly Put[], remote: Remote): Promise<void> {
     const { ring, notes, report } = this.#parts;
     if (puts.length < revertedMin) return;

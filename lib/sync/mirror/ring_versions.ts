@@ -26,7 +26,9 @@ export function listVersions(client: RingClient, name: string): Promise<readonly
   return ifAllowed(() => Array.fromAsync(client.versions(name)));
 }
 
-/** The newest version of a file, or its last deletion. Servers remember that after `ring gc`, and without any version. */
+/**
+ * The newest version of a file, or its last deletion. Servers remember that after `ring gc`, and without any version.
+ */
 export async function findNewest(client: RingClient, name: string): Promise<FileRecord | undefined> {
   return await ifAllowed(() => client.newestVersion(name)) ?? await findPurge(client, name);
 }
@@ -60,7 +62,9 @@ export async function findPurge(client: RingClient, name: string): Promise<FileR
   return mark === undefined || mark.deleted ? undefined : { ...mark, name, stamp: purgedBefore(mark), deleted: true };
 }
 
-/** Whether a name below a folder may have a past although the ring has no record of it. Most rings have never had a GC. */
+/**
+ * Whether a name below a folder may have a past although the ring has no record of it. Most rings have never had a GC.
+ */
 export async function hasDroppedRecords(client: RingClient, prefix: string): Promise<boolean> {
   if ((await client.status()).completeness?.collectedUpTo !== stampZero) return true;
   // The GC of an older release has left no stamp, but the marks of its purges.

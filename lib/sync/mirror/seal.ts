@@ -1,13 +1,13 @@
 /**
- * Notices that the folder `.ring` was restored from a backup, or deleted, while the mirror runs. The database cannot tell:
- * a program may write into its open files, and replace some of them.
+ * Notices that the folder `.ring` was restored from a backup, or deleted, while the mirror runs. The database cannot
+ * tell: a program may write into its open files, and replace some of them.
  *
  * The seal is an empty file that gets another date whenever the state changes. A backup has an earlier seal, so even
  * programs that skip unchanged files restore it.
  *
- * A mirror that ends in order leaves no log of its database, and gives the seal a fixed date. If the seal has that date and there
- * is a log, a backup was copied over the folder of a mirror that was killed. SQLite would apply the newer log to the restored
- * state, and the restored files would count as saves.
+ * A mirror that ends in order leaves no log of its database, and gives the seal a fixed date. If the seal has that date
+ * and there is a log, a backup was copied over the folder of a mirror that was killed. SQLite would apply the newer log
+ * to the restored state, and the restored files would count as saves.
  */
 import { randomInt } from "node:crypto";
 import { ifFound } from "../../storage/disk/data_directory.ts";

@@ -1,6 +1,7 @@
 /**
- * A new folder that is filled in `.ring/new`, where nothing watches it, and then renamed to its place. So the system reports
- * one event instead of several for each file. This is only a shortcut: if it fails, the files are placed one by one.
+ * A new folder that is filled in `.ring/new`, where nothing watches it, and then renamed to its place. So the system
+ * reports one event instead of several for each file. This is only a shortcut: if it fails, the files are placed one by
+ * one.
  *
  * - It replaces nothing. The name has to be free, and Linux refuses the rename if a file has appeared there since.
  * - It has only copies of the ring's files. So the next start removes what a crash has left.

@@ -1,8 +1,9 @@
 /**
  * The state of a mirror: the files that the folder and the ring had in common when they were equal last.
  *
- * It is a small database in the folder itself, `.ring/mirror.db`. So it is gone when the folder is gone, as with a disk that
- * is not mounted, and nothing counts as deleted. And it is as old as the files if the folder is restored from a backup.
+ * It is a small database in the folder itself, `.ring/mirror.db`. So it is gone when the folder is gone, as with a disk
+ * that is not mounted, and nothing counts as deleted. And it is as old as the files if the folder is restored from a
+ * backup.
  *
  * Only unsaved changes are in memory: a mirror at rest needs no memory for its files.
  */
@@ -32,7 +33,9 @@ export interface SyncedFile {
   readonly stamp: Stamp;
   readonly facts: FileFacts;
   readonly isExecutable: boolean;
-  /** Whether this version was put from this folder; for the log of a database, whether a program here has written it. */
+  /**
+   * Whether this version was put from this folder; for the log of a database, whether a program here has written it.
+   */
   readonly isOwn: boolean;
   /** The series of the record with this stamp, if this folder has written it. */
   readonly series?: Series;
@@ -83,12 +86,17 @@ type FactName =
   | "trusted"
   /** The stamp of the last write that the original had made when this folder was copied from it. */
   | "copied"
-  /** When the state was found to be new or a copy, in milliseconds since 1970. A file with a later date was saved since. */
+  /**
+   * When the state was found to be new or a copy, in milliseconds since 1970. A file with a later date was saved since.
+   */
   | "doubted"
   /** One of the {@linkcode firstMerge} values. */
   | "restored";
 
-/** The stages of the first comparison of a new state, with their stored texts. Until it is done, unknown files are doubted. */
+/**
+ * The stages of the first comparison of a new state, with their stored texts. Until it is done, unknown files are
+ * doubted.
+ */
 export const firstMerge = {
   /** The mirror has not seen the ring yet. */
   undecided: "first",
@@ -283,8 +291,8 @@ export class MirrorState {
   }
 
   /**
-   * Notes the inode of a folder. If another folder had this name, its files have to be read again: a renamed folder leaves
-   * all their facts as they are, and two folders may have files of the same names, sizes and dates.
+   * Notes the inode of a folder. If another folder had this name, its files have to be read again: a renamed folder
+   * leaves all their facts as they are, and two folders may have files of the same names, sizes and dates.
    */
   noteInode(folder: string, inode: string): void {
     const before = this.#findInode(folder);

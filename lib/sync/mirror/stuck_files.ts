@@ -1,6 +1,6 @@
 /**
- * Finds the files that stay behind although the user has not chosen that, and why. While there is one, the folder is not
- * equal with the ring. Files that the rules leave in the folder, such as `.git/`, are not among them.
+ * Finds the files that stay behind although the user has not chosen that, and why. While there is one, the folder is
+ * not equal with the ring. Files that the rules leave in the folder, such as `.git/`, are not among them.
  */
 import { nameError, parentOf } from "../../protocol/records/name.ts";
 import { system } from "../../runtime/system/system.ts";
@@ -31,7 +31,10 @@ export class StuckFiles {
     this.#books = books;
   }
 
-  /** Finds the stuck files after a turn, and tells the user. `waiting` are the changed names that are not being transferred. */
+  /**
+   * Finds the stuck files after a turn, and tells the user. `waiting` are the changed names that are not being
+   * transferred.
+   */
   refresh(waiting: readonly string[]): void {
     const { tree, folder, notes, clock } = this.#parts;
     const found = new Map<string, string>();

@@ -2,8 +2,10 @@
  * Runs the transfers of a mirror beside its loop, so that nothing waits for a slow line.
  *
  * 1. The steps of a plan are cut into batches. Each batch is confirmed by itself, so a stop loses little.
- * 2. Small, medium and large batches have lanes of their own, in each direction. The newest plan gets the next free lane.
- * 3. No other plan has the names of a batch until it ends. A batch that has not begun is dropped if one of its files changes.
+ * 2. Small, medium and large batches have lanes of their own, in each direction. The newest plan gets the next free
+ *    lane.
+ * 3. No other plan has the names of a batch until it ends. A batch that has not begun is dropped if one of its files
+ *    changes.
  */
 import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { databaseOf } from "../../protocol/records/sqlite_files.ts";
@@ -25,7 +27,9 @@ const lanes = [
   { bytesMax: Infinity, count: 4 },
 ] as const;
 
-/** A file counts with at least this many bytes when a lane is chosen, so that many tiny files do not fill the first one. */
+/**
+ * A file counts with at least this many bytes when a lane is chosen, so that many tiny files do not fill the first one.
+ */
 const fileBytesMin = 4096;
 
 type Step = RingStep | FolderStep;
@@ -47,7 +51,9 @@ interface Job extends Batch {
   readonly names: ReadonlySet<string>;
   readonly lane: string;
   readonly laneCount: number;
-  /** The folders that it moves files into. A renamed private folder stays private only if its new name has no files yet. */
+  /**
+   * The folders that it moves files into. A renamed private folder stays private only if its new name has no files yet.
+   */
   readonly entered: ReadonlySet<string>;
 }
 
@@ -172,7 +178,9 @@ export class Transfers {
     this.#isStopped = true;
   }
 
-  /** Drops the waiting batches whose files have changed, so that these are planned again. With `all`, drops every one. */
+  /**
+   * Drops the waiting batches whose files have changed, so that these are planned again. With `all`, drops every one.
+   */
   dropOutdated({ all = false } = {}): void {
     const isTouched = (name: string) => this.#books.isTouched(name, "anywhere");
     this.#drop(({ names }) => all || names.values().some(isTouched));

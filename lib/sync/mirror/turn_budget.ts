@@ -6,7 +6,10 @@
 /** How many new files are planned ahead of their transfers. */
 export const plannedFilesMax = 2500;
 
-/** How many new files of the folder that were found together are hashed in a turn: at least this number, or an eighth of all. */
+/**
+ * How many new files of the folder that were found together are hashed in a turn: at least this number, or an eighth of
+ * all.
+ */
 const hashedMin = 1000;
 
 /** A file counts once more for each so many bytes that are hashed. */

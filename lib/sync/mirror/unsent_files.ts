@@ -1,9 +1,9 @@
 /**
- * Finds the files that new lines of `.ringignore` leave out before the ring has them. People ignore a folder in order to
- * delete it, so the mirror and the status name them. They are no problem: people also ignore what is to stay here.
+ * Finds the files that new lines of `.ringignore` leave out before the ring has them. People ignore a folder in order
+ * to delete it, so the mirror and the status name them. They are no problem: people also ignore what is to stay here.
  *
- * The state has the checked lines: those that left out no such file. The report ends when the files are gone, when their line
- * is gone, or when a comment in `.ringignore` says that they belong only here.
+ * The state has the checked lines: those that left out no such file. The report ends when the files are gone, when
+ * their line is gone, or when a comment in `.ringignore` says that they belong only here.
  */
 import { fitText } from "../../protocol/own_files/mirror_list.ts";
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
@@ -32,14 +32,20 @@ export class UnsentFiles {
   /** The report about them; `undefined` if there are none. */
   report: MirrorReport["unsent"];
   readonly #parts: MirrorParts;
-  /** The lines of `.ringignore` at the last search, and the first files that it has found, with their stamps in the state. */
+  /**
+   * The lines of `.ringignore` at the last search, and the first files that it has found, with their stamps in the
+   * state.
+   */
   #searched: { readonly lines: string; readonly named: string[]; readonly status: string } | undefined;
 
   constructor(parts: MirrorParts) {
     this.#parts = parts;
   }
 
-  /** Searches if the rules or the named files have changed, and tells the user. Call this before the state notes new rules. */
+  /**
+   * Searches if the rules or the named files have changed, and tells the user. Call this before the state notes new
+   * rules.
+   */
   async refresh(): Promise<void> {
     const { selection: { ignored: lines }, folder, state, notes } = this.#parts;
     if (folder.isWriting(ignoreFileName)) return;
@@ -112,7 +118,10 @@ export class UnsentFiles {
   }
 }
 
-/** `undefined` if the system refuses to read something. People ignore such files, so that the mirror stops reporting them. */
+/**
+ * `undefined` if the system refuses to read something. People ignore such files, so that the mirror stops reporting
+ * them.
+ */
 async function unlessClosed<Result>(read: () => Result | Promise<Result>): Promise<Result | undefined> {
   try {
     return await read();

@@ -127,8 +127,8 @@ export function chooseDue({ names, fileCount, isEmpty, mayFindMore, isCrowded }:
 }
 
 /**
- * The time until a file that has changed at the time `at` may be read. A file in a new folder may have no events. Then only
- * the age of its date shows that it was just written.
+ * The time until a file that has changed at the time `at` may be read. A file in a new folder may have no events. Then
+ * only the age of its date shows that it was just written.
  */
 export function fileRestLeftMs(
   { at, ageMs, isNew }: { at: number; ageMs: number; isNew: boolean },
@@ -138,7 +138,9 @@ export function fileRestLeftMs(
   return (isNew ? restMs.newFile : restMs.knownFile) - Math.min(now - at, ageMs);
 }
 
-/** The time until any name is looked at, if many files have been changing `since` then, and the last one `at` that time. */
+/**
+ * The time until any name is looked at, if many files have been changing `since` then, and the last one `at` that time.
+ */
 export function folderRestLeftMs({ since, at }: { since: number; at: number }, now: number): number {
   return since < now && now < since + waitMsMax.manyFiles ? at + restMs.manyFiles - now : 0;
 }

@@ -1,4 +1,6 @@
-/** Keeps a command from overwriting what others change while it plans: the ring refuses its steps, and it plans again. */
+/**
+ * Keeps a command from overwriting what others change while it plans: the ring refuses its steps, and it plans again.
+ */
 import { ChangedError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import type { Deploy, StatusAnswer } from "../../ring/request.ts";

@@ -1,4 +1,7 @@
-/** Asks the server what `send` would do with some steps, and prints its verdict. Commands work out no refusal themselves. */
+/**
+ * Asks the server what `send` would do with some steps, and prints its verdict. Commands work out no refusal
+ * themselves.
+ */
 import { hash } from "node:crypto";
 import type { Remote } from "../../client/remote.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
@@ -17,7 +20,9 @@ import { isUpload, type Staged, type Step, type Upload } from "./step.ts";
 /** Stands for the hash of a content that the server need not read. */
 const unreadSha256 = "0".repeat(64);
 
-/** The verdict on some steps. That of an older server is empty. It sends only the files that are named like `_headers`. */
+/**
+ * The verdict on some steps. That of an older server is empty. It sends only the files that are named like `_headers`.
+ */
 export async function judge(
   remote: Remote,
   steps: readonly Step[],

@@ -1,6 +1,7 @@
 /**
- * Deletes and moves the folders that exist without files: mirrors, WebDAV and the page make their markers. A marker with a
- * permission stays: a private folder stays private under its old name. All names of folders here have a slash at the end.
+ * Deletes and moves the folders that exist without files: mirrors, WebDAV and the page make their markers. A marker
+ * with a permission stays: a private folder stays private under its old name. All names of folders here have a slash at
+ * the end.
  */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";

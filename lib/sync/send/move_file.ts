@@ -1,6 +1,6 @@
 /**
- * Moves one file without a list, as into a bucket: copies it, and then deletes it at its old place if it has not changed.
- * So the file always exists in at least one place, and a second try continues.
+ * Moves one file without a list, as into a bucket: copies it, and then deletes it at its old place if it has not
+ * changed. So the file always exists in at least one place, and a second try continues.
  */
 import { createHash } from "node:crypto";
 import type { RingClient } from "../../client/client.ts";

@@ -14,10 +14,14 @@ import type { Upload } from "./step.ts";
 /** How many packs are sent at the same time at most, over one connection. */
 const packsMax = 8;
 
-/** The most bytes of files in the first packs: a server passes on a single small file in a message of this size, too. */
+/**
+ * The most bytes of files in the first packs: a server passes on a single small file in a message of this size, too.
+ */
 export const bytesAtFirst = inlineBytesMax;
 
-/** After an answer within this time, packs may have twice as many bytes; in milliseconds. At 1 Mbit/s, one takes 520. */
+/**
+ * After an answer within this time, packs may have twice as many bytes; in milliseconds. At 1 Mbit/s, one takes 520.
+ */
 const quickMs = 250;
 
 /** A small file that was read. */

@@ -20,7 +20,9 @@ export interface PrivateParts {
   readonly folders: readonly ListedFile[];
   /** Whether a file has to be private by itself, as its folder in the ring is not. */
   readonly isPrivate: (name: string) => boolean;
-  /** The line of a file in the list of a change, with all that keeps it private. Other lines are returned as they are. */
+  /**
+   * The line of a file in the list of a change, with all that keeps it private. Other lines are returned as they are.
+   */
   readonly protect: (line: ListedFile) => ListedFile;
 }
 

@@ -1,4 +1,7 @@
-/** Uploads one file with a single PUT. Many small files travel in packs instead (`packs.ts`), and a large one in pieces (`put_pieces.ts`). */
+/**
+ * Uploads one file with a single PUT. Many small files travel in packs instead (`packs.ts`), and a large one in pieces
+ * (`put_pieces.ts`).
+ */
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";

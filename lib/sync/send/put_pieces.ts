@@ -1,6 +1,6 @@
 /**
- * Uploads a large file so that only the bytes travel that the server lacks (`lib/protocol/pieces.ts`). If the connection
- * breaks, the upload goes on over a new one, as long as it makes progress.
+ * Uploads a large file so that only the bytes travel that the server lacks (`lib/protocol/pieces.ts`). If the
+ * connection breaks, the upload goes on over a new one, as long as it makes progress.
  */
 import { createHash, hash } from "node:crypto";
 import { resolve } from "node:path";
@@ -24,8 +24,8 @@ import { hostName } from "../host_name.ts";
 import type { Progress } from "../report.ts";
 
 /**
- * The least share of a file that a base has to save. Servers get a patched file from each other only when it is complete,
- * and a whole one while it arrives.
+ * The least share of a file that a base has to save. Servers get a patched file from each other only when it is
+ * complete, and a whole one while it arrives.
  */
 const savedShareMin = 0.1;
 

@@ -1,8 +1,8 @@
 /**
  * Carries out steps in the ring, for all commands. There are two routes:
  *
- * - A list. The contents go to the staging area first: small ones in packs, and large ones only if the ring does not keep
- *   them from an earlier try. Then one CHANGE changes all files at one moment.
+ * - A list. The contents go to the staging area first: small ones in packs, and large ones only if the ring does not
+ *   keep them from an earlier try. Then one CHANGE changes all files at one moment.
  * - One by one, in an order in which no page is without the files that it uses (`orderChanges`). This is the only route
  *   for files in buckets, and while a server of an older release is in the ring.
  */
@@ -34,7 +34,9 @@ const packedFilesMin = 2 * uploadsMax;
 
 /** How the steps depend on each other. Where no list is possible, all modes go one by one. */
 export type Mode =
-  /** All at one moment. If the ring fails or refuses a file, nothing changes. A file that cannot be read is left out. */
+  /**
+   * All at one moment. If the ring fails or refuses a file, nothing changes. A file that cannot be read is left out.
+   */
   | "whole"
   /** Atomically, but files that the ring refuses are left out. A single upload without conditions is sent as a PUT. */
   | "together"
@@ -83,7 +85,8 @@ export class LeftOutError extends RingError {
 /**
  * Carries out steps, and yields the result of each.
  *
- * @throws {ChangedError} if somebody else has deployed the folder of `deploy` meanwhile, or changed a file of a whole change.
+ * @throws {ChangedError} if somebody else has deployed the folder of `deploy` meanwhile, or changed a file of a whole
+ * change.
  * @throws {RingError} if no server can be reached, or the ring refuses a list as a whole.
  */
 export function send(remote: Remote, steps: readonly Step[], options: SendOptions): AsyncGenerator<Result, void, void> {

@@ -59,8 +59,8 @@ function findEarlyEnd({ events }: Recording): Violation | undefined {
 }
 
 /**
- * A GET returns the last confirmed PUT, or a PUT that overlaps with that PUT or with the GET. A file is a regular register
- * in Lamport's terms.
+ * A GET returns the last confirmed PUT, or a PUT that overlaps with that PUT or with the GET. A file is a regular
+ * register in Lamport's terms.
  */
 export function checkReads(recording: Recording): Violation | undefined {
   for (const get of answered(recording, "GET")) {

@@ -1,4 +1,7 @@
-/** The processes of students: their compilers and their programs. `lib/runtime/system/processes.ts` starts and ends them. */
+/**
+ * The processes of students: their compilers and their programs. `lib/runtime/system/processes.ts` starts and ends
+ * them.
+ */
 import { type Command, type Memory, programs } from "../../runtime/system/processes.ts";
 
 export type { Command };
@@ -9,7 +12,10 @@ const fixed = ["PYTHONHASHSEED=0", "PYTHONUNBUFFERED=1", "PYTHONDONTWRITEBYTECOD
 /** How many characters of stderr are kept. */
 const stderrLengthMax = 8_000;
 
-/** How long to wait for the pipes of a killed child, in milliseconds. A process that has left the group can keep them open. */
+/**
+ * How long to wait for the pipes of a killed child, in milliseconds. A process that has left the group can keep them
+ * open.
+ */
 const closeMsMax = 1_000;
 
 /** A program cannot be started. The message is one sentence. */

@@ -1,6 +1,6 @@
 /**
- * A film: a run that breaks a rule, as the lab shows it. A link contains the whole film after `#run=`, as compressed JSON in
- * base64url. So it opens without the student's program. This module also runs in browsers.
+ * A film: a run that breaks a rule, as the lab shows it. A link contains the whole film after `#run=`, as compressed
+ * JSON in base64url. So it opens without the student's program. This module also runs in browsers.
  */
 import { quote } from "./checks.ts";
 import type { Failure } from "./grade.ts";

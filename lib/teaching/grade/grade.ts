@@ -18,8 +18,8 @@ import { shrink } from "./shrink.ts";
 import { drawPlan, type Task } from "./tasks.ts";
 
 /**
- * How many lines the servers may get while a plan is shrunk. The limit is not a time, so that the story is the same on every
- * machine. A failed server costs more, as its process has to start again.
+ * How many lines the servers may get while a plan is shrunk. The limit is not a time, so that the story is the same on
+ * every machine. A failed server costs more, as its process has to start again.
  */
 const shrinkLinesMax = 10_000;
 const restartLines = 500;
@@ -111,8 +111,8 @@ class TaskGrader {
   }
 
   /**
-   * Shrinks a failure, and repeats it in new processes. So the story has no traces of earlier runs. If the failure does not
-   * repeat, those traces are the likely cause.
+   * Shrinks a failure, and repeats it in new processes. So the story has no traces of earlier runs. If the failure does
+   * not repeat, those traces are the likely cause.
    */
   async #explain(found: Failure, run: number): Promise<Failure> {
     const { program, shrinks } = this.#options;

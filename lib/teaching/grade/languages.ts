@@ -1,8 +1,9 @@
 /**
  * The languages that have a template, and how a student's file in each of them becomes a command.
  *
- * The folder of a file may have the student's own modules, or the submissions of a whole class. So another file in it must
- * never replace a part of the language, as `json.py` or `Map.java` would. Only a submitted folder is the student's own.
+ * The folder of a file may have the student's own modules, or the submissions of a whole class. So another file in it
+ * must never replace a part of the language, as `json.py` or `Map.java` would. Only a submitted folder is the student's
+ * own.
  */
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { programs } from "../../runtime/system/processes.ts";

@@ -1,7 +1,8 @@
 /**
  * A student's program as processes, one for each server, within limits of real time and memory.
  *
- * A process plays many runs, because START makes it forget everything. Starting a process takes as long as a thousand lines.
+ * A process plays many runs, because START makes it forget everything. Starting a process takes as long as a thousand
+ * lines.
  */
 import { setImmediate } from "node:timers/promises";
 import { format as formatBytes } from "@std/fmt/bytes";
@@ -12,7 +13,10 @@ import type { Instance, Program } from "./run.ts";
 /** The interval in which the limits are checked, in milliseconds. */
 const tickMs = 500;
 
-/** How long a process may take for a line after its last answer, in milliseconds. One that is out of step is still at work. */
+/**
+ * How long a process may take for a line after its last answer, in milliseconds. One that is out of step is still at
+ * work.
+ */
 const surplusMs = 500;
 
 /** The longest answer, in characters. */

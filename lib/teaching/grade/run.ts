@@ -1,11 +1,11 @@
 /**
  * Plays a plan with a student's program, and records what happens.
  *
- * Time, the network and faults are simulated. One server gets one line at a time, and virtual time stands still until the
- * server has answered. So a plan always gives the same run, however slow the program or the machine is.
+ * Time, the network and faults are simulated. One server gets one line at a time, and virtual time stands still until
+ * the server has answered. So a plan always gives the same run, however slow the program or the machine is.
  *
- * A run has three parts: the steps of the plan, a pause, and the final requests. It ends early if a server fails, or does
- * not answer a client in time.
+ * A run has three parts: the steps of the plan, a pause, and the final requests. It ends early if a server fails, or
+ * does not answer a client in time.
  */
 import { EventQueue } from "../../simulator/event_queue.ts";
 import { Random } from "../../simulator/random.ts";
@@ -47,7 +47,9 @@ export interface Program {
   take(): Instance;
   /** Lets all instances be taken again. */
   releaseAll(): void;
-  /** Ends all instances, so that later runs get new ones. Returns whether one has printed more answers than it should. */
+  /**
+   * Ends all instances, so that later runs get new ones. Returns whether one has printed more answers than it should.
+   */
   stopAll(): Promise<{ readonly hasSurplus: boolean }>;
 }
 
@@ -269,7 +271,9 @@ class Run {
     }
   }
 
-  /** Asks a server for its next server and its files. Only immediate answers count, and all other messages are dropped. */
+  /**
+   * Asks a server for its next server and its files. Only immediate answers count, and all other messages are dropped.
+   */
   async #recordState(server: Server): Promise<void> {
     const ask = async (request: Request) => {
       const outputs = await server.instance.ask(JSON.stringify({ from: observer, ...request }));

@@ -1,8 +1,8 @@
 /**
  * Shrinks a plan that breaks a rule: makes it shorter and simpler for as long as it still breaks that rule.
  *
- * A shrunk plan has to be as fair as the plans of its task. So a pause in which a server may join stays a pause, and two
- * servers remain if there were two.
+ * A shrunk plan has to be as fair as the plans of its task. So a pause in which a server may join stays a pause, and
+ * two servers remain if there were two.
  */
 import { type Plan, serverNames, type Step } from "./plan.ts";
 import { pauseMs } from "./tasks.ts";

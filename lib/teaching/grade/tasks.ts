@@ -276,7 +276,9 @@ function drawAsks(
   });
 }
 
-/** Writes one file so often that a counter gets two digits: as texts, "10" comes before "9". Reads it after each write. */
+/**
+ * Writes one file so often that a counter gets two digits: as texts, "10" comes before "9". Reads it after each write.
+ */
 function drawRewrites(random: Random, ring: readonly Start[]): readonly Ask[] {
   const [name] = fileNames;
   const ask = (request: Request): Ask => ({

@@ -1,8 +1,8 @@
 /**
  * The timeline of an experiment, with a current moment that moves forward and back.
  *
- * A run only moves forward. So the timeline keeps snapshots: runs that wait at earlier moments. Going back continues the
- * last snapshot before that moment. Snapshots are made while the page is idle.
+ * A run only moves forward. So the timeline keeps snapshots: runs that wait at earlier moments. Going back continues
+ * the last snapshot before that moment. Snapshots are made while the page is idle.
  */
 import type { Action } from "./action.ts";
 import { actionsMax, type Experiment, timeMsMax } from "./experiment.ts";
@@ -131,8 +131,8 @@ export class Timeline {
   }
 
   /**
-   * Chooses the run to continue from: the current one, or the last snapshot before a moment if that is closer. Without a
-   * snapshot, starts a new run. Keeps the replaced run as a snapshot.
+   * Chooses the run to continue from: the current one, or the last snapshot before a moment if that is closer. Without
+   * a snapshot, starts a new run. Keeps the replaced run as a snapshot.
    */
   #resumeSnapshot(to: number): void {
     const index = this.#snapshots.findLastIndex(({ now }) => now <= to);

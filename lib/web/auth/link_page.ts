@@ -1,6 +1,6 @@
 /**
- * The page at the address of a link. It is the ring's page, with the album's name for messengers and bookmarks, and with
- * the facts that its script needs (`lib/page/login/link.ts`).
+ * The page at the address of a link. It is the ring's page, with the album's name for messengers and bookmarks, and
+ * with the facts that its script needs (`lib/page/login/link.ts`).
  */
 import type { Key } from "../../files/access/key.ts";
 import type { Backend } from "../../files/server_backend.ts";

@@ -9,14 +9,14 @@
  * | the secret, a key's password, a code  | the file of its login exists (`lib/protocol/own_files/login_files.ts`) |
  * | a link that shares a folder           | the link exists, and no file says that it has logged out       |
  *
- * A browser can have a login and several links, each in a cookie of its own. The page of a link names it in the parameter
- * `link`, and every other page sends `as=login`, for which no link counts. Without either, the login counts, or else the
- * link that may use the file: guests have bookmarks of such addresses. A request with the ticket of a link
+ * A browser can have a login and several links, each in a cookie of its own. The page of a link names it in the
+ * parameter `link`, and every other page sends `as=login`, for which no link counts. Without either, the login counts,
+ * or else the link that may use the file: guests have bookmarks of such addresses. A request with the ticket of a link
  * (`lib/protocol/wire/link_ticket.ts`) needs no cookie: it gets a session of that link in place of all others.
  *
- * Links are not stored as logins: hundreds of people may open one, and each can open it again. Sessions of older releases
- * are treated like those of links. So are those that begin while the ring cannot store files: the owner has to be able
- * to log in to a full ring, to delete something. These last only for an hour.
+ * Links are not stored as logins: hundreds of people may open one, and each can open it again. Sessions of older
+ * releases are treated like those of links. So are those that begin while the ring cannot store files: the owner has to
+ * be able to log in to a full ring, to delete something. These last only for an hour.
  */
 import { isActive } from "../../protocol/own_files/computer.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
@@ -133,7 +133,8 @@ export class Logins {
   #sessionFor(request: WebRequest, ticket: LinkTicket, sessions: readonly Session[]): Session | undefined {
     const key = this.#keys.admitTicket(request, ticket);
     if (key === undefined) return undefined;
-    // The nonce tells which files this browser has added. Without cookies, it is derived from a number that the page has.
+    // The nonce tells which files this browser has added. Without cookies, it is derived from a number that the page
+    // has.
     const visit = new URLSearchParams(queryOf(request.url)).get("visit") ?? makeNonce();
     const { nonce = this.#secret.prove("ring visit", [visit]).slice(0, 32) } =
       sessions.find(({ user }) => user === key.name) ?? {};
@@ -374,7 +375,9 @@ export function excludesLinks({ url = "" }: WebRequest): boolean {
   return /[?&]as=login(?:&|$)/.test(queryOf(url));
 }
 
-/** The ticket of a link in the address of a request. The site sends browsers to the page, where no script can read it. */
+/**
+ * The ticket of a link in the address of a request. The site sends browsers to the page, where no script can read it.
+ */
 function linkTicketIn(request: WebRequest, side: Side): LinkTicket | undefined {
   const { url = "" } = request;
   if (!url.includes("ticket=") || side === "files" || (side === "site" && isFromBrowser(request))) return undefined;

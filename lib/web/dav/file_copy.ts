@@ -1,7 +1,7 @@
 /**
- * COPY and MOVE of a file, as one change (`lib/files/change.ts`): the copy, its properties, and for a MOVE the deletion of
- * the source with its properties and locks. The locks of the destination stay: an editor locks a document, and saves it
- * with a MOVE.
+ * COPY and MOVE of a file, as one change (`lib/files/change.ts`): the copy, its properties, and for a MOVE the deletion
+ * of the source with its properties and locks. The locks of the destination stay: an editor locks a document, and saves
+ * it with a MOVE.
  *
  * The change is no command in the log. Otherwise `ring undo` would take back such a save.
  */
@@ -16,7 +16,8 @@ import { contentOf, type Copying } from "./folder_copy.ts";
 import { assertChanged, type Resources } from "./resources.ts";
 
 /**
- * Copies or moves a file. If it is replaced meanwhile, takes the newer version, unless `check` throws for that. Returns `false` if it is deleted meanwhile.
+ * Copies or moves a file. If it is replaced meanwhile, takes the newer version, unless `check` throws for that. Returns
+ * `false` if it is deleted meanwhile.
  *
  * @throws {ResourceError} 412 if there is a file at the destination that may not be replaced.
  */

@@ -112,8 +112,8 @@ export class FolderCopy {
   }
 
   /**
-   * Makes room for a COPY in several steps: the links and passwords of the old folder must not count for the first copies.
-   * A bucket has no versions, so its files stay until they are replaced.
+   * Makes room for a COPY in several steps: the links and passwords of the old folder must not count for the first
+   * copies. A bucket has no versions, so its files stay until they are replaced.
    */
   async #beginCopy(copying: FolderCopying): Promise<void> {
     const there = [...await this.#filesAt(copying)].filter(([, file]) => this.#mayReplace(file));

@@ -1,9 +1,10 @@
 /**
- * Guest fields: the header fields that keep browsers from running a guest's file (`lib/protocol/records/guest_files.ts`).
+ * Guest fields: the header fields that keep browsers from running a guest's file
+ * (`lib/protocol/records/guest_files.ts`).
  *
  * - A page is shown in a sandbox: without scripts, forms and cookies.
- * - A script or a style is sent as plain text. With `nosniff`, browsers then refuse to load it into a page, as a worker,
- *   or as a service worker. A sandbox alone does not prevent this.
+ * - A script or a style is sent as plain text. With `nosniff`, browsers then refuse to load it into a page, as a
+ *   worker, or as a service worker. A sandbox alone does not prevent this.
  */
 import type { ReplyFields } from "../../files/problem.ts";
 import { contentTypeOf } from "../../protocol/records/content_type.ts";

@@ -1,9 +1,9 @@
 /**
  * Many small files in one request, as the page uploads them: a browser sends only a few requests at the same time.
  *
- * The first line of the body lists the files as JSON, and their contents follow, one after the other. Each file becomes a
- * PUT with the header of the request, so the same permissions, locks and limits apply. Without conditions, all PUTs run at
- * the same time: they share their messages in the ring, and the syncs of the disks.
+ * The first line of the body lists the files as JSON, and their contents follow, one after the other. Each file becomes
+ * a PUT with the header of the request, so the same permissions, locks and limits apply. Without conditions, all PUTs
+ * run at the same time: they share their messages in the ring, and the syncs of the disks.
  */
 import { Buffer } from "node:buffer";
 import type { Problem } from "../../files/problem.ts";

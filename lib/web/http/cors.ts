@@ -1,4 +1,6 @@
-/** Cross-origin requests: the header fields for pages of other origins (the Fetch standard, section "CORS protocol"). */
+/**
+ * Cross-origin requests: the header fields for pages of other origins (the Fetch standard, section "CORS protocol").
+ */
 import type { ReplyFields } from "../../files/problem.ts";
 
 /** How long a browser may remember the reply to a preflight request, in seconds: a day. */

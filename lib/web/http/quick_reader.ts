@@ -7,7 +7,8 @@
  * from the start of that request, and keeps the connection. So each byte has one parser, and two parsers never disagree
  * about where a request ends (request smuggling).
  *
- * The reply to a repeated request is kept for up to a second if it has an `ETag`, and sent again unless a file has changed.
+ * The reply to a repeated request is kept for up to a second if it has an `ETag`, and sent again unless a file has
+ * changed.
  */
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
@@ -221,8 +222,9 @@ export class QuickReader {
   }
 
   /**
-   * Delays the writes to a socket until all sockets that are ready have been read. A write runs much code of the kernel,
-   * which pushes the code for the next request out of the processor's caches: this saves a quarter of a GET from the database.
+   * Delays the writes to a socket until all sockets that are ready have been read. A write runs much code of the
+   * kernel, which pushes the code for the next request out of the processor's caches: this saves a quarter of a GET
+   * from the database.
    */
   #holdBack(socket: Socket): void {
     socket.cork();

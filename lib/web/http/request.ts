@@ -196,8 +196,8 @@ export function programOf(request: Pick<WebRequest, "headers" | "url">): string 
 
 /**
  * The client that sends a request, and the command that the request belongs to. The ring's page sends the command in
- * `Ring-Command`: an ID (`lib/protocol/records/origin.ts`), a space, and the command as people write it, percent-encoded.
- * Writes of other programs are grouped by the name of the program.
+ * `Ring-Command`: an ID (`lib/protocol/records/origin.ts`), a space, and the command as people write it,
+ * percent-encoded. Writes of other programs are grouped by the name of the program.
  */
 export function requesterOf(request: Pick<WebRequest, "headers" | "socket" | "url">): Requester {
   const [, command, encoded = ""] =
@@ -243,7 +243,10 @@ export type RootedTarget = FileTarget & SiteRoot;
 export interface SiteRoot {
   /** The folder at `/`: empty, or with a slash at the end. */
   readonly root: string;
-  /** The top folders of the ring that it also shows, under their own names: those that a ring with a site folder publishes. */
+  /**
+   * The top folders of the ring that it also shows, under their own names: those that a ring with a site folder
+   * publishes.
+   */
   readonly others?: readonly string[];
 }
 

@@ -201,7 +201,9 @@ export class WebServer {
     this.#context.accessLog = accessLog;
   }
 
-  /** Takes over a plain connection that another port has accepted. All such connections must have the same `service`. */
+  /**
+   * Takes over a plain connection that another port has accepted. All such connections must have the same `service`.
+   */
   adopt(connection: BegunConnection, service: Service): void {
     const { idle, fields } = this.#context;
     // The replies that a quick reader keeps are those of one service.

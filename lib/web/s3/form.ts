@@ -5,8 +5,8 @@
  *     { "expiration": "2026-12-31T12:00:00Z",
  *       "conditions": [{ "bucket": "photos" }, ["starts-with", "$key", "anna/"], ["content-length-range", 1, 100000]] }
  *
- * {@linkcode readForm} turns a form into the request that uploads the same file without a form. So the same permissions,
- * locks and limits hold for both.
+ * {@linkcode readForm} turns a form into the request that uploads the same file without a form. So the same
+ * permissions, locks and limits hold for both.
  */
 import { Buffer } from "node:buffer";
 import { unescape } from "node:querystring";
@@ -247,8 +247,8 @@ function invalidPolicy(reason: string): S3Error {
 }
 
 /**
- * The reply to a form whose file is stored: a redirect to the page that the form names, or a status. `headers` are those of the reply
- * to an upload without a form.
+ * The reply to a form whose file is stored: a redirect to the page that the form names, or a status. `headers` are
+ * those of the reply to an upload without a form.
  */
 export function replyToForm({ request, bucket, key, form }: S3Call, { headers }: Reply): Reply {
   const fields: Fields = form?.fields ?? new Map();

@@ -1,6 +1,6 @@
 /**
- * Object facts: what S3 stores with a file besides its content (`lib/protocol/records/facts.ts`), and the header fields that
- * clients send and receive for it.
+ * Object facts: what S3 stores with a file besides its content (`lib/protocol/records/facts.ts`), and the header fields
+ * that clients send and receive for it.
  *
  * A file that came over HTTP or from `ring sync` has none of these. Its ETag is the beginning of its SHA-256 with `-1`:
  * clients do not treat a tag with a dash as an MD5.

@@ -259,8 +259,9 @@ export function signChunk(
 }
 
 /**
- * The header fields that a link of version 4 has in its query. The AWS SDK for JavaScript puts them there, where they are
- * signed: clients with the link do not send them. It also adds the checksum of an empty body, which is left out here.
+ * The header fields that a link of version 4 has in its query. The AWS SDK for JavaScript puts them there, where they
+ * are signed: clients with the link do not send them. It also adds the checksum of an empty body, which is left out
+ * here.
  */
 export function fieldsInLink({ url }: Pick<SignedRequest, "url">): Readonly<Record<string, string>> {
   const query = parseQuery(splitTarget(url).query);
@@ -338,9 +339,9 @@ function textOfV2(
 }
 
 /**
- * Refuses requests with header fields that a signature of version 4 should include, and does not. Otherwise anybody with
- * a link for an upload could add a field that copies a file which they may not read. Clients with a link may send any
- * body, and its MD5.
+ * Refuses requests with header fields that a signature of version 4 should include, and does not. Otherwise anybody
+ * with a link for an upload could add a field that copies a file which they may not read. Clients with a link may send
+ * any body, and its MD5.
  *
  * @throws {S3Error}
  */

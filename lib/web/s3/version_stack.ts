@@ -34,7 +34,9 @@ export interface Uncovering {
   readonly covered: ReadonlySet<string>;
 }
 
-/** Plans to delete versions of a file. `records` are all that the ring has, the newest first. Unknown IDs are ignored. */
+/**
+ * Plans to delete versions of a file. `records` are all that the ring has, the newest first. Unknown IDs are ignored.
+ */
 export function planUncovering(records: readonly FileRecord[], ids: ReadonlySet<string>): Uncovering {
   const stack = stackOf(records);
   const count = stack.findIndex(({ stamp }) => !ids.has(stamp));

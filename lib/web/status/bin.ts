@@ -1,4 +1,7 @@
-/** Answers the requests about the bin under `/_ring/`. Their parameter `name` is a file or a folder; without it, all files. */
+/**
+ * Answers the requests about the bin under `/_ring/`. Their parameter `name` is a file or a folder; without it, all
+ * files.
+ */
 import { StatusError } from "../../files/backend.ts";
 import { planUndelete } from "../../files/bin/bin_steps.ts";
 import { nameError } from "../../protocol/records/name.ts";

@@ -1,10 +1,10 @@
 /**
- * Shares: links that give people access to one folder, without an account. They look at it, add files to it, do both, or
- * change it. A link can also show a single file.
+ * Shares: links that give people access to one folder, without an account. They look at it, add files to it, do both,
+ * or change it. A link can also show a single file.
  *
- * Each share is a key of the ring (`lib/protocol/own_files/access_key.ts`), so it is known to every server, `ring key list` shows
- * it, and it ends as soon as the key is removed. The link logs a browser in with this key.
- * It follows its folder, or ends with it (`lib/server/access/link_ends.ts`).
+ * Each share is a key of the ring (`lib/protocol/own_files/access_key.ts`), so it is known to every server,
+ * `ring key list` shows it, and it ends as soon as the key is removed. The link logs a browser in with this key. It
+ * follows its folder, or ends with it (`lib/server/access/link_ends.ts`).
  */
 import { findLink } from "../../files/access/guest_marks.ts";
 import type { Key } from "../../files/access/key.ts";
@@ -60,9 +60,9 @@ const kinds: ReadonlyMap<string | null, readonly string[]> = new Map(
 );
 
 /**
- * Shares `folder` with the person `name`. `kind` is `read`, `write`, `add` (only adds files) or `album` (looks and adds).
- * With `days`, the share ends by itself, and `bytes` limits the size of the folder. With `file` in place
- * of `folder`, shares one file for reading. With `private`, makes the folder or the file private first. With
+ * Shares `folder` with the person `name`. `kind` is `read`, `write`, `add` (only adds files) or `album` (looks and
+ * adds). With `days`, the share ends by itself, and `bytes` limits the size of the folder. With `file` in place of
+ * `folder`, shares one file for reading. With `private`, makes the folder or the file private first. With
  * `hide-places`, photos are sent without the place where they were taken. The guests see the name `from`. With `cover`,
  * messengers get the first photo.
  */
@@ -136,8 +136,9 @@ export async function relink({ backend, query }: ActionContext): Promise<Reply> 
 }
 
 /**
- * The `link` relative to the page, and the whole `url` for guests. At a hidden server, both name another one, which guests
- * can reach. A server without `--page-url` and `--domain` may be behind a proxy: then the parameter `page` counts.
+ * The `link` relative to the page, and the whole `url` for guests. At a hidden server, both name another one, which
+ * guests can reach. A server without `--page-url` and `--domain` may be behind a proxy: then the parameter `page`
+ * counts.
  */
 function addressesOf(
   key: AccessKey,
@@ -271,7 +272,10 @@ export async function unshare({ backend, query }: ActionContext): Promise<Reply>
   return { status: answer.status, detail: answer.error ?? "The share could not be ended" };
 }
 
-/** Lists all shares and other keys. With the parameter `folder` or `file`, also describes that `place`, and has the `bytes` in a folder. With `readers`, lists their last changes. */
+/**
+ * Lists all shares and other keys. With the parameter `folder` or `file`, also describes that `place`, and has the
+ * `bytes` in a folder. With `readers`, lists their last changes.
+ */
 export async function listShares(backend: Backend, { url }: WebRequest): Promise<Reply> {
   const query = new URLSearchParams(queryOf(url));
   const asked = query.get("file") ?? query.get("folder");

@@ -1,4 +1,6 @@
-/** Compares what a change in a large file costs between two folders: with ring, with Syncthing, and with an older ring. */
+/**
+ * Compares what a change in a large file costs between two folders: with ring, with Syncthing, and with an older ring.
+ */
 import { fileURLToPath } from "node:url";
 import type { Comparison, Pair, Row } from "../comparison.ts";
 import type { ChangeCosts, ChangeFigures } from "./changes_child.ts";

@@ -1,4 +1,6 @@
-/** The files of a household: a first mirror beside Syncthing, and a first backup beside restic. Then ten times as many. */
+/**
+ * The files of a household: a first mirror beside Syncthing, and a first backup beside restic. Then ten times as many.
+ */
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { MirroredFolder } from "../../e2e/mirror/mirrored_folder.ts";

@@ -134,7 +134,9 @@ function writeFiles(folder: string): void {
   }
 }
 
-/** Saves new files in one folder. Returns the median times from the end of a save until the other folder has the file. */
+/**
+ * Saves new files in one folder. Returns the median times from the end of a save until the other folder has the file.
+ */
 async function measureSaves(from: string, to: string): Promise<Pick<Run, "small" | "large">> {
   const measure = async ({ bytes, count }: { bytes: number; count: number }) => {
     const times: number[] = [];

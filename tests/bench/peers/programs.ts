@@ -33,8 +33,8 @@ const programs: ReadonlyMap<string, Program> = new Map([
 const condaFolder = fileURLToPath(new URL("../../../.cache/peers", import.meta.url));
 
 /**
- * Installs the missing programs of `names` with apt-get or micromamba, if this is possible. Otherwise prints the error, and
- * continues without them. If a package starts a service, the service keeps running.
+ * Installs the missing programs of `names` with apt-get or micromamba, if this is possible. Otherwise prints the error,
+ * and continues without them. If a package starts a service, the service keeps running.
  */
 export async function installMissing(names: Iterable<string>): Promise<void> {
   Deno.env.set("PATH", `${condaFolder}/bin:${Deno.env.get("PATH")}`);

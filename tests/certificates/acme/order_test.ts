@@ -16,7 +16,9 @@ const key = deriveKey(new Uint8Array(32).fill(1));
 const { key: siteKey } = deriveKey(new Uint8Array(32).fill(2));
 const { signal } = new AbortController();
 
-/** Answers challenges as a server of the ring does; with `isWrong`, as a server that does not know the account's key. */
+/**
+ * Answers challenges as a server of the ring does; with `isWrong`, as a server that does not know the account's key.
+ */
 function answerChallenges(port: number, { isWrong = false } = {}): Deno.HttpServer {
   return Deno.serve({ hostname: ip, port, onListen: () => {} }, ({ url }) => {
     const [, token = ""] = /^\/\.well-known\/acme-challenge\/(.+)$/.exec(new URL(url).pathname) ?? [];

@@ -1,6 +1,7 @@
 /**
- * Walks through an album as a relative with a phone, over a line that breaks every 20 s: looks at all tiles and all photos,
- * and downloads the album. Prints the bytes on the line, and the CPU time and the memory of the server (Linux only).
+ * Walks through an album as a relative with a phone, over a line that breaks every 20 s: looks at all tiles and all
+ * photos, and downloads the album. Prints the bytes on the line, and the CPU time and the memory of the server (Linux
+ * only).
  *
  *     deno run -A tests/e2e/browser/album_walk.ts ./ring [PHOTOS] [FOLDER FOR SCREENSHOTS]
  */

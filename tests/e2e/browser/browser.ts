@@ -8,8 +8,8 @@ const executablePath = "/usr/bin/chromium";
 const windowsLookVariable = "__IS_WSL_TEST__";
 
 /**
- * The parts of Chromium's window that are web pages themselves. No test sees them, and each new profile would load them,
- * which takes several times as long as the page under test.
+ * The parts of Chromium's window that are web pages themselves. No test sees them, and each new profile would load
+ * them, which takes several times as long as the page under test.
  */
 const windowFeatures = ["WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "PreloadTopChromeWebUI", "InitialWebUI"];
 
@@ -65,7 +65,8 @@ export function openBrowser(): Promise<Browser> {
 
 /**
  * Starts the browser with a new profile, which is removed when the browser is closed. `names` maps host names to IP
- * addresses, in place of DNS. `program` starts Chromium in another way, for example in another network. `flags` are added to the usual ones.
+ * addresses, in place of DNS. `program` starts Chromium in another way, for example in another network. `flags` are
+ * added to the usual ones.
  */
 export async function launchBrowser(
   names: Readonly<Record<string, string>> = {},

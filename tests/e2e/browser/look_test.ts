@@ -1,4 +1,6 @@
-/** The look of albums: a guest's first paint, covers, and the owner's album with its history. One server has them all. */
+/**
+ * The look of albums: a guest's first paint, covers, and the owner's album with its history. One server has them all.
+ */
 import { assert, assertEquals } from "@std/assert";
 import { eventually } from "../../eventually.ts";
 import { film, jpeg } from "../../files/photos/samples.ts";

@@ -13,7 +13,9 @@ const withinMs = 60_000;
 
 const phone = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true };
 
-/** Sends files as a phone does when the user chooses the page in a share menu: as the form that the manifest describes. */
+/**
+ * Sends files as a phone does when the user chooses the page in a share menu: as the form that the manifest describes.
+ */
 async function shareWithPage(page: Page, files: Parameters<Page["setInputFiles"]>[1]): Promise<void> {
   const url = new URL("manifest.json", page.url());
   const { action, method, enctype, params } = (await (await fetch(url)).json()).share_target;

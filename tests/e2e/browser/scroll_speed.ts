@@ -1,7 +1,8 @@
 /**
- * Measures how a folder of 10,000 photos scrolls on the screen of a phone: `deno run -A tests/e2e/browser/scroll_speed.ts`.
- * Every 50th photo has 12 megapixels and no preview. It prints the CPU time of the page's main thread, which does not
- * depend on the load of the machine as much as the time between frames does.
+ * Measures how a folder of 10,000 photos scrolls on the screen of a phone:
+ * `deno run -A tests/e2e/browser/scroll_speed.ts`. Every 50th photo has 12 megapixels and no preview. It prints the CPU
+ * time of the page's main thread, which does not depend on the load of the machine as much as the time between frames
+ * does.
  */
 import { Buffer } from "node:buffer";
 import type { Page } from "playwright-core";

@@ -1,6 +1,6 @@
 /**
- * The file that `deno compile` makes, which has no start script. If Deno's runtime cannot be downloaded, `deno run` starts
- * the same files with the flags that `deno compile` would store.
+ * The file that `deno compile` makes, which has no start script. If Deno's runtime cannot be downloaded, `deno run`
+ * starts the same files with the flags that `deno compile` would store.
  *
  * All commands run in a separate network, which has each address that the test names, and no route to other machines.
  */

@@ -17,8 +17,8 @@ const needed: { ignore: boolean } = Deno.build.os === "windows"
   : needs("run", "read", "write", "sys");
 
 /**
- * Answers the question for the permissions with `RING_ANSWER`. Otherwise writes its process number, umask, directory and
- * arguments, each ended by NUL; then its environment.
+ * Answers the question for the permissions with `RING_ANSWER`. Otherwise writes its process number, umask, directory
+ * and arguments, each ended by NUL; then its environment.
  */
 const standIn = `#!/bin/sh
 if [ "$1" = --version ]; then exit 0; fi

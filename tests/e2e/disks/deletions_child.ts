@@ -1,6 +1,7 @@
 /**
- * Lets another program fill the given small file system to the last byte, and throws unless two servers on it still start,
- * delete and undo, and drop nothing for that. `full_disk_test.ts` runs this program if it may mount file systems.
+ * Lets another program fill the given small file system to the last byte, and throws unless two servers on it still
+ * start, delete and undo, and drop nothing for that. `full_disk_test.ts` runs this program if it may mount file
+ * systems.
  */
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { randomBytes } from "node:crypto";

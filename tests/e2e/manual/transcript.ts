@@ -1,8 +1,8 @@
 /**
  * The `console` blocks of a page, and how their output is compared with a real one.
  *
- * A line that begins with `$ ` is a command, and the lines below it are its output. A line `…` stands for lines that are
- * left out. The order of lines is not compared, as files are sent in parallel.
+ * A line that begins with `$ ` is a command, and the lines below it are its output. A line `…` stands for lines that
+ * are left out. The order of lines is not compared, as files are sent in parallel.
  */
 
 /** A command of a page. */
@@ -53,8 +53,8 @@ export function findPrinted(shown: readonly string[], printed: readonly string[]
 }
 
 /**
- * Removes what differs from run to run: times, tokens, the number of internal records, the order of names, and the server
- * that has answered. On a busy machine, a command may reach the second one first.
+ * Removes what differs from run to run: times, tokens, the number of internal records, the order of names, and the
+ * server that has answered. On a busy machine, a command may reach the second one first.
  */
 function masked(line: string): string {
   return line.replaceAll(/\b10\.0\.0\.[12]\b/g, "HOST").replace(", this server", "").replaceAll(time, "TIME")

@@ -1,4 +1,6 @@
-/** File systems that only the processes of one test see. They are unmounted when the test ends, even if it is killed. */
+/**
+ * File systems that only the processes of one test see. They are unmounted when the test ends, even if it is killed.
+ */
 import { needs } from "../../permission.ts";
 import { Machine } from "../ring_process.ts";
 import { needsProgram } from "../web_front.ts";

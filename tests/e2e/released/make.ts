@@ -4,7 +4,8 @@
  *
  *     deno run -A tests/e2e/released/make.ts a824f753
  *
- * First add the commit to the lists in `release.ts`. The archive of a release is never made again, as the tests would then run with other data.
+ * First add the commit to the lists in `release.ts`. The archive of a release is never made again, as the tests would
+ * then run with other data.
  */
 import { fileURLToPath } from "node:url";
 import { Machine, type ServerProcess, waitForRing } from "../ring_process.ts";

@@ -1,9 +1,9 @@
 /**
  * Older versions of large files, which a released program has stored as differences (format 8).
  *
- * `make.ts` runs {@linkcode makeOlderVersions} once, and puts the folder `older/` into the archive of the release: `data/`
- * of a server that was killed, and `made`, the time in milliseconds since 1970. The contents are computed here, so the
- * expected bytes come from no version of the program.
+ * `make.ts` runs {@linkcode makeOlderVersions} once, and puts the folder `older/` into the archive of the release:
+ * `data/` of a server that was killed, and `made`, the time in milliseconds since 1970. The contents are computed here,
+ * so the expected bytes come from no version of the program.
  */
 import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
@@ -14,8 +14,8 @@ import type { Machine } from "../ring_process.ts";
 import { putOverWeb, webUrl } from "../web_front.ts";
 
 /**
- * A body of 5 MB that takes little room in the archive: numbered copies of one block. The block has a place where a piece
- * ends (`lib/protocol/pieces.ts`), as real files have now and then.
+ * A body of 5 MB that takes little room in the archive: numbered copies of one block. The block has a place where a
+ * piece ends (`lib/protocol/pieces.ts`), as real files have now and then.
  */
 function blocksOf(label: string): Buffer {
   const block = createHash("shake128", { outputLength: 25_000 }).update("b").digest();

@@ -1,4 +1,6 @@
-/** Small photos and films with metadata, as cameras and editors write them. They say `SECRET` wherever a place could be. */
+/**
+ * Small photos and films with metadata, as cameras and editors write them. They say `SECRET` wherever a place could be.
+ */
 import { Buffer } from "node:buffer";
 import { crc32, deflateSync } from "node:zlib";
 import { exifSegment, segment } from "../../page/exif.ts";

@@ -2,7 +2,8 @@
  * The rule that a mirror never destroys the last copy of a content. A content that leaves its folder can still be read
  * somewhere: as a file or a version in the ring, in a folder, or in a `.ring/replaced/`. That holds after a purge, too.
  *
- * A copy in `.ring/replaced/` may end only after 30 days, or when three later ones have its name. No disk is short here.
+ * A copy in `.ring/replaced/` may end only after 30 days, or when three later ones have its name. No disk is short
+ * here.
  */
 import { isOwnFile } from "../../../lib/protocol/records/name.ts";
 import { type Content, hashOf } from "../names.ts";

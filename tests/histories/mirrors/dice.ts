@@ -131,7 +131,10 @@ export class MirrorDice extends Dice {
     return { ...onMachine, ...kind.choose(this, machine), ...events };
   }
 
-  /** The name of a local place in the ring. A command accepts both encodings of an accent, but the model only the ring's. */
+  /**
+   * The name of a local place in the ring. A command accepts both encodings of an accent, but the model only the
+   * ring's.
+   */
   #placeInRing(local: string): string {
     const place = this.machines.prefix + local;
     return this.model.files.keys().find((name) => name.normalize() === place.normalize()) ?? place;

@@ -1,6 +1,6 @@
 /**
- * The model of empty folders. Each has a name of its own at the top of the mirrored folder, and never gets a file. After a
- * rest, all machines have the same ones, and none is gone that nobody has deleted.
+ * The model of empty folders. Each has a name of its own at the top of the mirrored folder, and never gets a file.
+ * After a rest, all machines have the same ones, and none is gone that nobody has deleted.
  */
 import { ownNames, placeOf } from "../../../lib/protocol/own_files/own_files.ts";
 import type { Ring } from "../servers.ts";

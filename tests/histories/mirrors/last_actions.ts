@@ -1,11 +1,11 @@
 /**
- * The rule that a person's last action on a file stands: no mirror takes back a save, a rename or a deletion, whatever its
- * date and its content. There are two exceptions:
+ * The rule that a person's last action on a file stands: no mirror takes back a save, a rename or a deletion, whatever
+ * its date and its content. There are two exceptions:
  *
  * 1. Somebody else has changed the file: later, or earlier if one of the two mirrors has not rested since. A change
  *    follows a renamed folder.
- * 2. The history has caused a doubt on the machine, and its mirror has not rested since. The files that a doubted folder
- *    has count as changes, except those whose contents the ring has had under their names: these lose.
+ * 2. The history has caused a doubt on the machine, and its mirror has not rested since. The files that a doubted
+ *    folder has count as changes, except those whose contents the ring has had under their names: these lose.
  *
  * An action is looked for in the folder of its person. When the mirror has rested, it is looked for in the ring.
  */
@@ -87,7 +87,9 @@ export class LastActions {
     for (const [name, action] of this.#actions) if (action.machine === machine) this.#actions.delete(name);
   }
 
-  /** Counts the files of doubted folders as changes, unless the ring has them as files or versions, or has purged them. */
+  /**
+   * Counts the files of doubted folders as changes, unless the ring has them as files or versions, or has purged them.
+   */
   followDoubts(hasHad: (name: string, content: Content) => boolean): void {
     for (const [machine, { isDoubted }] of this.#lags) {
       const files: Files = isDoubted ? machine.folder.files : new Map();

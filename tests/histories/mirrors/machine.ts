@@ -62,8 +62,8 @@ export class Machine implements Host {
   seenLines: readonly string[] = [];
   handleAnswer: (request: ClientRequest) => void = () => {};
   /**
-   * The files that the person has had, and that are missing or cut off although nobody has deleted them. A new file of such
-   * a name replaces the old one: no mirror could tell it from an edit.
+   * The files that the person has had, and that are missing or cut off although nobody has deleted them. A new file of
+   * such a name replaces the old one: no mirror could tell it from an edit.
    */
   readonly lacking = new Map<string, Content>();
   /** The names that the person has renamed, with the contents that they had. */
@@ -79,7 +79,9 @@ export class Machine implements Host {
   #heard: RingFiles = new Map();
   /** The names that the person has changed since the start of the mirror, without a prompt event. */
   readonly #untold = new Set<string>();
-  /** The names that were equal with the ring at rest, since the person's last change. They take part, also with a dot. */
+  /**
+   * The names that were equal with the ring at rest, since the person's last change. They take part, also with a dot.
+   */
   readonly #shared = new Set<string>();
 
   /** `name` is the path of its folder. */
@@ -109,7 +111,10 @@ export class Machine implements Host {
     return this.#mirror?.hasEnded === false;
   }
 
-  /** Whether its mirror runs, and has not said that it waits: for its disk, or until its folder in the ring is private, or back. */
+  /**
+   * Whether its mirror runs, and has not said that it waits: for its disk, or until its folder in the ring is private,
+   * or back.
+   */
   get isWorking(): boolean {
     const lacksDisk = this.folder.typeOf(stateFolder) === undefined && this.output.includes("is gone");
     return this.isRunning && !lacksDisk && this.#claimedWait === undefined;
@@ -208,8 +213,8 @@ export class Machine implements Host {
   }
 
   /**
-   * Describes how the files that take part differ from the ring. Unless the mirror has had time to find everything, leaves
-   * out the changes of which nobody has told it.
+   * Describes how the files that take part differ from the ring. Unless the mirror has had time to find everything,
+   * leaves out the changes of which nobody has told it.
    */
   *differences({ hasRested }: { readonly hasRested: boolean }): Generator<string> {
     const [here, there] = [this.folder.files, this.#ring.files];

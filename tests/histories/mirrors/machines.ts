@@ -1,12 +1,12 @@
 /**
- * The model of mirrors: three machines whose people save, rename and delete files in real folders. It does not say what a
- * mirror has to do, only what must never happen:
+ * The model of mirrors: three machines whose people save, rename and delete files in real folders. It does not say what
+ * a mirror has to do, only what must never happen:
  *
- * 1. A saved content disappears, although no person has replaced or deleted it. Each save has a new content. It has to be
- *    a file in the ring or in a folder: a version is not enough, as it ends. And a mirror changes no file of the ring
- *    unless its person has changed the folder: so no deleted or purged file comes back.
- * 2. A mirror says that it is equal with the ring, and is not. After a rest, that also holds for what it has said earlier,
- *    and its report names exactly the files that stay behind.
+ * 1. A saved content disappears, although no person has replaced or deleted it. Each save has a new content. It has to
+ *    be a file in the ring or in a folder: a version is not enough, as it ends. And a mirror changes no file of the
+ *    ring unless its person has changed the folder: so no deleted or purged file comes back.
+ * 2. A mirror says that it is equal with the ring, and is not. After a rest, that also holds for what it has said
+ *    earlier, and its report names exactly the files that stay behind.
  * 3. A mirror destroys the last copy of a content, even of a purged or deleted one (`destroyed_contents.ts`).
  * 4. A mirror takes back the last action of a person, without a change by somebody else or a doubt (`last_actions.ts`).
  *
@@ -74,9 +74,13 @@ export class Machines implements MirroredRing, AsyncDisposable {
   readonly #ring: Ring;
   readonly #transcript: string[];
   readonly #intercepted = new DisposableStack();
-  /** The contents that were saved, and that no person has replaced or deleted, with the places where they were saved. */
+  /**
+   * The contents that were saved, and that no person has replaced or deleted, with the places where they were saved.
+   */
   readonly #saved = new Map<Content, string>();
-  /** The contents that people have removed from folders since all mirrors have rested. That may still reach the ring. */
+  /**
+   * The contents that people have removed from folders since all mirrors have rested. That may still reach the ring.
+   */
   readonly #released = new Set<Content>();
   /** The content and the name of each file and older version that the ring has had. */
   readonly #everInRing = new Set<string>();
@@ -145,9 +149,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
   }
 
   /**
-   * Lets a person change a folder. The contents that this removes from it may disappear everywhere, unless `isKept`. With
-   * `isRestore`, a file that comes back as the ring once had it is an old one, and no new name of a removed file. With
-   * `causesDoubt`, the mirror cannot be sure what the person has done.
+   * Lets a person change a folder. The contents that this removes from it may disappear everywhere, unless `isKept`.
+   * With `isRestore`, a file that comes back as the ring once had it is an old one, and no new name of a removed file.
+   * With `causesDoubt`, the mirror cannot be sure what the person has done.
    */
   change(
     machine: Machine,
@@ -383,8 +387,8 @@ function placesBetween(before: RingFiles, after: RingFiles): string[] {
 }
 
 /**
- * Mirrors look for many files that are not there, and making these errors takes a tenth of a history's time. So they have no
- * stack trace, and `missing` keeps them for the next time.
+ * Mirrors look for many files that are not there, and making these errors takes a tenth of a history's time. So they
+ * have no stack trace, and `missing` keeps them for the next time.
  */
 function statQuickly(
   path: string | URL,

@@ -2,9 +2,9 @@
  * One run of `ring mirror` in this process, which moves only when it is given a turn.
  *
  * A mirror has two loops: one works and sleeps, and one waits for the changes of the ring (WATCH). Each transfer is one
- * more. Here all wait until {@linkcode MirrorProcess.takeTurn} wakes one of them, and the turn ends when all wait again.
- * Its clock stands still meanwhile. A turn also ends between two pages of a list of the ring.
- * So neither the speed of the computer nor another mirror changes what it does.
+ * more. Here all wait until {@linkcode MirrorProcess.takeTurn} wakes one of them, and the turn ends when all wait
+ * again. Its clock stands still meanwhile. A turn also ends between two pages of a list of the ring. So neither the
+ * speed of the computer nor another mirror changes what it does.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Buffer } from "node:buffer";

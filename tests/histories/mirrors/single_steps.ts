@@ -1,6 +1,6 @@
 /**
- * The steps of the machines. Names are those in the folders, and may lack the folder of the ring. The steps of people take
- * no time: mirrors only move in `run` and `rest`.
+ * The steps of the machines. Names are those in the folders, and may lack the folder of the ring. The steps of people
+ * take no time: mirrors only move in `run` and `rest`.
  */
 import type { Result } from "../actor.ts";
 import { skip } from "../clock.ts";
@@ -47,8 +47,9 @@ function locally(act: () => void | Promise<void>): Plan {
 }
 
 /**
- * A plan that is run again after each change of the ring, until the turns of the mirrors are over. It expects no writes:
- * it only tells the model of files which ones have happened. The rules `saves` and `equal` judge them (`machines.ts`).
+ * A plan that is run again after each change of the ring, until the turns of the mirrors are over. It expects no
+ * writes: it only tells the model of files which ones have happened. The rules `saves` and `equal` judge them
+ * (`machines.ts`).
  */
 export function inTurns(turns: AsyncGenerator<void>, { machines, model, setup }: MachineScene): Plan {
   const writes: Write[] = [];
@@ -283,7 +284,9 @@ const copyFolder: MachineKind = {
 interface Restore {
   /** The step that has made the copy, perhaps on another machine. Without it, the folder itself is copied. */
   readonly step?: number;
-  /** `over` keeps newer files, `rsync` deletes them, and `new` makes another folder. `bare` does so without the state. */
+  /**
+   * `over` keeps newer files, `rsync` deletes them, and `new` makes another folder. `bare` does so without the state.
+   */
   readonly how: "over" | "rsync" | "new" | "bare";
   /** The file or folder that a new folder lacks, and the file that is cut off there: the copying has ended early. */
   readonly lacks?: string;

@@ -1,4 +1,7 @@
-/** Steps that play a whole situation. Each begins when all mirrors are equal with the ring, and so knows what has to follow. */
+/**
+ * Steps that play a whole situation. Each begins when all mirrors are equal with the ring, and so knows what has to
+ * follow.
+ */
 import { cpSync } from "node:fs";
 import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
 import { replaceMethod } from "../../server/double.ts";
@@ -192,8 +195,8 @@ interface OldFiles {
 }
 
 /**
- * Copies a folder, then changes, deletes and renames its files, and brings the copy back with its dates. With the state of
- * the mirror, the copy is the last action of a person. At a first start, it loses, but keeps the deleted file.
+ * Copies a folder, then changes, deletes and renames its files, and brings the copy back with its dates. With the state
+ * of the mirror, the copy is the last action of a person. At a first start, it loses, but keeps the deleted file.
  */
 const oldFiles: MachineKind<OldFiles> = {
   weight: 4,
@@ -307,7 +310,9 @@ const renamePrivate: MachineKind<RenamePrivate> = {
   },
 };
 
-/** Renames a folder with a hidden file. On another machine, it has permissions of its own and a file that takes no part. */
+/**
+ * Renames a folder with a hidden file. On another machine, it has permissions of its own and a file that takes no part.
+ */
 const renameFolder: MachineKind<{ readonly contents: readonly Content[]; readonly isInRing: boolean }> = {
   weight: 3,
   choose: (dice) => ({ contents: [dice.content(), dice.content()], isInRing: dice.chance(0.3) }),
@@ -376,7 +381,9 @@ const renameWhileOff: MachineKind<{ readonly contents: readonly Content[] }> = {
   },
 };
 
-/** Renames a folder with an ignored file, and deletes a file beside a new line of `.ringignore` that does not cover it. */
+/**
+ * Renames a folder with an ignored file, and deletes a file beside a new line of `.ringignore` that does not cover it.
+ */
 const renameIgnored: MachineKind<{ readonly contents: readonly Content[] }> = {
   weight: 2,
   choose: (dice) => ({ contents: Array.from({ length: 3 }, () => dice.content()) }),
@@ -431,7 +438,8 @@ function expectInRing({ machines }: MachineScene, files: Readonly<Record<string,
 
 /**
  * Opens a database on one machine, which writes a log, and changes it on another. The log must never meet the other
- * database, and the open one must stay as it is. The fourth content is a later log from elsewhere. With a fifth, the program closes it at the end.
+ * database, and the open one must stay as it is. The fourth content is a later log from elsewhere. With a fifth, the
+ * program closes it at the end.
  */
 const database: MachineKind<
   { readonly contents: readonly Content[]; readonly isDeaf: boolean; readonly restarts?: true }
@@ -514,8 +522,8 @@ const staleDatabase: MachineKind<{ readonly contents: readonly Content[]; readon
 };
 
 /**
- * Renames a database that is open and mirrored on another machine: with its folder, or alone. Its program then closes it.
- * The last content has to be at the new name, or in a conflict copy if the open file could not follow.
+ * Renames a database that is open and mirrored on another machine: with its folder, or alone. Its program then closes
+ * it. The last content has to be at the new name, or in a conflict copy if the open file could not follow.
  */
 const renameDatabase: MachineKind<{ readonly contents: readonly Content[]; readonly isAlone: boolean }> = {
   weight: 2,

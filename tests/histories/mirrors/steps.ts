@@ -57,7 +57,9 @@ function withoutBlocked(plan: Plan, { machines, view }: Scene & { machines: Mach
   return { ...plan, returnsTo: { ...plan.returnsTo, files: new Map(files) } };
 }
 
-/** Lets a step bring back the loser of a conflict instead of what it plans: an older version that never was the file. */
+/**
+ * Lets a step bring back the loser of a conflict instead of what it plans: an older version that never was the file.
+ */
 function withLosers(plan: Plan, { machines, model }: Scene & { machines: Machines }): Plan {
   if (machines.losers.size === 0) return plan;
   const { returnsTo: _, ...inexact } = plan;

@@ -1,12 +1,15 @@
 /**
- * A real folder whose events are played. The events follow from comparing the folder before and after each change, and are
- * those of Linux. But the history decides when they arrive.
+ * A real folder whose events are played. The events follow from comparing the folder before and after each change, and
+ * are those of Linux. But the history decides when they arrive.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
 import type { FolderEvent, FolderEvents, WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 
-/** The fate of the events of a change. Without one, they arrive at once. With `open`, the program does not close its files. */
+/**
+ * The fate of the events of a change. Without one, they arrive at once. With `open`, the program does not close its
+ * files.
+ */
 export type Fate = "late" | "twice" | "never" | "open" | undefined;
 
 /** How long late events take, in milliseconds: longer than a mirror waits for a deletion, or for an event. */

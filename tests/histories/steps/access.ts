@@ -87,7 +87,10 @@ export function choosePassword(dice: Dice, folder: string): Content {
   return `password${dice.id}:${dice.chance(0.8) ? "ada" : "grace"}:${folder}`;
 }
 
-/** Uploads a `_headers` with a password: at the top of the ring, beside the folder, or in it. Or one that ends a password. */
+/**
+ * Uploads a `_headers` with a password: at the top of the ring, beside the folder, or in it. Or one that ends a
+ * password.
+ */
 export const password: StepKind<{ readonly name: string; readonly content: Content }> = {
   weight: 8,
   choose(dice) {

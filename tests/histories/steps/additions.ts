@@ -1,4 +1,6 @@
-/** Steps that add a file without replacing one: in one request, or as a resumable upload that later steps may finish. */
+/**
+ * Steps that add a file without replacing one: in one request, or as a resumable upload that later steps may finish.
+ */
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
 import type { Actor, Answered, Result } from "../actor.ts";
@@ -181,8 +183,8 @@ async function findShownParts({ server, person }: Actor): Promise<NonNullable<Re
 }
 
 /**
- * The write of an addition: under the first free name. There is none if the person can see a file with this name, or with
- * a number, that has the same content.
+ * The write of an addition: under the first free name. There is none if the person can see a file with this name, or
+ * with a number, that has the same content.
  */
 function writesOf(
   { name: given, content }: Pick<Upload, "name" | "content">,

@@ -50,8 +50,8 @@ export const overfill: StepKind<{ readonly isDeploy: boolean; readonly isReporte
 };
 
 /**
- * Puts a large file on a full disk. Usually an upload was cancelled just before, and its part has the room. In a ring with
- * little room, where other steps expect gaps in the past, versions have to go.
+ * Puts a large file on a full disk. Usually an upload was cancelled just before, and its part has the room. In a ring
+ * with little room, where other steps expect gaps in the past, versions have to go.
  */
 export const squeeze: StepKind<{ readonly name: string; readonly content: Content }> = {
   weight: 2,
@@ -71,7 +71,9 @@ export const squeeze: StepKind<{ readonly name: string; readonly content: Conten
   },
 };
 
-/** Sends the first part of a film, and closes the connection. The server keeps the part, so that the client can go on. */
+/**
+ * Sends the first part of a film, and closes the connection. The server keeps the part, so that the client can go on.
+ */
 async function cancelUpload({ actor, actor: { server } }: Scene): Promise<void> {
   actor.say("# an upload is cancelled");
   const [folder, transfer] = [`${server.directory}/bodies/tmp`, sha256Of(`${Date.now()}`)];
@@ -157,8 +159,8 @@ interface Damage {
 }
 
 /**
- * Damages a body at one server, and lets a read or `ring verify` find that. If the ring has only one server, another one
- * joins for this step. In a ring with little room it does not, if only versions have the body: they are lost then.
+ * Damages a body at one server, and lets a read or `ring verify` find that. If the ring has only one server, another
+ * one joins for this step. In a ring with little room it does not, if only versions have the body: they are lost then.
  */
 export const damage: StepKind<Damage> = {
   weight: 4,

@@ -9,7 +9,9 @@ import type { StepKind } from "./step.ts";
 const fileBytes = 70_000;
 const photos = 4;
 
-/** The things that happen on a day, before the dump is replaced. `film` is an upload of unknown size that cannot fit. */
+/**
+ * The things that happen on a day, before the dump is replaced. `film` is an upload of unknown size that cannot fit.
+ */
 type Event = "nothing" | "delete" | "edit" | "add" | "film" | "restart";
 
 interface FillingDisk {
@@ -18,7 +20,9 @@ interface FillingDisk {
   readonly days: readonly Event[];
 }
 
-/** Replaces a dump every day, between other events. The days pass quickly, and the ring of the history stays as it is. */
+/**
+ * Replaces a dump every day, between other events. The days pass quickly, and the ring of the history stays as it is.
+ */
 export const fillingDisk: StepKind<FillingDisk> = {
   weight: 1,
   choose(dice) {

@@ -1,9 +1,14 @@
-/** Steps with names that are special for links: pages, rules, hidden files. They choose; the steps in `files.ts` carry them out. */
+/**
+ * Steps with names that are special for links: pages, rules, hidden files. They choose; the steps in `files.ts` carry
+ * them out.
+ */
 import { asset, isFolder, parentOf, passwordIn, ruleLeaves } from "../names.ts";
 import { choosePassword } from "./access.ts";
 import { move, put } from "./files.ts";
 
-/** Uploads a page, a script or a rule with a link that may change a folder, or the text of a rule under a plain name. */
+/**
+ * Uploads a page, a script or a rule with a link that may change a folder, or the text of a rule under a plain name.
+ */
 export const guestPut: typeof put = {
   weight: 30,
   choose(dice) {

@@ -1,6 +1,6 @@
 /**
- * All kinds of steps, by the names that scripts use. To add a kind, write a `StepKind` in the file of its topic, and add
- * it here. Shortest histories are kept as tests, so names and fields must keep their meaning.
+ * All kinds of steps, by the names that scripts use. To add a kind, write a `StepKind` in the file of its topic, and
+ * add it here. Shortest histories are kept as tests, so names and fields must keep their meaning.
  */
 import { changeSecret, close, key, link, open, password, revoke } from "./access.ts";
 import { add, resume, upload } from "./additions.ts";

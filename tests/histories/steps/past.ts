@@ -205,7 +205,9 @@ export const revert: StepKind<Revert> = {
   },
 };
 
-/** Deletes over S3 the version that the last upload has made, by its ID. The version before is the current one again. */
+/**
+ * Deletes over S3 the version that the last upload has made, by its ID. The version before is the current one again.
+ */
 export const uncover: StepKind<{ readonly name: string } & ByGuest> = {
   weight: 8,
   choose: (dice) => ({ name: dice.pickRecent([...dice.model.files.keys()]), ...dice.guest() }),
@@ -290,8 +292,8 @@ export const recover: StepKind<Earlier> = {
     const lines = model.backups.get(step);
     if (lines === undefined) return undefined;
     const before = model.backupPrivacies.get(step) ?? RingPrivacy.public;
-    // A whole backup makes a public ring as private as it was. A private ring stays as it is, unless it has no other files,
-    // and the backup has a site folder.
+    // A whole backup makes a public ring as private as it was. A private ring stays as it is, unless it has no other
+    // files, and the backup has a site folder.
     const getsSite = before.site !== undefined && model.privacy.site === undefined &&
       files.keys().every((name) => lines.has(name)) &&
       !setup.hasMount;

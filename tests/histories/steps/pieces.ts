@@ -78,7 +78,10 @@ function lineOf({ item: name, ...content }: Guess) {
   return { name, ...content, contentType: "a/b", modified: 0 };
 }
 
-/** The requests that name a hash. Each returns something true if the server has used the content, or has shown that it exists. */
+/**
+ * The requests that name a hash. Each returns something true if the server has used the content, or has shown that it
+ * exists.
+ */
 const guesses: Record<string, (client: RingClient, guess: Guess) => Promise<unknown>> = {
   KEEP: (client, { item, sha256 }) => client.keep(item, sha256),
   CHANGE: (client, guess) => client.change([lineOf(guess)]),
@@ -108,7 +111,10 @@ interface Guessing {
   readonly content: Content;
 }
 
-/** The owner stages and puts a file beyond the folder of a key. Then the key names its hash in every request that has one. */
+/**
+ * The owner stages and puts a file beyond the folder of a key. Then the key names its hash in every request that has
+ * one.
+ */
 export const guess: StepKind<Guessing> = {
   weight: 8,
   choose: (dice) => ({

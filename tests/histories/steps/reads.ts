@@ -1,6 +1,6 @@
 /**
- * Steps that only read, and are too many to send after every step. They must change nothing, must not crash, and must show
- * nobody the content of a file that this person may not read.
+ * Steps that only read, and are too many to send after every step. They must change nothing, must not crash, and must
+ * show nobody the content of a file that this person may not read.
  */
 import { operations } from "../../../lib/web/s3/operations.ts";
 import type { Actor, Result } from "../actor.ts";
@@ -139,7 +139,9 @@ interface Listening {
   readonly guest?: number | undefined;
 }
 
-/** Uploads a file while somebody listens to the events of the page. They must not name a file that is closed to them. */
+/**
+ * Uploads a file while somebody listens to the events of the page. They must not name a file that is closed to them.
+ */
 export const listen: StepKind<Listening> = {
   weight: 2,
   choose: (dice) => ({ ...dice.upload(dice.file()), guest: dice.guest().by }),

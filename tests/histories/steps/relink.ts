@@ -3,7 +3,9 @@ import { encodePath, isFolder, isWithin } from "../names.ts";
 import { followLink } from "./access.ts";
 import type { StepKind } from "./step.ts";
 
-/** Gives a folder to a link that does not work. One that the owner has ended gets no grant, whatever the ring answers. */
+/**
+ * Gives a folder to a link that does not work. One that the owner has ended gets no grant, whatever the ring answers.
+ */
 export const relink: StepKind<{ readonly guest: number; readonly place: string }> = {
   // High, as few histories have such a link.
   weight: 20,

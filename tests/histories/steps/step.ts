@@ -16,8 +16,8 @@ export interface StepKind<Fields extends object = object> {
   /** Chooses a step that probably makes sense now. */
   choose(dice: Dice): Fields;
   /**
-   * Says what the step should do, and how to carry it out. Changes nothing. Returns `undefined` if the step makes no sense
-   * in this state, for example because a step that it refers to was shrunk away.
+   * Says what the step should do, and how to carry it out. Changes nothing. Returns `undefined` if the step makes no
+   * sense in this state, for example because a step that it refers to was shrunk away.
    */
   plan(step: Fields & Step, scene: Scene): Plan | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Plays a history with troubles: servers die, lack files and lose them, and stay so while further steps happen. The other
- * rules expect a ring at rest, so only the status and the messages are checked (`status_model.ts`).
+ * Plays a history with troubles: servers die, lack files and lose them, and stay so while further steps happen. The
+ * other rules expect a ring at rest, so only the status and the messages are checked (`status_model.ts`).
  */
 import { Random } from "../../../lib/simulator/random.ts";
 import { Actor } from "../actor.ts";

@@ -6,7 +6,10 @@ import type { Setup } from "../script.ts";
 import type { Ring, Server } from "../servers.ts";
 import { findAway, type Trouble, type Truth } from "../status_model.ts";
 
-/** A backup is late after so many milliseconds, or after one and a half of its usual intervals (docs/reference/backups.md). */
+/**
+ * A backup is late after so many milliseconds, or after one and a half of its usual intervals
+ * (docs/reference/backups.md).
+ */
 const lateMsMin = 2.5 * 86_400_000;
 
 /** A mirror may be away for so many milliseconds (docs/reference/mirror.md). */
@@ -40,7 +43,9 @@ export class Household implements Disposable {
   full: { readonly server: Server; readonly disk: Disposable } | undefined;
   /** Present if a forgotten server had files that no other has; `isSure` if another server has seen their records. */
   missing: { readonly isSure: boolean } | undefined;
-  /** The servers from which another one was fetching when they last ran. It knows how many files it lacked, not which. */
+  /**
+   * The servers from which another one was fetching when they last ran. It knows how many files it lacked, not which.
+   */
   readonly unfinishedSources = new Set<Server>();
   /** The backups. `doneAt` is the time of the last complete one, or of the last try if there was none. */
   backup: { doneAt: number; intervalsMs: readonly number[]; hasFailed: boolean; hasSucceeded: boolean } | undefined;

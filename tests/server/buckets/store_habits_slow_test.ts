@@ -1,4 +1,6 @@
-/** Mounted folders in stores that differ from Amazon S3: in their mocks, or with `deno task stores` in the real ones. */
+/**
+ * Mounted folders in stores that differ from Amazon S3: in their mocks, or with `deno task stores` in the real ones.
+ */
 import { assertEquals, assertMatch } from "@std/assert";
 import { Bucket } from "../../../lib/storage/bucket/bucket.ts";
 import type { StoreHabits } from "../../../lib/ring/request.ts";

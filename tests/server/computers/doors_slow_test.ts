@@ -1,6 +1,7 @@
 /**
- * Sends every message and every route as a computer, before and after its end. No answer and no file of the computer has
- * the secret. The two ways to the secret, an invitation and a change, are in `tests/cli/access/computers_slow_test.ts`.
+ * Sends every message and every route as a computer, before and after its end. No answer and no file of the computer
+ * has the secret. The two ways to the secret, an invitation and a change, are in
+ * `tests/cli/access/computers_slow_test.ts`.
  */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { createKey, encodeKey, keyFileOf } from "../../../lib/protocol/own_files/access_key.ts";
@@ -63,7 +64,9 @@ const acts: { readonly [Act in Exclude<ComputerAct["act"], "disclosures" | "seal
   reseal: {},
 };
 
-/** Gives a ring a private file, a key and a mount. Returns the file of the mount, and the texts that no computer gets. */
+/**
+ * Gives a ring a private file, a key and a mount. Returns the file of the mount, and the texts that no computer gets.
+ */
 async function furnish(owner: Owner): Promise<{ mount: string; secrets: readonly string[] }> {
   assert(owner.secret !== undefined);
   await owner.send({ method: "PUT", target: `/${item}`, body: "a diary" });

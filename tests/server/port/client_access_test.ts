@@ -1,5 +1,6 @@
 /**
- * Clients with a key at the ring's port. The table in `tests/server/ring_port_access_slow_test.ts` says which messages they may send.
+ * Clients with a key at the ring's port. The table in `tests/server/ring_port_access_slow_test.ts` says which messages
+ * they may send.
  */
 import { assertEquals, assertRejects } from "@std/assert";
 import { randomBytes } from "node:crypto";

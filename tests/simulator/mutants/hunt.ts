@@ -1,6 +1,6 @@
 /**
- * A process that plants a mutant, and simulates seeds until one fails. Arguments: the name of the mutant, and the seeds.
- * Prints the failure as one line of JSON, or nothing.
+ * A process that plants a mutant, and simulates seeds until one fails. Arguments: the name of the mutant, and the
+ * seeds. Prints the failure as one line of JSON, or nothing.
  */
 import { optionsOf } from "../../../lib/simulator/seed_kinds.ts";
 import { patchModule } from "../../planted/patch_module.ts";

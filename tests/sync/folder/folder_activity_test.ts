@@ -1,7 +1,9 @@
 import { assertEquals } from "@std/assert";
 import { FolderActivity } from "../../../lib/sync/folder/folder_activity.ts";
 
-/** The events that Linux sends while a program writes a film for two minutes, with pauses of 30 s, and sets its date. */
+/**
+ * The events that Linux sends while a program writes a film for two minutes, with pauses of 30 s, and sets its date.
+ */
 const slowFilm = [
   { at: 0, kind: "create" },
   { at: 1, kind: "modify" },

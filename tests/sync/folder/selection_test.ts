@@ -5,7 +5,10 @@ import { type Owner, testAsOwner } from "../../cli/owner.ts";
 
 const privateKey = `-----BEGIN PRIVATE KEY-----\n${"A".repeat(64)}\n-----END PRIVATE KEY-----\n`;
 
-/** The files of a folder, and what becomes of each. `ignored` and `listed` are lines of `.ringignore` and `.ringprivate`. */
+/**
+ * The files of a folder, and what becomes of each. `ignored` and `listed` are lines of `.ringignore` and
+ * `.ringprivate`.
+ */
 const rows: readonly {
   readonly name: string;
   readonly becomes?: "public" | "private";

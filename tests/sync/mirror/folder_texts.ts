@@ -1,7 +1,10 @@
 import { readableNames } from "../../../lib/runtime/system/files.ts";
 import type { Owner } from "../../cli/owner.ts";
 
-/** The texts of all files below a folder of the owner, without its state. The name of a conflict copy has only "(conflict)". */
+/**
+ * The texts of all files below a folder of the owner, without its state. The name of a conflict copy has only
+ * "(conflict)".
+ */
 export function folderTexts(owner: Owner, folder: string): Record<string, string> {
   const files = [...Deno.readDirSync(owner.path(folder))].flatMap(({ name, isDirectory }) => {
     if (name === ".ring") return [];

@@ -1,6 +1,6 @@
 /**
- * Random histories of mirrored folders. Some folders and a ring are changed, hear of each other late or not at all, crash
- * between the steps of a plan, and ask servers that lag behind. A simple model of the ring keeps all versions.
+ * Random histories of mirrored folders. Some folders and a ring are changed, hear of each other late or not at all,
+ * crash between the steps of a plan, and ask servers that lag behind. A simple model of the ring keeps all versions.
  */
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { withFacts } from "../../../lib/protocol/records/facts.ts";

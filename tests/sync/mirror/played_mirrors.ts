@@ -43,7 +43,9 @@ export class PlayedMirrors implements MirroredRing, AsyncDisposable {
     return this.owner.secret;
   }
 
-  /** Reports the changes in the folders, and lets this time pass for each mirror: for `a`, for `b`, and for `a` again. */
+  /**
+   * Reports the changes in the folders, and lets this time pass for each mirror: for `a`, for `b`, and for `a` again.
+   */
   async pass(ms: number): Promise<void> {
     for (const machine of [this.a, this.b, this.a]) {
       this.files = new Map();

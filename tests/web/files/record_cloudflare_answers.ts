@@ -3,8 +3,8 @@
  *
  *     deno run -A tests/web/files/record_cloudflare_answers.ts
  *
- * `clean_urls_slow_test.ts` compares this server with the table. So the tests do not need Cloudflare's package, which installs
- * a whole runtime. It is `@cloudflare/pages-shared`, the code with which Cloudflare itself answers.
+ * `clean_urls_slow_test.ts` compares this server with the table. So the tests do not need Cloudflare's package, which
+ * installs a whole runtime. It is `@cloudflare/pages-shared`, the code with which Cloudflare itself answers.
  */
 import fc from "../../property.ts";
 

@@ -28,7 +28,10 @@ async function codeOf(...parameters: Parameters<typeof read>): Promise<string> {
   return error instanceof S3Error ? error.code : String(error);
 }
 
-/** The example of Amazon's documentation, "Signature calculations for the authorization header: transferring payload in multiple chunks". */
+/**
+ * The example of Amazon's documentation, "Signature calculations for the authorization header: transferring payload in
+ * multiple chunks".
+ */
 const example = {
   secretKey: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY",
   headers: {

@@ -1,15 +1,16 @@
 /**
  * Only for rings without a site folder.
  *
- * Finds the readers that a content takes along to a new record. Clients with the ring's secret or a matching key always may.
+ * Finds the readers that a content takes along to a new record. Clients with the ring's secret or a matching key always
+ * may.
  *
  * - A current file has the readers of its place, and of its permission.
  * - A version has those that the file had at its end. Its record has its permission. A declared folder stays private,
  *   also when it is deleted. All other protection can vanish, so the record that ends the version notes it (`was` in
  *   `facts.ts`). If the passwords of that moment cannot be found any more, nobody else may read the version.
  * - A line of a preview or of a backup names its readers.
- * - A copy that was made private because it left a password has the readers of that password. Its record names the password
- *   (`passwordFrom` in `facts.ts`), so that the file opens again when it is moved back.
+ * - A copy that was made private because it left a password has the readers of that password. Its record names the
+ *   password (`passwordFrom` in `facts.ts`), so that the file opens again when it is moved back.
  *
  * Records of older releases have no `was`. The versions of `_headers` and the tombstones of markers stand in for it.
  */
@@ -48,7 +49,9 @@ export class CarriedReaders {
     this.#rules = rules;
   }
 
-  /** The versions that decide about a line of an undo, a restore or a backup. `here` is the newest record of the file. */
+  /**
+   * The versions that decide about a line of an undo, a restore or a backup. `here` is the newest record of the file.
+   */
   findRestored(line: ListedFile, here: FileRecord | undefined): Pick<MarkedWrite, "version" | "latest"> {
     const restores = factOf(line, "restores");
     // A version under an earlier name is a source, as for a copy.

@@ -1,8 +1,10 @@
 /**
- * Only rings without a site folder use this folder. It gets no more rules: if a mark is lost, the remedy is `ring site`.
+ * Only rings without a site folder use this folder. It gets no more rules: if a mark is lost, the remedy is
+ * `ring site`.
  *
- * In such a ring, what is private stays private until somebody asks to open it. A read needs two things: the rules of the
- * file's folders (`../site_rules.ts`), and the permission in the file's record. Every write gets that permission here:
+ * In such a ring, what is private stays private until somebody asks to open it. A read needs two things: the rules of
+ * the file's folders (`../site_rules.ts`), and the permission in the file's record. Every write gets that permission
+ * here:
  *
  * 1. The record stays as private as its name. Only a request to open it ends that (`next_permission.ts`).
  * 2. Its content has readers if it comes from another file, a version, a preview or a backup (`carried_readers.ts`).

@@ -11,8 +11,8 @@
  * | exception | `public-read`            | a request, as by `ring public`   | plain; declared with `staysPrivate` |
  * | plain     | none: the place decides  |                                  | plain                               |
  *
- * An exception belongs to one record of one name. No copy gets it, and it returns with an undo only if nobody has closed
- * the file or a folder above it since.
+ * An exception belongs to one record of one name. No copy gets it, and it returns with an undo only if nobody has
+ * closed the file or a folder above it since.
  */
 import { currentRequester } from "../../client_changes.ts";
 import { ownNames, placeOf } from "../../../protocol/own_files/own_files.ts";

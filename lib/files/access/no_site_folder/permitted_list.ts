@@ -238,7 +238,9 @@ export class PermittedList {
     }
   }
 
-  /** The markers that the undone command has written; for a restore, those that are newer than the restored versions. */
+  /**
+   * The markers that the undone command has written; for a restore, those that are newer than the restored versions.
+   */
   async *#findTakenBack(): AsyncGenerator<FileRecord> {
     if (this.#undoes !== undefined) {
       for await (const marker of this.#recordsIn(ownNames.markers, { tombstones: true })) {
@@ -303,7 +305,10 @@ export class PermittedList {
     }
   }
 
-  /** Removes `private` from a copied folder if its source was made private only because it had left a password. Later steps check each file. */
+  /**
+   * Removes `private` from a copied folder if its source was made private only because it had left a password. Later
+   * steps check each file.
+   */
   #releaseCopiedFolders(): void {
     if (this.#copied.length === 0) return;
     const foldersOfCopies = (isPrivate: boolean) =>

@@ -23,7 +23,9 @@ export interface ProgramWrite {
 
 const unlisted: Refused = { status: 503, error: "No server that holds every file can be reached; try again" };
 
-/** Whether a write may begin a repository or a state. A client that names a permission or a source has decided itself. */
+/**
+ * Whether a write may begin a repository or a state. A client that names a permission or a source has decided itself.
+ */
 export function mayBeProgramData(ask: FileRequest, options: NameOptions): ask is PutRequest {
   if (ask.type !== "PUT" || isOwnFile(ask.item) || options.sources !== undefined) return false;
   const isKnown = options.program !== undefined || isState(ask) ||
@@ -58,7 +60,9 @@ function isState({ item, body }: PutRequest): boolean {
   return hasStateName(item) || (body !== undefined && beginsAsState(body));
 }
 
-/** Makes the folder of a new repository private. If that has other files, which may be a site, closes only its parts. */
+/**
+ * Makes the folder of a new repository private. If that has other files, which may be a site, closes only its parts.
+ */
 async function closeRepository(backend: Backend, folder: string): Promise<Refused | undefined> {
   const parts = repositoryParts.filter((part) => part.endsWith("/")).map((part) => folder + part);
   for (const place of folder === "" ? parts : [folder, ...parts]) {

@@ -1,9 +1,9 @@
 /**
- * Only rings without a site folder, and older servers, need this folder. It gets no more rules: elsewhere the server judges
- * a deploy (`lib/sync/send/judge.ts`).
+ * Only rings without a site folder, and older servers, need this folder. It gets no more rules: elsewhere the server
+ * judges a deploy (`lib/sync/send/judge.ts`).
  *
- * The effect of a deploy on who can read what. Before the deploy, this is a forecast, which warns, asks, or closes files.
- * After it, the server is asked (`lib/sync/access/readers_report.ts`).
+ * The effect of a deploy on who can read what. Before the deploy, this is a forecast, which warns, asks, or closes
+ * files. After it, the server is asked (`lib/sync/access/readers_report.ts`).
  */
 import type { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
@@ -115,7 +115,9 @@ async function findSkipped(
   return found.filter(({ name }) => !names.has(name));
 }
 
-/** The renamed files that nothing closes at their new place: no rule of the ring, and none that is uploaded with them. */
+/**
+ * The renamed files that nothing closes at their new place: no rule of the ring, and none that is uploaded with them.
+ */
 async function findPublishing(
   remote: Remote,
   { formerNames, found: { files, places } }: Pick<PlannedDeploy, "found"> & {

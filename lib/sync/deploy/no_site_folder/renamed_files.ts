@@ -1,6 +1,6 @@
 /**
- * Renamed files: after `mv members Members` on the disk, a deploy uploads new files, and the password or the privacy stays
- * with the old name. That a new file is a renamed one is a guess, so it only leads to a question or a warning.
+ * Renamed files: after `mv members Members` on the disk, a deploy uploads new files, and the password or the privacy
+ * stays with the old name. That a new file is a renamed one is a guess, so it only leads to a question or a warning.
  */
 import { basename } from "node:path/posix";
 import type { ReaderMap } from "../../../client/reader_map.ts";

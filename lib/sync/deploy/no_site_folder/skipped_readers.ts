@@ -1,6 +1,6 @@
 /**
- * The readers of the private folders that the list of a deploy has skipped (`../deploy_list.ts`). A changed `_headers` can
- * change them only by a password for such a folder, or for a part of it. Otherwise the deploy need not list them.
+ * The readers of the private folders that the list of a deploy has skipped (`../deploy_list.ts`). A changed `_headers`
+ * can change them only by a password for such a folder, or for a part of it. Otherwise the deploy need not list them.
  */
 import type { Remote } from "../../../client/remote.ts";
 import type { SiteHeaders } from "../../../files/site/site_headers.ts";

@@ -1,10 +1,10 @@
 /**
- * Keeps private files private in a public mirror. Only rings without a site folder need this: in the others, the place of a
- * file decides who can read it.
+ * Keeps private files private in a public mirror. Only rings without a site folder need this: in the others, the place
+ * of a file decides who can read it.
  *
  * The ring keeps a file private that is moved with its content. But a file that is renamed and changed looks like a
- * deleted one and a new one. So while something private is missing, and for an hour after, new files and folders are stored
- * as private.
+ * deleted one and a new one. So while something private is missing, and for an hour after, new files and folders are
+ * stored as private.
  */
 import type { RingClient } from "../../../client/client.ts";
 import { isConflictCopy, originalOf } from "../../../protocol/records/excluded_names.ts";
@@ -45,7 +45,10 @@ export async function noteMissingFiles(
   if (await hasPrivate(gone, parts)) noteMissing(parts);
 }
 
-/** The files that a new one may have been. The event of a deletion can be lost, so with private files here, these are all. */
+/**
+ * The files that a new one may have been. The event of a deletion can be lost, so with private files here, these are
+ * all.
+ */
 async function findSuspects(parts: MirrorParts): Promise<readonly string[]> {
   const { folder, state } = parts;
   const isCareful = state.fact("hasPrivate") + state.fact("privateFolders") !== "" && await needsClosing(parts);
@@ -53,8 +56,8 @@ async function findSuspects(parts: MirrorParts): Promise<readonly string[]> {
 }
 
 /**
- * The places of the ring that have to be private for some new files or folders, and tells the user. The name of a folder
- * ends in a slash. A file in a new folder makes that folder private, as it may be a renamed one. The ring
+ * The places of the ring that have to be private for some new files or folders, and tells the user. The name of a
+ * folder ends in a slash. A file in a new folder makes that folder private, as it may be a renamed one. The ring
  * decides about the folders that get `moved` files.
  */
 export async function placesToClose(

@@ -12,8 +12,8 @@ import type { Bookkeeping, MirrorParts } from "../bookkeeping.ts";
 import type { Entry, RingStep } from "../plan.ts";
 
 /**
- * Returns the steps that may be carried out, and postpones the others. These stay held: deleted a few at a time, each batch
- * would drop the versions of the last.
+ * Returns the steps that may be carried out, and postpones the others. These stay held: deleted a few at a time, each
+ * batch would drop the versions of the last.
  */
 export async function holdBackLasting(
   steps: readonly RingStep[],

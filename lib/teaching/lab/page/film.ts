@@ -12,8 +12,8 @@ const aheadMs = 5_000;
 const frameMsMax = 100;
 
 /**
- * Shows the film in the address, or else the one that `ring grade` has written into the page. Returns whether there is one.
- * Loads the page again whenever the address changes to a film, or from one.
+ * Shows the film in the address, or else the one that `ring grade` has written into the page. Returns whether there is
+ * one. Loads the page again whenever the address changes to a film, or from one.
  */
 export function openFilm(): boolean {
   const fragment = location.hash.slice(1) || (document.body.dataset["film"] ?? "");

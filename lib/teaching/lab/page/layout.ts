@@ -1,7 +1,7 @@
 /**
  * Layout: the spot of each server in the picture. Live servers are spread evenly on the circle, clockwise from the top;
- * stopped ones are inside it, between their neighbours. Spots are polar: an angle in radians, clockwise from the top, and
- * a distance from the middle.
+ * stopped ones are inside it, between their neighbours. Spots are polar: an angle in radians, clockwise from the top,
+ * and a distance from the middle.
  */
 import { clockwise, pointOf } from "../../../page/shared/geometry.ts";
 import { isLive, type Member } from "../../../status/members.ts";

@@ -1,6 +1,6 @@
 /**
- * The picture: draws the servers, and moves them to their new spots when the ring changes. New servers come from outside,
- * and stopped ones move inside the circle.
+ * The picture: draws the servers, and moves them to their new spots when the ring changes. New servers come from
+ * outside, and stopped ones move inside the circle.
  */
 import { setAttributes, shape } from "../../../page/shared/element.ts";
 import { arcPath, clockwise, pointOf, round } from "../../../page/shared/geometry.ts";
