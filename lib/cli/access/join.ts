@@ -104,6 +104,12 @@ async function joinRing(context: CommandContext, invitation: NamedInvitation): P
   context.print(`joined the ring of ${address}: all commands use it from now on`);
   if (computer !== undefined) {
     context.print(`this computer is called ${computer.name}, and its key is saved in ${path}`);
+    if (computer.replaces.length > 0) {
+      context.remark(
+        "Its earlier key has ended. If another machine has a copy of that key, type " +
+          "`ring join --forget` there before it joins again, or it ends this key in turn",
+      );
+    }
   } else if ("secret" in invitation) context.print(`the key ${secret.user ?? "of the computer"} is saved in ${path}`);
   else {
     context.print(`the ring's secret is saved in ${path}`);

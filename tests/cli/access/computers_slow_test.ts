@@ -91,6 +91,16 @@ testAsOwner("joining again replaces the secret of an earlier release, and then t
   await assertRejects(() => laptop.type("list"), Error, "ring join");
 });
 
+testAsOwner("a join with a copied key says how both machines get keys of their own", async (owner) => {
+  const [old, copy] = [await Laptop.join(owner, "old"), new Laptop(owner, "copy")];
+  copy.rings.write(old.joined);
+  assertStringIncludes(await copy.type(`join ${invitationOf(owner)} --name new`), "`ring join --forget` there");
+  await old.type("join --forget");
+  await old.type(`join ${invitationOf(owner)} --name spare`);
+  for (const laptop of [old, copy]) await laptop.type("list");
+  assertEquals(await listed(owner), ["new", "spare"]);
+});
+
 testAsOwner("a join keeps the file of another ring that has a server at the same address", async (owner) => {
   const [laptop, secret] = [new Laptop(owner, "ada"), Secret.generate()];
   laptop.rings.write({ addresses: [owner.ring.server().address], secret: new Secret(secret), joinedAt: 1 });
