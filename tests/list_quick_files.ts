@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import config from "../deno.json" with { type: "json" };
 
 const cwd = fileURLToPath(new URL("./", import.meta.url));
-const paths = globSync("**/*_test.ts", { cwd, exclude: ["e2e/**", "**/*_slow_test.ts"] }).map((path) =>
+const paths = globSync("**/*_test.ts", { cwd, exclude: ["compat/**", "e2e/**", "**/*_slow_test.ts"] }).map((path) =>
   path.replaceAll("\\", "/")
 ) // The files that `deno.json` names have processes of their own.
   .filter((path) => !config.test.include.includes(`tests/${path}`)).sort();

@@ -1,0 +1,103 @@
+/** The table of all known differences between the last two releases and today's program. Any other one fails. */
+import type { Facts } from "./facts.ts";
+
+/** The commits of 0.9.0 and 0.10.0. */
+export const lastReleases = ["31be1fd9", "bc8057f2"] as const;
+
+export type LastRelease = typeof lastReleases[number];
+
+/** A replacement in a test file of a release. */
+export type Patch = readonly [file: string, from: string | RegExp, to: string];
+
+/** A row with neither `command` nor `patch` is beyond what the old tests do. */
+interface Difference {
+  /** The last release that behaves differently. */
+  readonly release: LastRelease;
+  /** In the words of docs/versions.md, which says what to type. */
+  readonly what: string;
+  readonly reason: "wrong result" | "leak" | "now a success" | "releases disagree";
+  /** The command of a scene, and the facts that it has to give now. */
+  readonly command?: string;
+  readonly now?: Facts;
+  /** The new expectation of an old test. */
+  readonly patch?: Patch;
+}
+
+const [v09, v010] = lastReleases;
+
+export const differences: readonly Difference[] = [
+  { release: v09, reason: "releases disagree", what: "`connect({ secret })` and `list(null)` throw a `TypeError`" },
+  { release: v09, reason: "releases disagree", what: "So does an unknown option without `address` or `invitation`" },
+  {
+    release: v09,
+    reason: "releases disagree",
+    what: "A wrong or missing secret has the kind `forbidden`",
+    patch: ["e2e/build/package_test.ts", "notFound failed", "notFound forbidden"],
+  },
+  { release: v09, reason: "releases disagree", what: "`ring leave` stops no server on another machine" },
+  {
+    release: v09,
+    reason: "leak",
+    what: "A `_headers` with two paths above one line of passwords is refused",
+    command: "(ring put two/) >/dev/null",
+    now: { code: "1" },
+  },
+  {
+    release: v09,
+    reason: "wrong result",
+    what: "A `_headers` above 1 MiB is refused",
+    command: "(ring put large/) >/dev/null",
+    now: { code: "1" },
+  },
+  {
+    release: v09,
+    reason: "releases disagree",
+    what: "`ring sync site/` keeps the folder of another deploy",
+    command: "(ring sync manual/ --to docs/ && ring sync site/) >/dev/null && ring list",
+    now: { stdout: "css/a.css\ndocs/a.html\nindex.html" },
+  },
+  {
+    release: v09,
+    reason: "releases disagree",
+    what: "`ring get NAME -o FILE` sets the file's date",
+    command: "ring get index.html -o got >/dev/null && find got -newermt 2002-01-01",
+    now: { stdout: "" },
+  },
+  {
+    release: v010,
+    reason: "now a success",
+    what: "`connect` takes a number as text, and ignores unknown options beside `address` or `invitation`",
+    patch: ["library/library_test.ts", 'timeoutMs: "5"', 'timeoutMs: "five"'],
+  },
+  { release: v010, reason: "releases disagree", what: "`ring leave` stops the joined ring's server" },
+  {
+    release: v010,
+    reason: "wrong result",
+    what: "A site without `index.html` answers 404",
+    command: "curl -s -o /dev/null -w '%{http_code} %{redirect_url}' http://10.0.0.1:8043/",
+    now: { stdout: "404" },
+  },
+  {
+    release: v010,
+    reason: "wrong result",
+    what: "`ring versions` also lists the versions under earlier names",
+    command: "ring versions list.txt --json | grep -o sha256 | wc -l",
+    now: { stdout: "2" },
+  },
+  {
+    release: v010,
+    reason: "leak",
+    what: "`ring undo` without an ID stops at a command that it cannot take back",
+    command: "(ring key add ci --read / && ring undo) >/dev/null",
+    now: { code: "1" },
+  },
+  { release: v010, reason: "wrong result", what: "`ring status --check` knows more problems" },
+  { release: v010, reason: "wrong result", what: "In S3, a lasting refusal is `InvalidBucketState`" },
+  { release: v010, reason: "wrong result", what: "DeleteBucket of a published bucket gets 409" },
+  { release: v010, reason: "wrong result", what: "An upload in parts no longer takes the room of deleted files" },
+  { release: v010, reason: "wrong result", what: "A backup without `--keep-monthly` keeps the monthly ones" },
+  { release: v010, reason: "leak", what: "An upload by a link is refused if its name has a slash" },
+  { release: v010, reason: "leak", what: "A link that cannot change files shows no dot files" },
+  { release: v010, reason: "leak", what: "`ring join` saves a key in place of the secret" },
+  { release: v010, reason: "leak", what: "With that key, `ring invite` and another `ring join` are writes" },
+];
