@@ -47,7 +47,7 @@ export const photoBugs: readonly PlantedBug[] = [
     rule: "agreement",
     file: "lib/files/photos/pictures.ts",
     find: "    const isStored =",
-    replace: `const { receiveFile, sourceOf } = await import("../files/file_request.ts");
+    replace: `const { receiveFile, sourceOf } = await import("../file_request.ts");
       const named = { name: file.name + ".tile", size: picture.length };
       await this.#backend.request(await receiveFile(this.#backend, named, sourceOf(picture)));
       const isStored =`,
