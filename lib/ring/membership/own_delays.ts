@@ -102,7 +102,7 @@ export class OwnDelays {
       this.#pausedAt = now.monotonic;
       // A machine that was suspended may wake up in another network: it does not wait longer than usual.
       if (isLong(waitedMs)) this.#mayBeLeftBehind = true;
-      this.#notePause(pauseMs);
+      this.#logPause(pauseMs);
       this.#catchUp();
       failureDetector.resume();
     } else if (this.#hasUnread(now)) {
@@ -182,7 +182,7 @@ export class OwnDelays {
     return Math.max(this.#waitedMs(now), now.wall - (this.#steppedAt ?? now).wall);
   }
 
-  #notePause(ms: number): void {
+  #logPause(ms: number): void {
     const { effects } = this.#parts;
     const { monotonic: at } = effects.now;
     if (at < this.#notedPause.at + pauseNoteMs && ms < 2 * this.#notedPause.ms) return;
