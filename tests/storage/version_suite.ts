@@ -275,6 +275,34 @@ export function testVersions(testWithStore: StoreTest): void {
     assertEquals(store.removals.deletedFiles?.names, ["photo 2", "photo 1"]);
   });
 
+  /** Writes both records of a move. */
+  function move(files: Writer, { record, to }: { readonly record: FileRecord; readonly to: string }): void {
+    const more = JSON.stringify({ moved: { from: record.name, to } });
+    files.restore({ ...record, name: to, more });
+    files.restore({ ...tombstone(record.name, 0).record, more });
+  }
+
+  testWithQuota("drops the older versions of a file that is saved by a rename before a deleted file", (_, files) => {
+    files.put("photo", 15_000);
+    files.delete("photo");
+    for (let night = 0; night < 9; night++) move(files, { record: files.put(`part ${night}`, 15_000), to: "dump" });
+    assertEquals(["photo", "part 0", "part 7"].map((name) => files.keptNames.includes(name)), [true, false, true]);
+  });
+
+  testWithQuota("keeps the order of a file's versions when it is renamed, and of one deleted then", (store, files) => {
+    move(files, { record: files.put("scan", 15_000), to: "photo" });
+    files.delete("photo");
+    for (let night = 0; night < 3; night++) files.put("dump", 15_000);
+    move(files, { record: files.put("dump", 15_000), to: "renamed" });
+    files.put("large", 30_000);
+    const counts = [1, 2, 3].map((n) => {
+      files.put(`new ${n}`, 15_000);
+      return ["dump", "photo"].map((name) => store.versions({ name, limit: 9 }).length);
+    });
+    assertEquals(counts, [[3, 1], [2, 1], [2, 0]]);
+    assertEquals(store.removals.deletedFiles?.names, ["photo"]);
+  });
+
   testWithQuota("does not report the dropped version of a moved file as a deleted file", (store, files) => {
     files.put("a", 60_000);
     files.restore({ ...tombstone("a", 0).record, more: '{"moved":{"from":"a","to":"b"}}' });

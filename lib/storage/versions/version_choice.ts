@@ -8,7 +8,8 @@
  *
  * 1. **Older versions** of existing files, except the newest of each. Files that have many lose theirs first.
  * 2. **Last copies**, which the undo of a recent mistake needs: deleted files, and the newest version of each existing
- *    file. The oldest go first. A version is of a deleted file if its name has no file, or if a deletion has ended it.
+ *    file. The oldest go first. A version is of a deleted file if its name is in the bin, or a deletion has ended it.
+ *    A move is no deletion: the versions under the old name count as those of an existing file.
  * 3. **Rows**: tombstones, empty files, and versions whose body a file has. They free next to nothing, and an undo
  *    needs them. So they count for no limit, and go only on a full disk.
  */
@@ -16,7 +17,7 @@ import { movedTo } from "../../protocol/records/move.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { EndedVersion, NewBody } from "../store.ts";
 import { keptBody } from "../store_rules.ts";
-import { bytesOfVersion } from "./version_rules.ts";
+import { bytesOfVersion, versionsMax } from "./version_rules.ts";
 
 /** The groups of versions, in the order in which they go. */
 export const groups = ["older", "lastCopies", "rows"] as const;
@@ -135,12 +136,18 @@ function* versionsOf(kept: KeptVersions): Generator<Droppable | undefined> {
       const current = kept.look(name);
       const file = current?.deleted ? undefined : current;
       const isInBin = file === undefined && movedTo(current ?? versions[0]?.record) === undefined;
-      let depth = 0;
+      let [newer, content] = [0, file?.sha256];
       for (const [index, { record, ended }] of versions.entries()) {
-        const isDeleted = file === undefined || versions[index - 1]?.record.deleted === true;
+        const next = versions[index - 1]?.record ?? current;
+        const isMoved = movedTo(next) !== undefined;
+        const isDeleted = !isMoved && (isInBin || next?.deleted === true);
+        // The record at the new name has the same body, and decides how long it stays.
+        const isLeftBehind = isMoved && file === undefined;
+        const depth = isLeftBehind ? versionsMax : newer;
         const [bytes, isDeletedFile] = [bytesOfVersion(record) - record.size, isInBin && depth === 0];
         yield { record, hasBody: false, bytes, isDeleted, isDeletedFile, depth, ended };
-        if (!record.deleted && record.sha256 !== file?.sha256) depth++;
+        if (isLeftBehind) content = record.sha256;
+        if (!record.deleted && record.sha256 !== content) newer++;
       }
       after = name;
     }
