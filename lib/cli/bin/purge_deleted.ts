@@ -35,7 +35,8 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
   const bytes = deleted.reduce((sum, { size }) => sum + size, 0);
   context.print(`${countDeleted(deleted.length)} ${dryRun ? "to purge" : "purged"}, ${sizeText(bytes)}`);
   if (skipped.length > 0) {
-    context.warn(`These names stay, as they have the past of another file, or are too long${namesText(skipped)}`);
+    context.warn(`Not purged${namesText(skipped)}`);
+    context.warn("Such a name also has versions of another file, which `ring versions NAME` shows, or is too long");
   }
   const files = purged.map(({ stamp: _, ...file }) => file);
   return { json: { name, ...(dryRun && { dryRun }), files, skipped } };

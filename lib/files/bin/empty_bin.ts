@@ -9,7 +9,7 @@ import { isLongerThan } from "../../protocol/records/name.ts";
 import type { DeletedFile, EmptyAnswer, EmptyRequest, PurgedName } from "../../ring/bin_request.ts";
 import { nameBytesMax, pageOf, purgedFolder } from "../../ring/file_record.ts";
 import type { ErrorAnswer } from "../../ring/request.ts";
-import { type Stamp, stampLast } from "../../ring/stamp.ts";
+import { stampLast } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { forEachFile } from "../change.ts";
 import { nameForms } from "../file_request.ts";
@@ -32,7 +32,7 @@ export async function emptyBin(backend: PastBackend, request: EmptyRequest): Pro
   const planned: Purge[] = [];
   const turns = new Turns();
   for (const name of page.names) {
-    planned.push(await planPurge(backend.past, { name, upTo: request.upTo ?? stampLast }));
+    planned.push(await planPurge(backend.past, { ...request, name }));
     await turns.share();
   }
   const purges = pageOf(planned);
@@ -54,12 +54,16 @@ export async function emptyBin(backend: PastBackend, request: EmptyRequest): Pro
   };
 }
 
-async function planPurge(past: History, { name, upTo }: { name: string; upTo: Stamp }): Promise<Purge> {
+async function planPurge(
+  past: History,
+  { name, prefix, upTo = stampLast }: EmptyRequest & { name: string },
+): Promise<Purge> {
   const { bin } = past;
   const purge: Purge = { name, purged: [], skipped: [] };
   if (bin.liveFile(name) !== undefined || await bin.isLog(name)) return purge;
-  if (holdsLivePast(past, name)) return { ...purge, skipped: [name] };
   const file = await bin.find(name);
+  const isAskedFor = file !== undefined || name === prefix;
+  if (isAskedFor && holdsLivePast(past, name)) return { ...purge, skipped: [name] };
   if (file === undefined || file.deletion.stamp > upTo) return purge;
   for (const logName of await bin.logsOf(name)) {
     const log = await bin.find(logName);

@@ -61,6 +61,14 @@ for (const onDisk of [false, true]) {
   }, { onDisk });
 }
 
+testAsOwner("a purge of deleted files names the old name of a moved file only if it was asked for", async (owner) => {
+  await put(owner, { "d/draft": "1" });
+  await owner.run("move d/draft d/final");
+  assertEquals((await owner.run("purge d/ --deleted --yes")).json.skipped, []);
+  assertEquals((await owner.run("purge d/draft --deleted")).json.skipped, ["d/draft"]);
+  assertStringIncludes((await owner.run("versions d/final")).output, "(as d/draft)");
+});
+
 testAsOwner("--at limits a restore to the files that were deleted since", async (owner) => {
   await put(owner, { "d/a": "a", "d/b": "b" });
   await owner.run("delete d/a");
