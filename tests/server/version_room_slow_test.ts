@@ -110,12 +110,16 @@ Deno.test("a restarted and a new server know which files have lost versions", pe
   for (const seed of [14, 15]) await client.put("dump", { size: 40_000, body: bytesOf(40_000, seed) });
   ring.servers[1] = await startServer({ ip, port: 0, dataDirectory: () => ring.directories[1] ?? "", ...server });
   await untilAlive(ring.server(1).address, 2);
-  await addServer(ring, server);
-  for (const store of stores.slice(2)) {
+  const untilGapsAreKnown = async (store: Store | undefined) => {
+    assert(store);
     const isKnown = () =>
       store.mayLack(stores[0]?.versionsFrom ?? Infinity, "dump") && !store.mayLack(deletedAt, "page");
     await eventually(isKnown, { what: "gaps of single files" });
     assert(store.mayLack(deletedAt, "photo"));
-  }
+  };
+  await untilGapsAreKnown(stores[2]);
+  // A server that is still catching up would tell the new one only its earlier gaps.
+  await addServer(ring, server);
+  await untilGapsAreKnown(stores[3]);
   assertEquals(await droppedAt(ring, 1), ["photo"]);
 });
