@@ -10,7 +10,8 @@
  * 4. Empty folders and the properties of WebDAV follow.
  *
  * No file gets more readers than it had in the backup, and nothing is opened that is private in the ring. Files that
- * are as in the backup already, and those that are not in it, stay as they are.
+ * are as in the backup already, and those that are not in it, stay as they are. Only the later logs of a restored
+ * database are deleted (`backup_databases.ts`).
  */
 import { join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
@@ -19,9 +20,11 @@ import { optional } from "../../protocol/field.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { databaseOf } from "../../protocol/records/sqlite_files.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { askBeforeRules } from "../../sync/access/readers_report.ts";
+import { leaveOut } from "../../sync/backup/backup_databases.ts";
 import type { BackedFile } from "../../sync/backup/backup_list.ts";
 import { keepProtected } from "../../sync/backup/backup_passwords.ts";
 import { planRestoredPrivacy } from "../../sync/backup/backup_privacy.ts";
@@ -29,7 +32,7 @@ import { readBackupReaders } from "../../sync/backup/backup_readers.ts";
 import { checkRestored, chooseRestored, openBackup } from "../../sync/backup/restore_plan.ts";
 import { reportOlderPasswords, reportRefusal, reportVerdict } from "../../sync/send/judge.ts";
 import { sendAll } from "../../sync/send/send.ts";
-import { stepOfLine, type Upload } from "../../sync/send/step.ts";
+import { type Deletion, stepOfLine, type Upload } from "../../sync/send/step.ts";
 import { sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { printLastLines } from "../files/last_lines.ts";
@@ -74,11 +77,14 @@ export async function restoreBackup(
     presentCount: chosen.all.filter(({ name }) => chosen.replacedBy(name) !== "").length,
     unmarked: chosen.all.filter((file) => readersOf(file)?.isPrivate !== true && factOf(file, "acl") !== "private"),
   });
-  const whole = chosen.files.filter(({ path }) => !damaged.has(join(folder, path)));
+  const whole = leaveOut(chosen, ({ path }) => damaged.has(join(folder, path)));
   const newer = whole.map(({ name }) => name).filter((name) => chosen.newer.has(name));
   for (const name of newer) context.warn(`${quoteText(name)} is newer in the ring than in the backup`);
   const keepsNewer = newer.length > 0 && !dryRun && !yes && Deno.stdin.isTerminal() && !confirm(newerQuestion(newer));
-  const files = keepsNewer ? whole.filter(({ name }) => !chosen.newer.has(name)) : whole;
+  const files = leaveOut({ ...chosen, files: whole }, ({ name }) => keepsNewer && chosen.newer.has(name));
+  const restored = new Set(files.map(({ name }) => name));
+  const deletions = chosen.laterLogs.filter((log) => restored.has(databaseOf(log)))
+    .map((name): Deletion => ({ type: "delete", name, replaces: chosen.replacedBy(name) }));
   const taskOf = (file: BackedFile) => {
     const { name, path, size, contentType, modified, more } = file;
     const facts = { contentType, modified, ...optional("more", more) };
@@ -114,13 +120,14 @@ export async function restoreBackup(
     const fields = { ...facts, more: withFacts(file.more, { restores: {} }) };
     return { type: "upload", ...task, fields, ...optional("readers", privacy.readersOf(file) ?? readersOf(file)) };
   });
-  const judgeAll = () => uploads.judge([...closing.map(stepOfLine), ...steps], { mode: "whole", status });
+  const judgeAll = () => uploads.judge([...closing.map(stepOfLine), ...steps, ...deletions], { mode: "whole", status });
   // The user has not named the public folders then.
   const opensNew = name === "/" && status.site !== undefined;
   if (dryRun) {
     for (const { name, size } of tasks) {
       context.print(`would restore ${name} ${sizeText(size)}`);
     }
+    for (const { name } of deletions) context.print(`would delete ${name}`);
     const outcome = conclude(() =>
       `${folder}: ${numberText(tasks.length)} to restore, ${numberText(same)} unchanged, ` +
       `${numberText(damaged.size)} damaged`
@@ -139,7 +146,7 @@ export async function restoreBackup(
   await sendAll(context, closing.map(stepOfLine), { mode: "whole", status, report: context });
   if (privacy.remark !== undefined) context.remark(privacy.remark);
   if (status.site === undefined) await keepProtected(context, { backed, restored: tasks, readersOf });
-  await uploads.change(steps, { path: folder, mode: "whole", status });
+  await uploads.change([...steps, ...deletions], { path: folder, mode: "whole", status });
   if (!uploads.canRetry) await context.ask((client) => putOwn(client, others));
   const left = keepsNewer ? `, ${numberText(newer.length)} newer in the ring` : "";
   const outcome = conclude((putCount) =>

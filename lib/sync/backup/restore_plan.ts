@@ -5,6 +5,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { ownNames, placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { foldersOf, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Replaceable } from "../../ring/request.ts";
 import type { LocalFailure } from "../folder/local_files.ts";
@@ -14,6 +15,7 @@ import { areInBucket } from "../places.ts";
 import type { Report } from "../report.ts";
 import { findRecord } from "../ring_files.ts";
 import { shellWord } from "../words.ts";
+import { findDatabases } from "./backup_databases.ts";
 import { type BackedFile, readBackupList, stampOf } from "./backup_list.ts";
 import { backedFile, listRecords } from "./backup_records.ts";
 import { listBackups } from "./kept_backups.ts";
@@ -28,6 +30,9 @@ interface Chosen {
   readonly newer: ReadonlySet<string>;
   /** The reasons why some of these cannot be restored, by their names: a file or a folder is in the way. */
   readonly clashes: ReadonlyMap<string, string>;
+  /** Its databases that have logs, and those of these logs that only the ring has. */
+  readonly databases: ReadonlySet<string>;
+  readonly laterLogs: readonly string[];
   /** All its files. */
   readonly all: readonly BackedFile[];
   /** The private folders of the backup that the part is in. */
@@ -92,10 +97,15 @@ export async function chooseRestored(
   const prefix = name === "/" ? "" : name.replace(/\/$/, "");
   const lost = new Set<string>();
   const records = new Map((await listRecords(client, prefix, { lost })).map((record) => [record.name, record]));
+  const names = new Set(backed.map(({ name }) => name));
+  const databases = findDatabases(wanted, { folder, names: [...names, ...records.keys()] });
+  if (databases.has(name)) wanted.push(...backed.filter((file) => isLog(file.name) && databaseOf(file.name) === name));
   const { own = [], site = [] } = Object.groupBy(wanted, ({ text }) => text === undefined ? "site" : "own");
   const differs = (file: BackedFile) => lost.has(file.sha256) || !isSame(file, records.get(file.name));
   return {
     all: site,
+    databases,
+    laterLogs: [...databases].flatMap(logsOf).filter((log) => records.has(log) && !names.has(log)),
     clashes: findClashes(site, records),
     files: site.filter(differs),
     own: own.filter(differs),

@@ -39,6 +39,8 @@ async function countBooks(owner: Owner): Promise<unknown> {
 const doors: Record<string, (owner: Owner, version: Version) => Promise<unknown>> = {
   "the file": (owner, { time }) => owner.run(`restore d/books.db --at ${time}`),
   "its folder": (owner, { time }) => owner.run(`restore d/ --at ${time}`),
+  "the file from a backup": (owner) => owner.run("restore d/books.db --from ~/backup --yes"),
+  "its folder from a backup": (owner) => owner.run("restore d/ --from ~/backup --yes"),
   "a version on the page": async (owner, { stamp }) => {
     const answer = await askPage(owner, `POST restore?name=d/books.db&stamp=${stamp}`);
     assertEquals(JSON.parse(answer.text), { name: "d/books.db", copies: 1 });
@@ -54,6 +56,7 @@ for (const [door, restore] of Object.entries(doors)) {
         addBooks(first, 3);
         if (!wasOpen) first.close();
         const version = await upload(owner, "books.db");
+        if (door.endsWith("backup")) await owner.run("backup ~/backup");
         using database = wasOpen ? first : openBooks(owner);
         addBooks(database, 20);
         database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
@@ -94,4 +97,20 @@ testAsOwner("a file that is no database leaves its journal alone", async (owner)
     const { exitCode, output } = await owner.run(line);
     assert(exitCode === 0 && !output.includes("journal"), output);
   }
+});
+
+testAsOwner("a backup leaves the log of a damaged database alone, and the journal of another file", async (owner) => {
+  using database = openBooks(owner);
+  addBooks(database, 3);
+  owner.save({ "d/travel": "plans" });
+  await upload(owner, "books.db");
+  await owner.run("backup ~/backup");
+  database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+  addBooks(database, 2);
+  owner.save({ "d/travel": "other plans", "d/travel-journal": "notes", "backup/d/books.db": undefined });
+  await upload(owner, "books.db");
+  await owner.run("restore d/ --from ~/backup --yes");
+  assertEquals(await countBooks(owner), 5);
+  const read = (name: string) => Deno.readTextFileSync(owner.path(`copy/${name}`));
+  assertEquals([read("travel"), read("travel-journal")], ["plans", "notes"]);
 });
