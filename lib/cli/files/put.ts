@@ -7,7 +7,7 @@ import { isPublished } from "../../protocol/own_files/privacy.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
-import { findPasswordGaps } from "../../sync/deploy/password_gaps.ts";
+import { findIgnoredPasswords, findPasswordGaps } from "../../sync/deploy/password_gaps.ts";
 import { confidentialIn, findPublished } from "../../sync/folder/excluded_files.ts";
 import { allHint, assertNoPasswords, findLocalFiles } from "../../sync/folder/local_files.ts";
 import { openStdin, type UploadSource } from "../../sync/folder/read_file.ts";
@@ -203,6 +203,7 @@ async function findTasks(
     return [];
   }
   uploads.reportFound(found);
+  uploads.warn(findIgnoredPasswords(found));
   if (found.files.length + found.failures.length + found.wrong.length === 0) {
     context.warn("There are no files to upload");
   }

@@ -8,7 +8,7 @@ import { describeMissing, planDeploy, restBefore, restMs } from "../../sync/depl
 import { needsForecast, planReaders } from "../../sync/deploy/no_site_folder/deploy_readers.ts";
 import { mayChangeSkipped } from "../../sync/deploy/no_site_folder/skipped_readers.ts";
 import { observeDeploy } from "../../sync/deploy/observe.ts";
-import { findPasswordGaps } from "../../sync/deploy/password_gaps.ts";
+import { findIgnoredPasswords, findPasswordGaps } from "../../sync/deploy/password_gaps.ts";
 import { WatchedFolder } from "../../sync/folder/watched_folder.ts";
 import { ArgumentError, LocalError, localFailure } from "../../sync/local_error.ts";
 import { ownFolder } from "../../sync/mirror/local_tree.ts";
@@ -188,6 +188,7 @@ async function compareAndSync(context: CommandContext, wanted: PlacedSync, watch
     ? await planReaders(context, { ...seen, plan, spared: plan.spared })
     : undefined;
   const uploads = new Uploads(context);
+  uploads.warn(findIgnoredPasswords(seen.found));
   uploads.warn(await findPasswordGaps(context, { files: seen.files, deleted: plan.deleted }));
   const finish = dryRun ? printSync : preview ? previewSync : carryOutSync;
   return await finish(context, { wanted, seen, plan, forecast, uploads });

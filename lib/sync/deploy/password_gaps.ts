@@ -3,9 +3,10 @@ import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { likeHeaders, type SiteHeaders } from "../../files/site/site_headers.ts";
 import { folderAbove, headersName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { ifFound } from "../../storage/disk/data_directory.ts";
 import { findMeantAmong } from "../access/meant_place.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
-import type { LocalFile } from "../folder/local_files.ts";
+import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
 import { readHeaders, readPasswords } from "../folder/site_rule_files.ts";
 import { LocalError } from "../local_error.ts";
 import { findPublic } from "../public_places.ts";
@@ -48,6 +49,21 @@ export async function findPasswordGaps(
   return sentences;
 }
 
+/** A warning for each `_headers` that `.ringignore` leaves out, although it has passwords for uploaded files. */
+export function findIgnoredPasswords({ files, ignoredHeaders = [] }: LocalFiles): readonly string[] {
+  return ignoredHeaders.flatMap(({ path, name }) => {
+    const size = ifFound(() => Deno.statSync(path))?.size ?? 0;
+    const passwordOf = readPasswords([{ path, name, size }]);
+    const meant = files.map((file) => file.name).filter((other) => passwordOf(other) !== undefined);
+    return meant.length === 0 ? [] : [
+      `${ignoreFileName} leaves out ${quoteText(path)}, so its passwords do not protect these files${
+        namesText(meant)
+      }. ` +
+      `To upload it, add the line !${headersName}`,
+    ];
+  });
+}
+
 /**
  * Refuses a misnamed `_headers` that visitors could read. The servers keep one from them that is next to the real one.
  */
@@ -86,6 +102,10 @@ async function findGaps(
   const others = starts.length === 0 ? [] : await remote.ask((client) => listStarts(client, starts));
   for (const name of others) names.add(folder + name);
   const gaps = Array.from(findUnused(), (path) => {
+    // The author has written the address in the site, as in a `_headers` at its top.
+    if (fixedStartOf(path) !== "" && `/${folder}`.endsWith(`/${fixedStartOf(path)}`)) {
+      return `protects no file: ${path} matches none, as paths begin at the folder of this file; did you mean /*?`;
+    }
     const meant = findMeantAmong(fixedStartOf(path), names.values().map((name) => name.slice(folder.length)));
     return `protects no file: ${path} matches none${meant === undefined ? "" : `; did you mean /${meant}?`}`;
   });

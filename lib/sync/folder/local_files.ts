@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { basename, resolve, sep } from "node:path";
 import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
 import { type ExclusionReason, exclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
-import { foldersAbove, nameError, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, isHeadersFile, nameError, quoteText } from "../../protocol/records/name.ts";
 import { compareText } from "../../ring/membership/member.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
 import { ArgumentError, LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
@@ -44,6 +44,8 @@ export interface LocalFiles {
   readonly places: readonly string[];
   /** Those of the `places` that were downloaded from another place of the ring. No password may open them. */
   readonly moved?: readonly string[];
+  /** The `_headers` that `.ringignore` leaves out, in folders that take part. */
+  readonly ignoredHeaders?: readonly Pick<LocalFile, "path" | "name">[];
 }
 
 /** A path that cannot be uploaded, and why. */
@@ -83,6 +85,7 @@ interface Search {
   readonly failures: LocalFailure[];
   readonly skipped: string[];
   readonly excluded: ExcludedFile[];
+  readonly ignoredHeaders: Pick<LocalFile, "path" | "name">[];
   /** Files and folders that are left out unless the ring has them already. */
   readonly undecided: UndecidedEntry[];
   readonly listed: ListedPlaces;
@@ -136,6 +139,7 @@ export async function findLocalFiles(paths: readonly string[], options: FindOpti
     failures: [],
     skipped: [],
     excluded: [],
+    ignoredHeaders: [],
     undecided: [],
     listed: new ListedPlaces(),
     keptBytes: 0,
@@ -258,7 +262,10 @@ async function addEntry(found: FoundEntry, search: Search): Promise<void> {
   const { path, name, entry, selection, published } = found;
   const reason = selection.reasonForName(name) ??
     (published && !selection.isWanted(name) ? published.reason : undefined);
-  if (reason === "ignored") return;
+  if (reason === "ignored") {
+    if (isHeadersFile(name)) search.ignoredHeaders.push({ path, name });
+    return;
+  }
   const isForNew = reason !== undefined && isForNewFiles(reason);
   if (isForNew && published === undefined) {
     search.undecided.push({ ...found, reason });

@@ -34,6 +34,21 @@ for (const command of ["sync", "put"]) {
     }
   });
 
+  testAsOwner(`ring ${command} warns if .ringignore leaves out the passwords of uploaded files`, async (owner) => {
+    owner.save({ "site/index.html": "", "site/a/b.txt": "", "site/a/_headers": rulesFor("/*") });
+    const lists = { "_*": true, "*\n!*/\n!*.txt": true, "_*\n!_headers": false, "a/": false, "a/*": false };
+    for (const [list, warns] of Object.entries(lists)) {
+      owner.save({ "site/.ringignore": list });
+      const { output } = await owner.run(`${command} ~/site/ --dry-run`);
+      assertEquals(output.includes('do not protect these files: "a/b.txt"'), warns, list);
+    }
+  });
+
+  testAsOwner(`ring ${command} explains a path that repeats the folder of its _headers`, async (owner) => {
+    owner.save({ "site/a/b.txt": "", "site/a/_headers": rulesFor("/a/*") });
+    assertStringIncludes((await owner.run(`${command} ~/site/`)).output, "did you mean /*?");
+  });
+
   testAsOwner(`ring ${command} does not publish the passwords in _headers.txt`, async (owner) => {
     owner.save({ "site/_headers.txt": rulesFor("/a/*"), "site/a/b.txt": "" });
     await assertRejects(() => owner.run(`${command} ~/site/`), Error, "Rename it to _headers");
