@@ -102,6 +102,8 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   uploads.reportFound(found);
   if (!wanted.yes) await confirmSync(context, sync);
   const question = forecast?.question ?? await prepareQuestion(context, sync);
+  // A folder that loses its `_headers` gets the passwords of the folder around it, which more people may know.
+  const { otherPasswords }: Verdict = ruledFolders(plan.deleted).length > 0 ? await judgeSync(context, sync) : {};
   await uploads.change(stepsOf(sync), {
     ...routeOf(sync),
     path: folder,
@@ -111,6 +113,9 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   });
   await uploads.reportExcluded();
   const { putNames, deleted, hasReplaced, canRetry } = uploads;
+  if (otherPasswords && deleted.length > 0) {
+    uploads.warn([`After this deploy, other passwords open ${filesText(otherPasswords)}`]);
+  }
   const opensNew = plan.mayBeNoSite && putNames.length > 0;
   if (opensNew) {
     uploads.warn([`${quoteText(folder)} has no index.html, but has gone to the public site. ${otherFolderAdvice}`]);
