@@ -6,6 +6,7 @@ import { home, ringUrl } from "../addresses.ts";
 import { beginCommand, changeBack, type Done, send } from "../command.ts";
 import { icon } from "../controls/icon.ts";
 import { ask } from "../controls/question.ts";
+import type { LinkCounts } from "../files/link_counts.ts";
 import type { Ring } from "../servers/ring.ts";
 import { element, find } from "../shared/element.ts";
 import { BinList, type Deleted } from "./bin_list.ts";
@@ -13,7 +14,7 @@ import { BinList, type Deleted } from "./bin_list.ts";
 /** The parts of the page that the bin uses. */
 interface Page {
   readonly ring: Ring;
-  readonly files: { readonly folder: string };
+  readonly files: { readonly folder: string; readonly links: LinkCounts };
   readonly onDone: (done: Done) => void;
 }
 
@@ -111,15 +112,20 @@ class BinDialog {
     return "";
   }
 
-  /** Asks first if files become public. */
+  /** Asks first if files become public, or return to a shared folder: they may have been deleted to hide them. */
   async #restore(name: string): Promise<string> {
     const what = `restore ${name || "/"} --deleted`;
     this.#state.textContent = "Checking who could read the files…";
     const plan = await changeBack("undelete", { name, "dry-run": "" }, what);
     if ("error" in plan) return `Not restored: ${plan.error}`;
     const [count, { opened }] = [countText(plan.done.restored, "file"), plan.done];
-    const text = `Everybody can then read ${countText(opened ?? 0, "file")}.`;
-    if (opened && await ask({ title: `Restore ${count}?`, text, confirm: "Restore" }) === undefined) return "";
+    const files = this.#files.filter((file) => isWithin(file.name, name));
+    const links = [...new Set(files.flatMap((file) => this.#page.files.links.readersOf(file.name)))];
+    const text = [
+      ...opened ? [`Everybody can then read ${countText(opened, "file")}.`] : [],
+      ...links.length > 0 ? [`Files return to a folder that is shared with ${links.join(", ")}.`] : [],
+    ].join(" ");
+    if (text && await ask({ title: `Restore ${count}?`, text, confirm: "Restore" }) === undefined) return "";
     this.#state.textContent = `Restoring ${count}…`;
     const result = await changeBack("undelete", { name }, what);
     if ("error" in result) return `Not restored: ${result.error}`;

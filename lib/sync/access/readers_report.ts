@@ -14,7 +14,7 @@ import {
   isWithin,
   quoteText,
 } from "../../protocol/records/name.ts";
-import type { Visitors } from "../../ring/request.ts";
+import type { ReachingKey, Visitors } from "../../ring/request.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { commonName } from "../places.ts";
 import { type Report, reportPrivate } from "../report.ts";
@@ -47,8 +47,8 @@ export interface ReadersQuestion {
   /** The former names of moved files, by their new names. */
   readonly formerNames?: ReadonlyMap<string, string>;
   /**
-   * Whether closed files are the rule, as outside a site folder. New public files are then named, and closed ones are
-   * not.
+   * Whether closed files are the rule, as outside a site folder. New public files are then named, and for new closed
+   * ones only the links that open them.
    */
   readonly opensNew?: boolean;
   /** The sentence to add if some files are closed. */
@@ -183,7 +183,7 @@ export async function reportReaders(context: Remote & Report, question: ReadersQ
 
 function describe(report: Report, question: ReadersQuestion & { readonly after: ReaderMap }): ReadersResult {
   const { after, formerNames, advice } = question;
-  const { closed, opened, stillPublic, password, nobody } = sortFiles(question);
+  const { closed, opened, stillPublic, password, nobody, newClosed } = sortFiles(question);
   if (closed.length > 0) report.remark(`Closed ${filesText(closed)}`);
   reportOpened(report, { opened, formerNames });
   if (stillPublic.length > 0) {
@@ -196,6 +196,9 @@ function describe(report: Report, question: ReadersQuestion & { readonly after: 
     report.remark(`No visitor can read ${filesText(nobody)}${namesText(nobody)}`);
   }
   if (advice !== undefined && password.length + nobody.length > 0) report.warn(advice);
+  for (const link of findReaching(after.keys ?? [], newClosed).links) {
+    report.warn(`The guests of the link ${quoteText(link)} can now read the files that were added to their folder`);
+  }
   return {
     ...(closed.length > 0 && { closed: closed.length }),
     ...(opened.length > 0 && { opened }),
@@ -225,7 +228,7 @@ export function reportOpened(
 /** Sorts the files of an answer by what is to say about them. A `_headers` is no content, and is left out. */
 function sortFiles(
   { before, after, places = [], closing = [], formerNames, opensNew }: ReadersQuestion & { readonly after: ReaderMap },
-): Record<"closed" | "opened" | "stillPublic" | "password" | "nobody", readonly string[]> {
+): Record<"closed" | "opened" | "stillPublic" | "password" | "nobody" | "newClosed", readonly string[]> {
   const [isSubject, isClosing] = [testOf(places), testOf(closing)];
   const earlier = (name: string) => before?.isKnown ? before.files.get(formerNames?.get(name) ?? name) : undefined;
   const files = after.files.entries().filter(([name]) => !isHeadersFile(name)).map(([name, now]) => ({
@@ -249,6 +252,9 @@ function sortFiles(
     stillPublic: namesOf(({ name, now }) => now === "everybody" && isClosing(name)),
     password: readBy("password"),
     nobody: readBy("nobody"),
+    newClosed: opensNew
+      ? namesOf(({ name, now, was }) => was === undefined && now !== "everybody" && isSubject(name))
+      : [],
   };
 }
 
@@ -258,14 +264,7 @@ export function reportKeys(
   { readers: { keys, hasMoreKeys }, names }: { readonly readers: ReaderMap; readonly names: readonly string[] },
 ): Pick<ReadersResult, "links" | "keys"> {
   if (keys === undefined || names.length === 0) return {};
-  const reached = new Set(names.flatMap((name) => ["", ...foldersAbove(name), name]));
-  const folders = names.filter((name) => name.endsWith("/"));
-  const isReached = (place: string) => reached.has(place) || folders.some((folder) => place.startsWith(folder));
-  const reaching = keys.filter(({ places }) => places.some(isReached));
-  const namesOf = (
-    areLinks: boolean,
-  ) => [...new Set(reaching.filter(({ isLink = false }) => isLink === areLinks).map(({ name }) => name))];
-  const [links, others] = [namesOf(true), namesOf(false)];
+  const { links, others } = findReaching(keys, names);
   const all = [
     ...links.map((name) => `the link ${quoteText(name)}`),
     ...others.map((name) => `the key ${quoteText(name)}`),
@@ -275,6 +274,18 @@ export function reportKeys(
     all.length === 0 ? "No link or key reaches the closed files" : `The closed files are open to ${all.join(", ")}`,
   );
   return { ...(links.length > 0 && { links }), ...(others.length > 0 && { keys: others }) };
+}
+
+/** The names of the links, and of the other keys, that reach any of these files or folders. */
+function findReaching(keys: readonly ReachingKey[], names: readonly string[]): Record<"links" | "others", string[]> {
+  const reached = new Set(names.flatMap((name) => ["", ...foldersAbove(name), name]));
+  const folders = names.filter((name) => name.endsWith("/"));
+  const isReached = (place: string) => reached.has(place) || folders.some((folder) => place.startsWith(folder));
+  const reaching = keys.filter(({ places }) => places.some(isReached));
+  const namesOf = (
+    areLinks: boolean,
+  ) => [...new Set(reaching.filter(({ isLink = false }) => isLink === areLinks).map(({ name }) => name))];
+  return { links: namesOf(true), others: namesOf(false) };
 }
 
 /** The places among these that are in no other one. */

@@ -112,6 +112,18 @@ testAsOwner("a restore into a public folder asks at a terminal, and says what ev
   assertMatch((await owner.run("restore www/ --deleted --yes")).output, /Everybody can now read 1 file:\s+www\/a/);
 }, withSite);
 
+testAsOwner("a restore into a shared folder names the links that show the files", async (owner) => {
+  const time = await put(owner, { "d/kept": "kept", "d/unwanted": "unwanted", "e/x": "x" });
+  await owner.run("delete d/unwanted e/x");
+  await owner.run("key add oma --link --read d/");
+  await owner.run("key add inbox --link --add-to e/");
+  assertEquals((await owner.run("restore e/ --deleted")).output.includes("link"), false);
+  for (const line of ["restore d/ --deleted", `restore d/unwanted --at ${time}`, "undo"]) {
+    assertStringIncludes((await owner.run(line)).output, 'The guests of the link "oma" can now read');
+    await owner.run("delete d/unwanted");
+  }
+}, withSite);
+
 testAsOwner("a file does not come back from the bin without its password", async (owner) => {
   await put(owner, { "www/_headers": "/m/*\n  Basic-Auth: ada:secret\n", "www/m/a": "a", "www/b": "b", "www/c": "c" });
   for (const name of ["m/a", "_headers", "b"]) await owner.run(`delete www/${name}`);

@@ -131,6 +131,18 @@ Deno.test({
       await hasPhotos(guest, 1);
       await guest.assertAccessible();
     });
+
+    await step("the page asks before a deleted photo returns to the album", async () => {
+      await ask("PUT", "Rome/2.png", { body: photo(2) });
+      await ask("DELETE", "Rome/2.png");
+      await using owner = await WatchedPage.open(browser, await addressOf("pass"));
+      await owner.waitForText("tr[data-name='Rome/']", "1 link");
+      await owner.page.evaluate("location.hash = '#/files/Rome/'");
+      await owner.waitForText("#crumbs", "Rome");
+      await owner.page.click("#bin-open");
+      await owner.page.getByLabel("Restore Rome/2.png").click();
+      await owner.waitForText("#question-text", "shared with Oma");
+    });
   },
 });
 
