@@ -1,9 +1,25 @@
-/** Tells the user which files a mirror of the whole ring has published, in a ring with a site folder. */
+/** Finds out which changes of a mirror publish files, and tells the user. */
+import { ReaderMap } from "../../client/reader_map.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { isWithin } from "../../protocol/records/name.ts";
 import { askReaders, reportOpened } from "../access/readers_report.ts";
 import { namesText } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import type { Put, RingStep } from "./plan.ts";
+import type { Renaming } from "./renamed_folders.ts";
+
+/** Whether the new name of a folder may open it to more visitors, or to the guests of another link. */
+export async function mayGainReaders(renaming: Renaming, { remote, ring, place }: MirrorParts): Promise<boolean> {
+  const inRing = (folder: string) => ring.nameInRing(`${folder}/`).normalize();
+  const [from, to, readers] = [inRing(renaming.from), inRing(renaming.to), new ReaderMap()];
+  for (const folder of [from, to]) await remote.ask((client) => client.list(folder, { readers }).next());
+  // A link to the folder itself has followed it.
+  const isNew = (linked: string) => linked !== to && isWithin(to, linked) && !isWithin(from, linked);
+  if (readers.keys?.some(({ isLink, places }) => isLink && places.some(isNew))) return true;
+  // Assumes the worst if the server cannot tell.
+  const [before, after] = [readers.places.get(from) ?? "nobody", readers.places.get(to) ?? "everybody"];
+  return !place.isPrivate && before !== after && (before === "nobody" || after === "everybody");
+}
 
 /** Whether a step puts a content whose origin is not known under a new name. */
 export function isAddition(step: RingStep): step is Put {

@@ -30,6 +30,7 @@ import { ownFolder } from "./local_tree.ts";
 import type { Planned } from "./mirror.ts";
 import { undoText } from "./notes.ts";
 import { type Entry, type FolderStep, type Get, isExecutable, type RingStep, withMoves } from "./plan.ts";
+import { mayGainReaders } from "./published_files.ts";
 import { unknownChangeTime } from "./state.ts";
 import { emptiedMin } from "./waiting.ts";
 
@@ -150,13 +151,23 @@ export class RenamedFolders {
     return isCostly || first.some(({ type, sha256 }) => type === "get" && sha256) ? undefined : first;
   }
 
-  /** Whether a folder has nothing that only its old name holds back: a doubted, a withheld or an ignored file. */
+  /**
+   * Whether a folder has nothing that only its old name holds back: a doubted, a withheld or an ignored file, or an
+   * unsent change that the new name would publish. The person who has moved the folder has not seen that change.
+   */
   async #sendsNothingNew(renaming: Renaming): Promise<boolean> {
     const { from, to } = renaming;
     const isHeldBack = (name: string) =>
       name.startsWith(`${from}/`) &&
       ((this.#entries.get(name) ?? this.#books.of(name)).doubt !== undefined || this.#books.is(name, "withheld"));
     if (this.#entries.keys().some(isHeldBack) || this.#books.pending.keys().some(isHeldBack)) return false;
+    const hasChanges = this.#parts.folder.changed.keys().some((name) => name.startsWith(`${from}/`));
+    if (hasChanges && await mayGainReaders(renaming, this.#parts)) {
+      this.#parts.notes.warn(
+        `${from}/ was moved to ${to}/, which more people may read. Your changes stay in ${from}/`,
+      );
+      return false;
+    }
     if (await staysLeftOut(renaming, this.#parts)) return true;
     this.#parts.notes.warn(
       `${from}/ was renamed to ${to}/. Its files that are not mirrored stay in ${from}/, ` +

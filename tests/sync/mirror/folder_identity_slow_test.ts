@@ -64,3 +64,19 @@ testAsOwner("a mirror says that a moved folder is open to a link", async (owner)
   await mirrors.pass(3000);
   assertMatch(mirrors.a.output, /The link "Oma" now opens what was moved: .*"album\/tax\/1"/);
 });
+
+testAsOwner("an unsent file follows a shared folder, but not a folder that is moved into one", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save album/1; save trip/1; save loose; save other");
+  await mirrors.pass(1000);
+  await share(owner, "album/");
+  for (const [from, to, unsentIn] of [["album", "summer", "summer"], ["trip", "summer/trip", "trip"]]) {
+    await mirrors.b.stop();
+    owner.save({ [`b/${from}/unsent`]: from });
+    type(owner, `mv ${from} ${to}`);
+    await mirrors.pass(15_000);
+    await mirrors.b.start(0);
+    await mirrors.pass(15_000);
+    mirrors.assertTexts({ [`a/${unsentIn}/unsent`]: from, "a/summer/trip/unsent": undefined });
+  }
+});

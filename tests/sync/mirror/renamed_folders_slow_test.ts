@@ -160,6 +160,36 @@ for (const [here, there, expected] of meetings) {
   );
 }
 
+for (
+  const [from, to, unsentIn] of [
+    ["trip", "www/trip", "trip"],
+    ["trip", "www/members/trip", "trip"],
+    ["www/members/trip", "www/trip", "www/members/trip"],
+    ["trip", "journey", "journey"],
+    ["www/trip", "www/journey", "www/journey"],
+    ["www/trip", "trip", "trip"],
+  ]
+) {
+  testAsOwner(`unsent changes are in ${unsentIn}/ after a move of ${from}/ to ${to}/`, async (owner) => {
+    await owner.run("site www/ --yes");
+    owner.save({ "_headers": "/members/*\n  Basic-Auth: ada:wonder\n/trip/*\n  ! Basic-Auth\n" });
+    await owner.run("put ~/_headers --to www/");
+    await using mirrors = await PlayedMirrors.start(owner);
+    owner.save({ [`b/${from}/plan`]: "reviewed", "b/www/members/list": "names" });
+    await mirrors.pass(3000);
+    await mirrors.b.stop();
+    owner.save({ [`b/${from}/plan`]: "edited", [`b/${from}/passport`]: "scan" });
+    const { exitCode, output } = await owner.run(`move ${from}/ ${to}/`);
+    assertEquals(exitCode, 0, output);
+    await mirrors.b.start(0);
+    await mirrors.pass(30_000);
+    mirrors.assertTexts({ [`a/${unsentIn}/plan`]: "edited", [`a/${unsentIn}/passport`]: "scan" });
+    if (unsentIn === to) return;
+    mirrors.assertTexts({ [`a/${to}/plan`]: "reviewed", [`a/${to}/passport`]: undefined });
+    assertMatch(mirrors.b.output, /which more people may read/);
+  });
+}
+
 testAsOwner("an edit is no conflict with a folder that was moved out and back", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/work/plan": "old" });
