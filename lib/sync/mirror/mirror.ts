@@ -304,6 +304,8 @@ export class Mirror {
     await turns.share();
     const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(whole.ring) };
     await noteMissingFiles({ steps: plan.ring, entries }, this.#parts);
+    await tellPublished(plan.ring, this.#parts);
+    await tellLinked(plan.ring, this.#parts);
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
     if (await this.#ringChanges.beginRenamed(plan.ring, contents)) return alarm.ring();
     await forEachInTurns(plan.notes, ({ name, record }) => {
@@ -330,8 +332,6 @@ export class Mirror {
     this.#evidence.noteWithheld(plan.withheld);
     this.#evidence.reportSteps(plan.folder);
     await turns.share();
-    await tellPublished(plan.ring, this.#parts);
-    await tellLinked(plan.ring, this.#parts);
     await prepareFolders(plan.ring, this.#parts);
     await this.#folderChanges.begin(plan.folder, contents);
     for (const name of plan.open) {

@@ -80,3 +80,14 @@ testAsOwner("an unsent file follows a shared folder, but not a folder that is mo
     mirrors.assertTexts({ [`a/${unsentIn}/unsent`]: from, "a/summer/trip/unsent": undefined });
   }
 });
+
+testAsOwner("a mirror names a move into a shared folder also if a new file has taken the old name", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "a/album/1": "photo", "a/tax/1": "last year", "a/tax/2": "receipt" });
+  await mirrors.pass(1000);
+  await owner.mark("tax/");
+  await share(owner, "album/");
+  type(owner, "mv tax album/tax; save tax/1");
+  await mirrors.pass(15_000);
+  assertMatch(mirrors.a.output, /The link "Oma" now opens what was moved: .*"album\/tax\/2"/);
+});
