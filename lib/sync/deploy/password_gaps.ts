@@ -56,9 +56,7 @@ export function findIgnoredPasswords({ files, ignoredHeaders = [] }: LocalFiles)
     const passwordOf = readPasswords([{ path, name, size }]);
     const meant = files.map((file) => file.name).filter((other) => passwordOf(other) !== undefined);
     return meant.length === 0 ? [] : [
-      `${ignoreFileName} leaves out ${quoteText(path)}, so its passwords do not protect these files${
-        namesText(meant)
-      }. ` +
+      `${ignoreFileName} leaves out ${quoteText(path)}, so these files may lack their password${namesText(meant)}. ` +
       `To upload it, add the line !${headersName}`,
     ];
   });

@@ -40,7 +40,7 @@ for (const command of ["sync", "put"]) {
     for (const [list, warns] of Object.entries(lists)) {
       owner.save({ "site/.ringignore": list });
       const { output } = await owner.run(`${command} ~/site/ --dry-run`);
-      assertEquals(output.includes('do not protect these files: "a/b.txt"'), warns, list);
+      assertEquals(output.includes('may lack their password: "a/b.txt"'), warns, list);
     }
   });
 
