@@ -16,7 +16,7 @@ import type { CommandContext, Outcome } from "../context.ts";
 /** Ends a command about these files: prints how to undo it and their address, and adds both to the result. */
 export async function printLastLines(
   context: CommandContext,
-  { outcome, names, isGone = false, hasChanged = true, hasReplaced = true, deleted = [], known, question }: {
+  { outcome, names, isGone = false, hasChanged = true, hasReplaced = true, deleted = [], known, question, isRefused }: {
     readonly outcome: Outcome;
     readonly names: readonly string[];
     /** Whether the files were deleted. Then the address of the site is printed instead of theirs. */
@@ -30,6 +30,8 @@ export async function printLastLines(
     readonly known?: StatusAnswer;
     /** The question for the server about readers. */
     readonly question?: ReadersQuestion;
+    /** Whether the server has refused the change. Then no address is printed: it would look like a success. */
+    readonly isRefused?: boolean;
   },
 ): Promise<Outcome> {
   if (names.length === 0) return outcome;
@@ -39,7 +41,7 @@ export async function printLastLines(
     const address = urlOf(commonName(names), status);
     const url = address && isGone ? new URL("/", address).href : address;
     const undo = hasChanged && canUndoAll ? context.commandId : undefined;
-    context.print(url ?? `in the ring of ${status.address}`);
+    if (!isRefused) context.print(url ?? `in the ring of ${status.address}`);
     return { ...outcome, json: { ...json, ...kept, undo, url, address: status.address } };
   };
   try {

@@ -131,6 +131,7 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
     names: [prefix],
     hasChanged: hasReplaced || putNames.length > 0,
     hasReplaced,
+    isRefused: uploads.isRefused,
     deleted: plan.deleted,
     known: status,
     question: canRetry ? {} : { ...question, closing: found.places, opensNew },

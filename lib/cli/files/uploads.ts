@@ -58,6 +58,7 @@ export class Uploads {
   readonly #deleted: string[] = [];
   #hasReplaced = false;
   #hasRingFailed = false;
+  #isRefused = false;
   /** Set when no server can be reached, or the server forbids a file of a whole change. Other files are not tried. */
   #unreachable: Failure | undefined;
 
@@ -69,6 +70,11 @@ export class Uploads {
   /** Whether a file was not uploaded because of the ring: it may be uploaded later. */
   get canRetry(): boolean {
     return this.#unreachable !== undefined || this.#hasRingFailed;
+  }
+
+  /** Whether the server has refused a change as a whole. */
+  get isRefused(): boolean {
+    return this.#isRefused;
   }
 
   /** The files and folders that a private list names. */
@@ -175,8 +181,10 @@ export class Uploads {
     } catch (error) {
       if (error instanceof ChangedError) throw error;
       // If no step is left, the server has refused the list of the change.
-      if (isWhole && left.length === 0) this.fail(error, { path });
-      else this.#unreachable = describeFailure(error);
+      if (isWhole && left.length === 0) {
+        this.fail(error, { path });
+        this.#isRefused = doneCount === 0 && !this.canRetry;
+      } else this.#unreachable = describeFailure(error);
     }
     if (isWhole && this.canRetry) {
       const changed = doneCount === 0 ? "Nothing was changed" : `Only ${countText(doneCount, fileWords)} changed`;
@@ -249,7 +257,8 @@ export class Uploads {
     const { length: putCount } = this.#putNames;
     const put = countText(putCount, fileWords);
     const last = summary?.(putCount) ?? (putCount > 1 ? `${put}, ${sizeText(this.#putBytes)}` : undefined);
-    if (last !== undefined) this.#context.print(last);
+    if (this.#isRefused) this.#context.warn("Nothing was changed");
+    else if (last !== undefined) this.#context.print(last);
     if (unreachable !== undefined) {
       this.#context.warn(unreachable.message);
       const { exitCode } = unreachable;

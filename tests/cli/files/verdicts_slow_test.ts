@@ -55,6 +55,14 @@ testWithSite("each dry run foresees a refusal, exits with 0, and stores nothing"
   assertEquals(await owner.context().ask((client) => client.keep("a", hash("sha256", typo))), undefined);
 });
 
+testWithSite("a refused deploy ends without a summary and an address", async (owner) => {
+  owner.save({ "site/members/_headers": undefined });
+  for (const line of ["sync ~/site/", "sync ~/site/ --preview"]) {
+    const { exitCode, output } = await owner.run(line);
+    assertEquals([exitCode, output.trim().split("\n").slice(1)], [1, ["Nothing was changed"]]);
+  }
+});
+
 testWithSite("a dry run names what the deploy then opens and closes", async (owner) => {
   await fill(owner, { "www/board/b.txt": "b" });
   owner.save({
