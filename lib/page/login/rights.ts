@@ -82,6 +82,8 @@ export function showRights(
   if (status?.isLink) dataset.link = status.user;
   else if (needsLogin !== true) delete dataset.link;
   classList.toggle("guest", isGuest(status));
+  // Without a login the page gets no events, so its picture would show healthy servers as silent.
+  classList.toggle("lost-login", hasLostLogin);
   // A visitor at the address of a private folder has come for that folder, and not for the servers.
   const isShutOut = classList.toggle("shut-out", needsLogin === true && !hasLostLogin && folder !== "" && isEmpty);
   // The state of the ring is hidden then, with the first heading.

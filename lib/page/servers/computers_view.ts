@@ -26,13 +26,17 @@ export class ComputersView {
 
   /** Reads the list, unless it was read a moment ago. */
   async show(ring: Ring): Promise<void> {
-    if (!ring.isOwner || !ring.hasSecret || !ring.status?.knowsComputers) this.#root.hidden = true;
+    if (!ring.isOwner || !ring.hasSecret || !ring.status?.knowsComputers) this.#render([]);
     else if (!document.hidden && performance.now() - this.#readAt >= readMs) await this.#read();
   }
 
   async #read(): Promise<void> {
     this.#readAt = performance.now();
-    const computers: readonly { name: string; usedAt: number }[] = (await readJson("computers.json"))?.computers ?? [];
+    this.#render((await readJson("computers.json"))?.computers ?? []);
+  }
+
+  /** The report stays without a login: this page's login may have ended with the forgotten computer. */
+  #render(computers: readonly { name: string; usedAt: number }[]): void {
     this.#list.hidden = computers.length === 0;
     this.#root.hidden = computers.length === 0 && !this.#report.hasChildNodes();
     if (this.#shown === JSON.stringify(computers)) return;

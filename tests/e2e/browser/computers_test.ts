@@ -2,10 +2,10 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
-import { openAsOwner } from "./owner_page.ts";
+import { WatchedPage } from "./watched_page.ts";
 
 Deno.test({
-  name: "the page forgets a computer after a question, and says whether that is enough",
+  name: "the page forgets a computer after a question, and says whether that is enough, though its login ends too",
   ...needsBrowser(),
   fn: async () => {
     await using album = await startAlbum();
@@ -14,14 +14,18 @@ Deno.test({
       machine.run([...words, "--timeout", "60s"], { env: { XDG_CONFIG_HOME: machine.path("laptop") } });
     const { invitation } = JSON.parse(await album.ask("POST _ring/invite"));
     assertEquals((await type("join", invitation, "--name", "Ada's laptop")).code, 0);
-    await using owner = await openAsOwner(await openBrowser(), album);
-    const { page, watched } = owner;
+    await using watched = await WatchedPage.open(await openBrowser(), (await type("login")).stdout.trim());
+    const { page } = watched;
+    await page.waitForSelector("body.owner");
     await page.evaluate('location.hash = "#/servers"');
     await watched.waitForText("#computers li", "last used on");
     await page.getByLabel("Forget Ada's laptop").click();
     await page.click("#question-confirm");
     await watched.waitForText("#computers p", "is still valid");
     await watched.waitForCount("#computers li", 0);
+    await watched.waitForText("#state h1", "Your login has ended");
+    await page.waitForSelector("#computers p", { state: "visible" });
+    await page.waitForSelector("#servers-list", { state: "hidden" });
     assertStringIncludes((await type("list")).stderr, "does not accept this computer");
   },
 });
