@@ -76,31 +76,37 @@ export function restoreAll(
   return changeBack("restore", { ...query, ...(isDryRun ? { "dry-run": "" } : {}) }, `restore ${folder || "/"}`);
 }
 
-/** Sends an action that brings files back, part by part. `what` is its text in the log. */
+/**
+ * Sends an action that brings files back, part by part. `what` is its text in the log.
+ *
+ * @param requests the parameters of one request, or of several that are one command for Undo
+ */
 export async function changeBack(
   action: string,
-  parameters: Record<string, string>,
+  requests: Record<string, string> | Record<string, string>[],
   what: string,
 ): Promise<{ id: string; done: Undone } | { error: string }> {
   const { id, headers } = beginCommand(what);
   const done: Undone = { restored: 0, deleted: 0, kept: 0, names: [] };
-  let after: string | undefined = "";
-  while (after !== undefined) {
-    const query = new URLSearchParams({ ...parameters, ...(after === "" ? {} : { after }) });
-    const answer = await send(ringUrl(home, `${action}?${query}`), { method: "POST", headers });
-    if ("error" in answer) return answer;
-    const part = await answer.reply.json();
-    if (part.refusal !== undefined && ("dry-run" in parameters || part.restored + part.deleted === 0)) {
-      return { error: part.refusal };
+  for (const parameters of [requests].flat()) {
+    let after: string | undefined = "";
+    while (after !== undefined) {
+      const query = new URLSearchParams({ ...parameters, ...(after === "" ? {} : { after }) });
+      const answer = await send(ringUrl(home, `${action}?${query}`), { method: "POST", headers });
+      if ("error" in answer) return answer;
+      const part = await answer.reply.json();
+      if (part.refusal !== undefined && ("dry-run" in parameters || part.restored + part.deleted === 0)) {
+        return { error: part.refusal };
+      }
+      for (const effect of ["opened", "moved", "otherPasswords"] as const) {
+        done[effect] = (done[effect] ?? 0) + (part[effect] ?? 0);
+      }
+      done.restored += part.restored;
+      done.deleted += part.deleted;
+      done.kept += part.kept;
+      done.names.push(...part.names);
+      after = part.next;
     }
-    for (const effect of ["opened", "moved", "otherPasswords"] as const) {
-      done[effect] = (done[effect] ?? 0) + (part[effect] ?? 0);
-    }
-    done.restored += part.restored;
-    done.deleted += part.deleted;
-    done.kept += part.kept;
-    done.names.push(...part.names);
-    after = part.next;
   }
   return { id, done };
 }

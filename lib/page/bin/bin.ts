@@ -1,6 +1,7 @@
 /** "Deleted files": a dialog with the deleted files of a folder, which restores or purges them. */
 import { isWithin } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
+import { isShot, stemOf } from "../../status/albums/file_kind.ts";
 import { formatSize } from "../../status/units.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { beginCommand, changeBack, type Done, send } from "../command.ts";
@@ -18,16 +19,15 @@ interface Page {
   readonly onDone: (done: Done) => void;
 }
 
-/** The button among the tools of a folder. */
+/** The button among the tools of a folder. It has words, as the icon of a bin reads as "delete this folder". */
 export class BinButton {
   readonly #page: Page;
-  readonly #button = element("button", {
-    id: "bin-open",
-    type: "button",
-    class: "quiet icon writers",
-    "aria-label": "Deleted files",
-    title: "Deleted files",
-  }, icon("bin"));
+  readonly #button = element(
+    "button",
+    { id: "bin-open", type: "button", class: "quiet writers" },
+    icon("bin"),
+    "Deleted files",
+  );
 
   constructor(page: Page) {
     this.#page = page;
@@ -87,7 +87,10 @@ class BinDialog {
     const totals = this.#files.length === 0
       ? ""
       : `${countText(this.#files.length, "deleted file")}, ${formatSize(bytes)}`;
-    this.#state.textContent = `${[sentence, totals].filter(Boolean).join(". ") || "There are no deleted files here"}.`;
+    const hint = this.#folder && ". Those from before a rename of this folder are listed in All files";
+    this.#state.textContent = `${
+      [sentence, totals].filter(Boolean).join(". ") || `There are no deleted files here${hint}`
+    }.`;
     this.#list.show(this.#files);
     this.#close.focus();
   }
@@ -116,7 +119,8 @@ class BinDialog {
   async #restore(name: string): Promise<string> {
     const what = `restore ${name || "/"} --deleted`;
     this.#state.textContent = "Checking who could read the files…";
-    const plan = await changeBack("undelete", { name, "dry-run": "" }, what);
+    const names = this.#withCompanions(name);
+    const plan = await changeBack("undelete", names.map((name) => ({ name, "dry-run": "" })), what);
     if ("error" in plan) return `Not restored: ${plan.error}`;
     const [count, { opened }] = [countText(plan.done.restored, "file"), plan.done];
     const files = this.#files.filter((file) => isWithin(file.name, name));
@@ -127,15 +131,23 @@ class BinDialog {
     ].join(" ");
     if (text && await ask({ title: `Restore ${count}?`, text, confirm: "Restore" }) === undefined) return "";
     this.#state.textContent = `Restoring ${count}…`;
-    const result = await changeBack("undelete", { name }, what);
+    const result = await changeBack("undelete", names.map((name) => ({ name })), what);
     if ("error" in result) return `Not restored: ${result.error}`;
     const { restored, kept } = result.done;
     const done = `${countText(restored, "file")} restored${kept ? `, ${kept} could not come back` : ""}`;
     if (restored > 0) this.#page.onDone({ text: done, command: result.id });
-    // A database brings its logs along.
+    // A database brings its logs along, and a photo its companions.
     const error = await this.#load(restored > 1 ? this.#folder : name);
     if (this.#files.length === 0 && error === "") this.#dialog.close();
     return error || done;
+  }
+
+  /** Adds the film of a Live Photo and the raw file, if the same command has deleted them: they were one tile. */
+  #withCompanions(name: string): string[] {
+    const shots = this.#files.filter(isShot);
+    const shot = shots.find((file) => file.name === name);
+    if (shot?.id === undefined) return [name];
+    return shots.filter((file) => file.id === shot.id && stemOf(file) === stemOf(shot)).map((file) => file.name);
   }
 
   /** Purges the files that the dialog has listed. */

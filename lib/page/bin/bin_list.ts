@@ -21,6 +21,8 @@ export interface Deleted {
   until: string;
   /** The stamp of its deletion. */
   deletion: string;
+  /** The command that has deleted it. */
+  id?: string;
   by?: string;
   computer?: string;
   onlyByName?: boolean;

@@ -1,5 +1,6 @@
 /** "Deleted files" on the page, and the versions of a moved file. */
 import { assert, assertEquals } from "@std/assert";
+import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { needsBrowser } from "./browser.ts";
 import { takePhoto } from "./camera.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
@@ -37,6 +38,23 @@ Deno.test({
       await watched.waitForText("#question-title", "Delete 1 file for good?");
       await page.click("#question-confirm");
       await watched.waitForCount(".deleted-file", 0);
+      await page.click(".bin button:text-is('Close')");
+
+      // A photo returns with the film that was deleted with it, and without a raw file that was deleted earlier.
+      const photo = new Uint8Array(await takePhoto(page, 2));
+      for (const name of ["1.jpg", "1.MOV", "1.dng", "2.jpg"]) {
+        await send(`docs/live/${name}`, { method: "PUT", body: photo });
+      }
+      await send("docs/live/1.dng", { method: "DELETE" });
+      const headers = { "Ring-Command": `${commandId(Date.now())} delete` };
+      for (const name of ["1.jpg", "1.MOV", "2.jpg"]) {
+        await send(`docs/live/${name}`, { method: "DELETE", headers });
+      }
+      await page.click("button:text-is('Deleted files')");
+      await page.click("[aria-label='Restore docs/live/1.jpg']");
+      await page.click("#question-confirm");
+      await watched.waitForText(".bin [role=status]", "2 files restored. 2 deleted files");
+      await send("docs/live/1.MOV", { method: "HEAD" });
       await page.click(".bin button:text-is('Close')");
 
       await page.evaluate("location.hash = '#/files/docs/draft.txt'");
