@@ -8,12 +8,9 @@
  */
 import type { StatusAnswer } from "./status_answer.ts";
 
-/** The release after 0.10.0. No sentence shows its name until a later release adds an ability. */
-const coming = "coming";
-
 /** The releases, the oldest first. Those before 0.9.0 all call themselves 0.1.0, so they go by their commits. */
 const unnumbered = ["298c1a54", "10f43019", "1cb40d3e", "acb5577a", "b001c4b7", "a824f753"] as const;
-export const releases = [...unnumbered, "0.9.0", "0.10.0", coming] as const;
+export const releases = [...unnumbered, "0.9.0", "0.10.0", "1.0.0"] as const;
 
 interface Row {
   /** The first release that has the ability. */
@@ -50,9 +47,9 @@ export const abilities = {
   keepsSite: { since: "0.10.0", absence: "does not know site folders", isConstant: true },
   listsMarked: { since: "0.10.0", absence: "lists a private folder only whole", isConstant: true },
 
-  bin: { since: coming, absence: "does not know the bin", isConstant: true },
-  judges: { since: coming, absence: "cannot check a change without making it", isConstant: true },
-  knowsComputers: { since: coming, absence: "does not know the keys of computers", isConstant: true },
+  bin: { since: "1.0.0", absence: "does not know the bin", isConstant: true },
+  judges: { since: "1.0.0", absence: "cannot check a change without making it", isConstant: true },
+  knowsComputers: { since: "1.0.0", absence: "does not know the keys of computers", isConstant: true },
 } as const satisfies { readonly [Name in keyof StatusAnswer | "keepsDeleted"]?: Row };
 
 /** The name of a row of {@linkcode abilities}. */

@@ -20,8 +20,9 @@ Deno.test(
   needs("read"),
   () => {
     assertEquals(metadata.version, project.version);
-    // The table of abilities lists all releases.
-    const sources = textsIn("lib/").filter(([path]) => path !== "lib/ring/abilities.ts");
+    // The table of abilities lists all releases. The protocols tus and OCI have version numbers of their own.
+    const exempt = /\/(abilities|tus|resumable_upload|image)\.ts$/;
+    const sources = textsIn("lib/").filter(([path]) => !exempt.test(path));
     assertEquals(sources.filter(([, text]) => text.includes(project.version)).map(([path]) => path).toArray(), []);
     const readme = ["README.md", Deno.readTextFileSync(new URL("README.md", root))];
     for (const [path, text = ""] of [readme, ...textsIn("docs/")]) {
