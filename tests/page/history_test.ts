@@ -28,6 +28,7 @@ Deno.test("describeCommands() says what was put and deleted, and where", () => {
     command(2, { put: 2, deleted: 1, names: ["a", "b/c", "d"] }),
     command(3, { put: 300, pictures: 300, names: ["trip/day1/1.jpg"], folder: "trip/" }),
     command(4, { put: 300, pictures: 299, names: ["trip/1.jpg"] }),
+    command(5, { put: 2, folder: "trip/", what: "restore trip/ --deleted" }),
   ];
   assertEquals(describeCommands(commands, true).map(({ text }) => text), [
     "added a.css",
@@ -35,6 +36,7 @@ Deno.test("describeCommands() says what was put and deleted, and where", () => {
     "added 2 files and deleted 1 file",
     "added 300 photos to trip/",
     "added 300 files",
+    "restored 2 files in trip/",
   ]);
 });
 

@@ -45,6 +45,7 @@ export interface Tally {
   added: number;
   /** How many of the added files are pictures. */
   pictures: number;
+  restored: number;
   deleted: number;
   moved: number;
   /** The folder that has them all. */
@@ -205,20 +206,22 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
     const rest = count > Math.min(names.length, namedMax) ? " …" : "";
     // Older releases do not record moves.
     const { moved = kind.type === "move" ? Math.min(put, deleted) : 0 } = command;
-    const added = Math.max(0, put - moved);
+    const written = Math.max(0, put - moved);
+    const added = kind.type === "restore" ? 0 : written;
     const tally = {
       added,
       pictures: pictures === put ? added : 0,
+      restored: written - added,
       deleted: Math.max(0, deleted - moved),
       moved,
       folder,
     };
-    const isMove = moved > 0 && added + tally.deleted === 0;
+    const isMove = moved > 0 && written + tally.deleted === 0;
     const isPurge = kind.type === "purge";
     const text = isMove
       ? describeMove({ ...command, moved }, kind.type === "move" ? kind.names : "")
       : count === 1
-      ? `${put === 1 ? "added" : "deleted"} ${names[0] ?? "a file"}`
+      ? `${added === 1 ? "added" : put === 1 ? "restored" : "deleted"} ${names[0] ?? "a file"}`
       : describeTally(tally);
     const existedAt = deleted === 0 ? until : put === 0 ? new Date(Date.parse(from) - 1).toISOString() : "";
     return {
@@ -261,9 +264,9 @@ function describeMove({ moved, move, names: files }: Command & { moved: number }
 }
 
 /** For example `added 40 photos to holiday/`. */
-export function describeTally({ added, pictures, deleted, moved, folder }: Tally): string {
-  const place = folder === "" ? "" : ` ${deleted + moved === 0 ? "to" : "in"} ${folder}`;
-  const deeds = Object.entries({ added, moved, deleted }).filter(([, count]) => count > 0)
+export function describeTally({ added, pictures, restored, deleted, moved, folder }: Tally): string {
+  const place = folder === "" ? "" : ` ${restored + deleted + moved === 0 ? "to" : "in"} ${folder}`;
+  const deeds = Object.entries({ added, restored, moved, deleted }).filter(([, count]) => count > 0)
     .map(([verb, count]) => `${verb} ${countText(count, verb === "added" && pictures === added ? "photo" : "file")}`);
   return new Intl.ListFormat("en-GB").format(deeds) + place;
 }

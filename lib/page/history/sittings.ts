@@ -41,6 +41,7 @@ export function sumUp(sitting: Sitting): Deed {
   const total = {
     added: sum("added"),
     pictures: sum("pictures"),
+    restored: sum("restored"),
     deleted: sum("deleted"),
     moved: sum("moved"),
     folder,
