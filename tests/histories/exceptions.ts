@@ -33,11 +33,12 @@ const aboutReaders = {
 /** The exceptions about the files that a step changes. */
 const aboutFiles = {
   race: "Two simultaneous writes, or two on both sides of a split, are both confirmed, and the newer one wins.",
-  changedSince: "A file stays if others have changed it since, or made a folder of its name.",
+  changedSince: "An undo skips a file that somebody has since changed, or replaced with a folder.",
   onlyCopy: "If a moved or deleted file cannot come back, both commands keep every file that may be its only copy.",
   outOfBucket: "Undo and restore keep files that were moved out of a bucket, as these are the only copies",
   loser: "An undo or a restore can bring back the loser of a conflict.",
-  headersAbove: "A part of a backup comes back with the `_headers` above it, if the ring has none.",
+  headersAbove:
+    "A restore of one folder also restores the `_headers` of the folders above it, if the ring lacks these.",
   fileAndFolder:
     "If S3 has stored a file with the name of a folder, WebDAV and commands may take that name for either.",
   /**
@@ -86,7 +87,7 @@ const aboutLinks = {
 const aboutMirrors = {
   dotFile: "New files whose names begin with a dot (except `.well-known`)",
   olderThanPurge:
-    "A file whose name was purged, or was deleted over 30 days ago, if the file's date is older than that.",
+    "A file that was last changed before the ring's copy was purged or deleted. A deletion counts only after 30 days.",
   ignoredBefore:
     "If you renamed it on this machine, the files that were ignored under the old name are stuck until you change that line.",
   deletedBefore: "A file whose name is deleted in the ring, if the ring has had the same content under that name.",
