@@ -202,6 +202,7 @@ export class ListDecoder {
       const file = { ...readLine(parseLine(line, number), `line ${number}`) };
       if (file.replaces !== undefined) file.replaces = this.#texts.share(file.replaces);
       if (file.contentType !== undefined) file.contentType = this.#texts.share(file.contentType);
+      if (file.more !== undefined) file.more = this.#texts.share(file.more);
       if (file.readers !== undefined) {
         const { sameUsers, ...readers } = file.readers;
         this.#users = readers.users ?? this.#users;

@@ -70,21 +70,22 @@ function lastNameOf(name: string, look: Look): string {
   return name;
 }
 
-/** Gives the lines of these moves their fact, and removes it from all others: older clients copy it. */
-export async function withMoves(lines: readonly ListedFile[], moves: FoundMoves): Promise<readonly ListedFile[]> {
-  const marked: ListedFile[] = [];
+/**
+ * Returns a function that gives a line of these moves its fact, and removes it from any other: older clients copy
+ * it.
+ */
+export function markerOfMoves(moves: FoundMoves): (line: ListedFile) => ListedFile {
   /** The last result for the facts of a line. Most lines of a folder have the same. */
   const known = new Map<string | undefined, { readonly moved: Move | undefined; readonly more: string }>();
-  await forEachInTurns(lines, (line) => {
+  return (line) => {
     const moved = moves.get(line.name);
-    if (moved === undefined && factOf(line, "moved") === undefined) return void marked.push(line);
+    if (moved === undefined && factOf(line, "moved") === undefined) return line;
     let result = known.get(line.more);
     if (result === undefined || result.moved !== moved) {
       const more = withFacts(line.more, { moved });
       result = { moved, more: isLongerThan(more, factsBytesMax) ? withFacts(more, { moved: undefined }) : more };
       known.set(line.more, result);
     }
-    marked.push({ ...line, more: result.more });
-  });
-  return marked;
+    return { ...line, more: result.more };
+  };
 }

@@ -28,7 +28,7 @@ import {
 } from "../../files/change.ts";
 import { isFile, receiveFile, sourceOf } from "../../files/file_request.ts";
 import { type ChangeCounter, currentRequester } from "../../files/client_changes.ts";
-import { findMoves, withMoves } from "../../files/moves/recorded_moves.ts";
+import { findMoves, markerOfMoves } from "../../files/moves/recorded_moves.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { likeHeaders } from "../../files/site/site_headers.ts";
@@ -194,7 +194,7 @@ export class SiteChanges {
     const published = privacyKeeper.status.site === undefined ? undefined : await permissions.ofChange(marked);
     if (published !== undefined && "status" in published) return { ...changeAnswer, ...published };
     const lines = await permissions.readers.addToPreview(marked);
-    return { ...changeAnswer, status: 200, ...await putList(backend, lines, facts) };
+    return { ...changeAnswer, status: 200, ...await putList(backend, lines, { preview: facts }) };
   }
 
   /** Answers a JUDGE, whose body is `bytes`. */
@@ -370,15 +370,15 @@ export class SiteChanges {
     if (refusal !== undefined) return refusal;
     const kept = await this.#admit(changes, this.#options);
     if ("status" in kept) return { ...changeAnswer, ...kept };
-    const { madePrivate, closed } = kept;
+    const { files, madePrivate, closed } = kept;
     const look = (name: string) => this.#names.look(name) ?? this.#options.backend.past.versions(name)[0];
-    const files = await withMoves(kept.files, await findMoves(changes, look));
+    const mark = markerOfMoves(await findMoves(changes, look));
     // The list had only markers of folders that are private already.
     if (files.length === 0 && changes.length > 0) {
       return withPrivate({ ...changeAnswer, status: 200 }, madePrivate);
     }
     const send = async (list: readonly ListedFile[]) => {
-      const answer = await this.#count(files, () => sendChange(this.#options.backend, list));
+      const answer = await this.#count(files, () => sendChange(this.#options.backend, list, { mark }));
       await this.#options.permissions.fetchRivals(closed);
       return withPrivate(answer, madePrivate);
     };
