@@ -35,10 +35,10 @@ export const envNames: readonly string[] = [
 export const heapFlags: readonly string[] = [
   // The space for new objects, in MiB. With 8, an upload leaves more garbage, and with 2, a sync takes more CPU time.
   "--max-semi-space-size=4",
-  // Collects garbage for the first time at 32 MiB, and then whenever the heap has grown by half. If it could double, a
-  // change of 100,000 files would need 220 MB instead of 160.
+  // Collects garbage for the first time at 32 MiB, and then whenever the heap has grown by 40 %. If it could double, a
+  // change of 100,000 files would not fit a machine with 256 MB.
   "--initial-old-space-size=32",
-  "--heap-growing-percent=50",
+  "--heap-growing-percent=40",
 ];
 
 /**

@@ -7,7 +7,7 @@ import { ringCommand } from "./ring_process.ts";
 import { testOnMachine } from "./test_on_machine.ts";
 
 /**
- * Less than the 256 MB in the manual, as the system needs some, too. The server's peak is between 170 and 190 MiB,
+ * Less than the 256 MB in the manual, as the system needs some, too. The server's peak is about 200 MiB,
  * depending on when it collects garbage.
  */
 const memoryMiB = 224;

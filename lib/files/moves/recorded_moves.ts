@@ -71,21 +71,27 @@ function lastNameOf(name: string, look: Look): string {
 }
 
 /**
- * Returns a function that gives a line of these moves its fact, and removes it from any other: older clients copy
- * it.
+ * The new facts of each line; `undefined` where they stay. The lines of moves get the fact `moved`, and all others lose
+ * it: older clients copy it. `changes` are the lines as the client has sent them.
  */
-export function markerOfMoves(moves: FoundMoves): (line: ListedFile) => ListedFile {
+export async function findMovedFacts(
+  lines: readonly ListedFile[],
+  { changes, look }: { readonly changes: readonly FileChange[]; readonly look: Look },
+): Promise<readonly (string | undefined)[]> {
+  const moves = await findMoves(changes, look);
+  const facts: (string | undefined)[] = [];
   /** The last result for the facts of a line. Most lines of a folder have the same. */
   const known = new Map<string | undefined, { readonly moved: Move | undefined; readonly more: string }>();
-  return (line) => {
+  await forEachInTurns(lines, (line) => {
     const moved = moves.get(line.name);
-    if (moved === undefined && factOf(line, "moved") === undefined) return line;
+    if (moved === undefined && factOf(line, "moved") === undefined) return void facts.push(undefined);
     let result = known.get(line.more);
     if (result === undefined || result.moved !== moved) {
       const more = withFacts(line.more, { moved });
       result = { moved, more: isLongerThan(more, factsBytesMax) ? withFacts(more, { moved: undefined }) : more };
       known.set(line.more, result);
     }
-    return { ...line, more: result.more };
-  };
+    facts.push(result.more);
+  });
+  return facts;
 }

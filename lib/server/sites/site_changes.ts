@@ -28,7 +28,7 @@ import {
 } from "../../files/change.ts";
 import { isFile, receiveFile, sourceOf } from "../../files/file_request.ts";
 import { type ChangeCounter, currentRequester } from "../../files/client_changes.ts";
-import { findMoves, markerOfMoves } from "../../files/moves/recorded_moves.ts";
+import { findMovedFacts } from "../../files/moves/recorded_moves.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { likeHeaders } from "../../files/site/site_headers.ts";
@@ -372,13 +372,13 @@ export class SiteChanges {
     if ("status" in kept) return { ...changeAnswer, ...kept };
     const { files, madePrivate, closed } = kept;
     const look = (name: string) => this.#names.look(name) ?? this.#options.backend.past.versions(name)[0];
-    const mark = markerOfMoves(await findMoves(changes, look));
+    const facts = await findMovedFacts(files, { changes, look });
     // The list had only markers of folders that are private already.
     if (files.length === 0 && changes.length > 0) {
       return withPrivate({ ...changeAnswer, status: 200 }, madePrivate);
     }
     const send = async (list: readonly ListedFile[]) => {
-      const answer = await this.#count(files, () => sendChange(this.#options.backend, list, { mark }));
+      const answer = await this.#count(files, () => sendChange(this.#options.backend, list, { facts }));
       await this.#options.permissions.fetchRivals(closed);
       return withPrivate(answer, madePrivate);
     };
