@@ -26,7 +26,7 @@ const sources = {
   "rejected_test.ts": `
     Deno.test("leaves a rejection", async () => {
       Promise.reject(new Error("from a promise"));
-      await new Promise((resolve) => setTimeout(resolve));
+      await new Promise((resolve) => addEventListener("unhandledrejection", resolve, { once: true }));
     });`,
   "broken_test.ts": `throw new Error("from the module");`,
   "careless_test.ts": `Deno.test("does not say what it needs", () => void Deno.statSync("."));`,
