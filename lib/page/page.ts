@@ -38,7 +38,7 @@ import { startTheme } from "./shared/theme.ts";
 import { confirmStart } from "./shared/too_old.ts";
 import { Toast } from "./controls/toast.ts";
 import type { Uploads } from "./uploads/uploads.ts";
-import { bringBack } from "./history/versions.ts";
+import type { Version } from "./history/versions.ts";
 
 /** How often parts that depend on the time are refreshed, in milliseconds. */
 const refreshMs = 1000;
@@ -66,7 +66,7 @@ const selection = new Selection(announce);
 const files: FileList = new FileList(selection, {
   firstList,
   onDelete: remove,
-  onBringBack: async (name, version) => showDone(await bringBack(name, version)),
+  onBringBack: bringBack,
   onUndo: (command) => history?.undo(command),
   onMove: (names, folder) => move(names, { folder, isCopy: false }),
   onShow: showFolder,
@@ -116,7 +116,7 @@ const filePanel = new FilePanel(panel, ring, {
   onRename: rename,
   onShare: ({ name, isPrivate = false }) => share({ name, isPrivate }),
   onDelete: (names) => remove(names.flatMap((name) => selection.filesOfTile(name))),
-  onBringBack: async (name, version) => showDone(await bringBack(name, version)),
+  onBringBack: bringBack,
 });
 const loginMenu = new LoginMenu(() => {
   ring.handleLogin();
@@ -478,6 +478,11 @@ async function move(names: readonly string[], { folder, isCopy }: { folder: stri
   if (moved === undefined) return;
   selection.clear();
   showDone(moved);
+}
+
+async function bringBack(name: string, version: Pick<Version, "written" | "stamp" | "name">): Promise<void> {
+  const done = await (await loadParts())?.bringBack(name, version, moving);
+  if (done !== undefined) showDone(done);
 }
 
 function showDone({ text, command, names = [], onUndo }: Done): void {

@@ -14,7 +14,7 @@ import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { PlanAnswer, PlannedStep } from "../../ring/request.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { nameMirror } from "../../status/mirrors.ts";
-import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
+import { askReaders, findNewLinks, ruledFolders } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { formatAgo, formatTime, timeExamples } from "../../sync/past_time.ts";
@@ -243,15 +243,19 @@ export async function restoreFiles(
   return await carryOut(context, { steps, json, mode, status, deploy: status && deployOf(status, [name]) });
 }
 
-/** Prints the name that a file had. Asks at a terminal if it has become public by its move. */
+/** Prints the name that a file had. Asks at a terminal if its move has made it public, or has shared it. */
 async function confirmEarlierName(
   context: CommandContext,
   { name, earlier, asks }: { readonly name: string; readonly earlier: string; readonly asks: boolean },
 ): Promise<void> {
   context.remark(`Its name was ${quoteText(earlier)} then`);
   const status = await context.status();
-  if (status.site === undefined || isPublished(status, earlier) || !isPublished(status, name)) return;
-  const warning = `That version was private, and ${quoteText(name)} is in a public folder`;
+  if (status.site === undefined || isPublished(status, earlier)) return;
+  const isPublic = isPublished(status, name);
+  const links = isPublic ? [] : await findNewLinks(context, name, earlier);
+  if (!isPublic && links.length === 0) return;
+  const readers = isPublic ? "in a public folder" : `shared with ${links.map((link) => quoteText(link)).join(", ")}`;
+  const warning = `That version was private, and ${quoteText(name)} is ${readers}`;
   if (asks && Deno.stdin.isTerminal()) confirmPublic(warning);
   else context.warn(warning);
 }

@@ -60,7 +60,8 @@ export async function planSiteChange(backend: Backend, change: SiteChange): Prom
     if (isPublic && asksForPrivacy(write, single)) return refusePrivacy(place);
     const former = isPublic ? findFormerName(backend, write, privacy) : undefined;
     if (former !== undefined) return refuseFormerName(former);
-    if (isPublic && endedBeforePublication(backend, line)) return refuseUnpublishedVersion(place);
+    const publishedLater = isPublic ? findLaterPublication(backend, line, privacy) : undefined;
+    if (publishedLater !== undefined) return refuseUnpublishedVersion(place, publishedLater);
     if (!isPublic && asksToOpen(write)) return { status: 409, error: onlyTopFolders(place) };
     if (place.endsWith("/")) {
       lines.push(markerIn(write, isPublic));
@@ -116,18 +117,21 @@ function refuseFormerName(name: string): Refused {
   return { status: 409, error };
 }
 
-/** Whether a line restores a version from before `ring public` of its folder. It may never have been public. */
-function endedBeforePublication(backend: Backend, line: ListedFile): boolean {
-  const { stamp } = factOf(line, "restores") ?? {};
-  if (stamp === undefined) return false;
-  const end = backend.past.versions(line.name).findLast((record) => record.stamp > stamp);
-  const folder = line.name.slice(0, line.name.indexOf("/") + 1).normalize();
-  if (end === undefined || folder === backend.privacy.now.site) return false;
-  return end.stamp < (backend.look(publicationOf(folder))?.stamp ?? "");
+/**
+ * The folder that was published after the end of the version that a line restores. That version may never have been
+ * public. A moved file has its versions under its earlier name.
+ */
+function findLaterPublication(backend: Backend, line: ListedFile, privacy: Privacy): string | undefined {
+  const { stamp, name: earlier = line.name } = factOf(line, "restores") ?? {};
+  if (stamp === undefined) return undefined;
+  const name = isPublished(privacy, earlier) ? earlier : line.name;
+  const end = backend.past.versions(name).findLast((record) => record.stamp > stamp);
+  const folder = name.slice(0, name.indexOf("/") + 1).normalize();
+  if (end === undefined || folder === backend.privacy.now.site) return undefined;
+  return end.stamp < (backend.look(publicationOf(folder))?.stamp ?? "") ? folder : undefined;
 }
 
-function refuseUnpublishedVersion(name: string): Refused {
-  const folder = name.slice(0, name.indexOf("/") + 1);
+function refuseUnpublishedVersion(name: string, folder: string): Refused {
   const error = `${quoteText(name)} would become public, but this version is from before ${folder} was published: ` +
     "download it with `ring get --at`, or first close the folder with `ring private`";
   return { status: 409, error };

@@ -1,7 +1,6 @@
-/** The versions of a file: lists and restores them. */
+/** The versions of a file: reads and lists them. */
 import { home, ringUrl } from "../addresses.ts";
 import { authorOf } from "./authors.ts";
-import { beginCommand, send } from "../command.ts";
 import { element } from "../shared/element.ts";
 import { encodeName } from "../files/names.ts";
 import { readJson } from "../read_json.ts";
@@ -40,25 +39,8 @@ export function versionUrl(current: string, { written, name = current }: Pick<Ve
   return ringUrl(home, `at/${written}/${encodeName(name)}`);
 }
 
-/**
- * Restores a version.
- *
- * @returns what was done, and the ID of the command
- */
-export async function bringBack(
-  name: string,
-  version: Pick<Version, "written" | "stamp" | "name">,
-): Promise<{ text: string; command?: string }> {
-  const { id, headers } = beginCommand(`restore ${name}`);
-  const query = new URLSearchParams({ name, stamp: version.stamp, ...(version.name && { earlier: version.name }) });
-  const answer = await send(ringUrl(home, `restore?${query}`), { method: "POST", headers });
-  if ("error" in answer) return { text: `Not brought back: ${answer.error}` };
-  const passwords = (await answer.reply.json()).otherPasswords ? ". Its older passwords work again" : "";
-  return { text: `The version of ${momentOf(version)} is on all servers again${passwords}`, command: id };
-}
-
 /** Formats the time of a version. Versions of today include the seconds, as several may be from the same minute. */
-function momentOf({ written }: Pick<Version, "written">): string {
+export function momentOf({ written }: Pick<Version, "written">): string {
   const date = new Date(written);
   return daysBetween(date, new Date()) === 0 ? date.toTimeString().slice(0, 8) : formatMoment(date.getTime());
 }

@@ -276,6 +276,13 @@ export function reportKeys(
   return { ...(links.length > 0 && { links }), ...(others.length > 0 && { keys: others }) };
 }
 
+/** The names of the links that show the file `name`, and would not show it under its `earlier` name. */
+export async function findNewLinks(remote: Remote, name: string, earlier: string): Promise<readonly string[]> {
+  const { keys = [] } = await askReaders(remote, [name, earlier]);
+  const { links: before } = findReaching(keys, [earlier]);
+  return findReaching(keys, [name]).links.filter((link) => !before.includes(link));
+}
+
 /** The names of the links, and of the other keys, that reach any of these files or folders. */
 function findReaching(keys: readonly ReachingKey[], names: readonly string[]): Record<"links" | "others", string[]> {
   const reached = new Set(names.flatMap((name) => ["", ...foldersAbove(name), name]));

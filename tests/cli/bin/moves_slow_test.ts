@@ -115,3 +115,27 @@ testAsOwner("a restore says that a version from a private folder gets into the s
   await owner.run("move d/a www/a");
   assertStringIncludes((await owner.run(`restore www/a --at ${time} --dry-run`)).output, "That version was private");
 }, { web: { site: "www/" } });
+
+testAsOwner("a restore names the links that show a file only since its move", async (owner) => {
+  const time = await put(owner, { "d/a": "draft", "family/b": "draft" });
+  await put(owner, { "d/a": "final", "family/b": "final" });
+  await owner.run("key add oma --link --read family/");
+  for (const line of ["move d/a family/a", "move family/b family/c"]) await owner.run(line);
+  assertStringIncludes((await owner.run(`restore family/a --at ${time}`)).output, 'is shared with "oma"');
+  assertEquals((await owner.run(`restore family/c --at ${time}`)).output.includes("oma"), false);
+}, { web: { site: "www/" } });
+
+testAsOwner("no restore publishes a version from before `ring public`, also after a move", async (owner) => {
+  const before = await put(owner, { "d/a": "draft", "d/b": "draft" });
+  await put(owner, { "d/a": "final", "d/b": "final" });
+  await owner.run("public d/");
+  const after = await put(owner, { "d/other": "x" });
+  await put(owner, { "d/a": "later", "d/b": "later" });
+  for (const [from, to] of [["d/a", "d/c"], ["d/b", "www/b"]] as const) {
+    await owner.run(`move ${from} ${to}`);
+    await assertRejects(() => owner.run(`restore ${to} --at ${before}`), Error, "from before d/ was published");
+    assertEquals((await contents(owner))[to], "later");
+    await owner.run(`restore ${to} --at ${after}`);
+    assertEquals((await contents(owner))[to], "final");
+  }
+}, { web: { site: "www/" } });

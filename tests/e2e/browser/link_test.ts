@@ -143,6 +143,24 @@ Deno.test({
       await owner.page.getByLabel("Restore Rome/2.png").click();
       await owner.waitForText("#question-text", "shared with Oma");
     });
+
+    await step("the page asks before a private version of a moved file gets more readers", async () => {
+      await using owner = await WatchedPage.open(browser, await addressOf("pass"));
+      await owner.waitForText("tr[data-name='Rome/']", "1 link");
+      for (const [name, readers] of [["Rome/a.txt", "shared with Oma"], ["www/b.txt", "in a public folder"]] as const) {
+        for (const body of ["address", "clean"]) await ask("PUT", `Papers/${name}`, { body });
+        await ask("PUT", name.replace(/\/.*/, "/other.txt"), { body: "" });
+        await ask("MOVE", `Papers/${name}`, { headers: { destination: `/${name}` } });
+        await owner.page.evaluate(`location.hash = '#/files/${name}'`);
+        await owner.waitForText(".versions li:last-child", `as Papers/${name}`);
+        await owner.page.click(".versions li:last-child button");
+        await owner.page.click("#panel .primary");
+        await owner.waitForText("#question-text", readers);
+        assertEquals(await ask("GET", name), "clean");
+        await owner.page.click("#question-confirm");
+        await eventually(async () => await ask("GET", name) === "address");
+      }
+    });
   },
 });
 

@@ -130,7 +130,8 @@ export const restoreMoved: StepKind<{ readonly name: string; readonly step: numb
     const writes: Write[] = [{ name, content: source.content, source, putBy: "either" }];
     const { site } = model.privacy;
     // No restore publishes a version from before `ring public`.
-    const mayBeTooOld = site !== undefined && !model.privacy.hides(name) && !isWithin(name, site);
+    const mayBeTooOld = site !== undefined && !model.privacy.hides(name) &&
+      !isWithin(model.privacy.hides(source.name) ? name : source.name, site);
     return {
       writes,
       mustSucceed: !mayBeTooOld && !findObstacle(writes, { scene }) &&
