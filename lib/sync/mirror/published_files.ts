@@ -1,21 +1,24 @@
 /** Finds out which changes of a mirror publish files, and tells the user. */
 import { ReaderMap } from "../../client/reader_map.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
-import { isWithin } from "../../protocol/records/name.ts";
+import { foldersAbove, isWithin } from "../../protocol/records/name.ts";
 import { askReaders, reportOpened } from "../access/readers_report.ts";
 import { namesText } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import type { Put, RingStep } from "./plan.ts";
 import type { Renaming } from "./renamed_folders.ts";
 
-/** Whether the new name of a folder may open it to more visitors, or to the guests of another link. */
-export async function mayGainReaders(renaming: Renaming, { remote, ring, place }: MirrorParts): Promise<boolean> {
+/** Whether the new name of a folder may open it to more visitors, or to another link or key. */
+export async function mayGainReaders(renaming: Renaming, parts: MirrorParts): Promise<boolean> {
+  const { remote, ring, place, hasKey } = parts;
   const inRing = (folder: string) => ring.nameInRing(`${folder}/`).normalize();
   const [from, to, readers] = [inRing(renaming.from), inRing(renaming.to), new ReaderMap()];
   for (const folder of [from, to]) await remote.ask((client) => client.list(folder, { readers }).next());
   // A link to the folder itself has followed it.
   const isNew = (linked: string) => linked !== to && isWithin(to, linked) && !isWithin(from, linked);
-  if (readers.keys?.some(({ isLink, places }) => isLink && places.some(isNew))) return true;
+  // The ring shows no links to a key, so any folder may have one.
+  const shared = hasKey ? foldersAbove(to) : readers.keys?.flatMap(({ places }) => places);
+  if (shared?.some(isNew)) return true;
   // Assumes the worst if the server cannot tell.
   const [before, after] = [readers.places.get(from) ?? "nobody", readers.places.get(to) ?? "everybody"];
   return !place.isPrivate && before !== after && (before === "nobody" || after === "everybody");
