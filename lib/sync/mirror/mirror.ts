@@ -37,6 +37,7 @@ import { tellPublished } from "./published_files.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
 import { Reporter } from "./reporter.ts";
 import { RingChanges } from "./ring_changes.ts";
+import { reportSplitFolders } from "./split_folders.ts";
 import { isSameFile } from "./state.ts";
 import { StuckFiles } from "./stuck_files.ts";
 import { Transfers } from "./transfers.ts";
@@ -306,6 +307,7 @@ export class Mirror {
     await noteMissingFiles({ steps: plan.ring, entries }, this.#parts);
     await tellPublished(plan.ring, this.#parts);
     await tellLinked(plan.ring, this.#parts);
+    reportSplitFolders(plan, this.#parts);
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
     if (await this.#ringChanges.beginRenamed(plan.ring, contents)) return alarm.ring();
     await forEachInTurns(plan.notes, ({ name, record }) => {

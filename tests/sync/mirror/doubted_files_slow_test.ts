@@ -100,6 +100,17 @@ testAsOwner("an older state that is copied into a folder brings no deleted or pu
   assertEquals([put, deleted, deletedInRing], [[], [], ["kept.txt"]]);
 });
 
+testAsOwner("the unchanged files of a copy with its state follow the ring", async (owner) => {
+  owner.save({ "a/kept.txt": "kept", "a/album/1.jpg": "1" });
+  await owner.mirrorOnce("~/a");
+  cpSync(owner.path("a"), owner.path("b"), { recursive: true, preserveTimestamps: true });
+  await owner.run("delete album/");
+  assertMatch(await owner.mirrorOnce("~/b"), /deleted album\/1.jpg/);
+  await owner.run("restore album/ --deleted");
+  await owner.mirrorOnce("~/b");
+  assertEquals(Deno.readTextFileSync(owner.path("b/album/1.jpg")), "1");
+});
+
 testAsOwner("a new line doubts only the missing files that an old or a new line covers", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { a } = mirrors;

@@ -91,3 +91,38 @@ testAsOwner("a mirror names a move into a shared folder also if a new file has t
   await mirrors.pass(15_000);
   assertMatch(mirrors.a.output, /The link "Oma" now opens what was moved: .*"album\/tax\/2"/);
 });
+
+for (const user of ["the owner", "a key"]) {
+  testAsOwner(`an unsent file of ${user} does not follow into a folder that another key reads`, async (owner) => {
+    await owner.addKey({ name: "kid", read: ["kids/"], write: [] });
+    if (user === "a key") owner.logIn(await owner.addKey({ name: "ada", read: [], write: [""] }));
+    await using mirrors = await PlayedMirrors.start(owner);
+    type(owner, "save kids/1; save trip/1; save loose; save other");
+    await mirrors.pass(1000);
+    for (const [from, to, unsentIn] of [["trip", "rome", "rome"], ["rome", "kids/rome", "rome"]]) {
+      await mirrors.b.stop();
+      owner.save({ [`b/${from}/in-${from}`]: from });
+      type(owner, `mv ${from} ${to}`);
+      await mirrors.pass(15_000);
+      await mirrors.b.start(0);
+      await mirrors.pass(15_000);
+      mirrors.assertTexts({ [`a/${unsentIn}/in-${from}`]: from, "a/kids/rome/in-rome": undefined });
+    }
+  });
+}
+
+testAsOwner("a mirror names the changes of others that stay behind in a folder that it has renamed", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save all/tax/1; save all/tax/in/2; save all/tax/in/3; save all/trip/1; save all/other");
+  await mirrors.pass(1000);
+  await mirrors.a.stop();
+  type(owner, "mv all/tax all/tax-2026; mv all/trip all/rome");
+  owner.save({ "b/all/tax/in/2": "newer", "b/all/other": "newer" });
+  await mirrors.pass(15_000);
+  await mirrors.a.start(0);
+  await mirrors.pass(15_000);
+  mirrors.assertTexts({ "a/all/tax/in/2": "newer" });
+  assertEquals(mirrors.a.output.match(/You have renamed.*/g), [
+    'You have renamed all/tax/ to all/tax-2026/. Newer files from other machines stay in all/tax/: "all/tax/in/2"',
+  ]);
+});
