@@ -9,6 +9,7 @@ import { countText } from "../../runtime/counts.ts";
 import { dateText, shellWord, sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { columns } from "../history/log.ts";
+import { wayOfKeys } from "./whereabouts.ts";
 
 /** Lists the deleted files at a place: a file, a folder, or empty for all. */
 export async function listDeleted(context: CommandContext, given: string): Promise<Outcome> {
@@ -29,11 +30,12 @@ export async function listDeleted(context: CommandContext, given: string): Promi
   ]);
   for (const line of columns(rows)) context.print(line);
   const bytes = files.reduce((sum, { size }) => sum + size, 0);
+  const { secret } = await context.connectOptions();
+  const way = secret?.user === undefined ? `ring restore ${shellWord(prefix || "/")} --deleted` : wayOfKeys;
   context.remark(
     files.length === 0
       ? `There are no deleted files ${prefix === "" ? "in the ring" : `at ${prefix}`}`
-      : `${countText(files.length, "deleted file")}, ${sizeText(bytes)}; ` +
-        `to get all back: ring restore ${shellWord(prefix || "/")} --deleted`,
+      : `${countText(files.length, "deleted file")}, ${sizeText(bytes)}; to get all back: ${way}`,
   );
   return { json: { prefix, files } };
 }

@@ -13,7 +13,7 @@ import { type BinSource, carryOut, confirmPublic, possibleSteps, printSteps } fr
 import { showUndoEstimate } from "../history/undo_progress.ts";
 import { filesText, judge, mergeFiles } from "../../sync/send/judge.ts";
 import { findPlace, readBin } from "./list_deleted.ts";
-import { withWhereabouts } from "./whereabouts.ts";
+import { wayOfKeys, withWhereabouts } from "./whereabouts.ts";
 
 /** Brings back a deleted file, or those of a folder. */
 export async function restoreDeleted(
@@ -39,6 +39,9 @@ export async function restoreDeleted(
   }
   const json = { name, skipped };
   if (dryRun) return await printSteps(context, { steps, json, opensNew: true });
+  if ((await context.connectOptions()).secret?.user !== undefined) {
+    throw new RingError("forbidden", `Cannot restore ${quoteText(name)} with a key: use ${wayOfKeys}`);
+  }
   if (!yes && Deno.stdin.isTerminal()) {
     const { refusal, opened, added } = await judge(context, possibleSteps(steps), { mode: "together", status });
     const shown = mergeFiles(opened, added);

@@ -6,6 +6,9 @@ import { movedTo } from "../../protocol/records/move.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { shellWord } from "../../sync/words.ts";
 
+/** Where a key restores deleted files. The server refuses its `ring restore`. */
+export const wayOfKeys = '"Deleted files" on the page';
+
 /** Adds a hint to the error for a missing name, if that was deleted or moved. Returns other errors as they are. */
 export async function withWhereabouts<Failure>(
   client: RingClient,
@@ -35,9 +38,8 @@ async function describeFile(client: RingClient, given: string): Promise<string |
   }
   const moved = name === given ? undefined : `moved to ${quoteText(name)}`;
   if (await hasDeleted(client, name)) {
-    return `It was ${moved ? `${moved}, and ` : ""}deleted: \`ring restore ${
-      shellWord(name)
-    } --deleted\` brings it back`;
+    const way = client.secret?.user === undefined ? `\`ring restore ${shellWord(name)} --deleted\`` : wayOfKeys;
+    return `It was ${moved ? `${moved}, and ` : ""}deleted: ${way} brings it back`;
   }
   return moved && `It was ${moved}: see \`ring versions ${shellWord(name)}\``;
 }

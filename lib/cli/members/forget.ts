@@ -53,7 +53,11 @@ async function forgetComputer(context: CommandContext, name: string): Promise<Fo
 }
 
 async function forgetServer(context: CommandContext, name: string): Promise<JsonFields> {
-  const { id, address } = await context.ask((client) => client.forget(name));
+  const { id, address } = await context.ask((client) => client.forget(name)).catch((error) => {
+    if (!(error instanceof RingError && error.kind === "notFound")) throw error;
+    const advice = "`ring status` lists servers and computers; a key ends with `ring key remove`";
+    throw new RingError("notFound", `${error.message}. ${advice}`, { cause: error });
+  });
   context.print(`forgot ${address}, ${id}`);
   if ((await context.connectOptions()).secret !== undefined) {
     context.remark("That machine still has the secret, and can return. If it was stolen: ring secret change");

@@ -478,3 +478,7 @@ testAsOwner("a computer mounts a bucket, and no undo skips that", async (owner) 
   await laptop.type("unmount films/");
   await assertRejects(() => laptop.type("undo"), Error, "ring mount films/");
 });
+
+testAsOwner("forget says where the names are, and how a key ends", async (owner) => {
+  await assertRejects(() => owner.run("forget kid"), Error, "`ring key remove`");
+});

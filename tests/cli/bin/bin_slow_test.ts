@@ -152,6 +152,8 @@ testAsOwner("a key has the bin of the folders that it may write, and cannot empt
   }
   owner.logIn(key);
   assertEquals(JSON.stringify(await owner.run("list --deleted d/")).includes("secret"), false);
+  assertStringIncludes((await owner.run("list --deleted d/")).output, '"Deleted files" on the page');
+  await assertRejects(() => owner.run("restore d/ --deleted"), Error, '"Deleted files" on the page');
   await askPage(owner, "POST undelete?name=d/", key);
   assertEquals(await owner.names(), ["d/a"]);
 });
