@@ -11,6 +11,13 @@ export const storageBugs: readonly PlantedBug[] = [
     replace: 'depth === 0 ? "older" : "lastCopies";',
   },
   {
+    name: "each deletion of a dump counts as a deleted file",
+    rule: "room",
+    file: "lib/storage/versions/version_choice.ts",
+    find: "hasDeleted ||= isDeleted;",
+    replace: "",
+  },
+  {
     name: "an upload of unknown size drops deleted files",
     rule: "room",
     file: "lib/storage/versions/version_choice.ts",

@@ -275,6 +275,33 @@ export function testVersions(testWithStore: StoreTest): void {
     assertEquals(store.removals.deletedFiles?.names, ["photo 2", "photo 1"]);
   });
 
+  for (
+    const [what, night] of Object.entries<(files: Writer) => unknown>({
+      "a dump that is deleted before each upload": (files) => [files.delete("dump"), files.put("dump", 15_000)],
+      "a log that is deleted after each use": (files) => [files.put("dump", 15_000), files.delete("dump")],
+    })
+  ) {
+    testWithQuota(`drops the older versions of ${what} before a deleted file`, (store, files) => {
+      for (const name of ["photo", "dump"]) files.put(name, 15_000);
+      files.delete("photo");
+      for (let count = 0; count < 9; count++) night(files);
+      assert(files.keptNames.includes("photo") && store.removals.countOf("room").versions > 0);
+      assertEquals(store.removals.deletedFiles, undefined);
+    });
+  }
+
+  testWithQuota(
+    "keeps the newest version of a deleted file as long as before, and drops the others",
+    (store, files) => {
+      files.put("photo", 15_000);
+      files.delete("photo");
+      for (let count = 0; count < 5; count++) files.put("log", 15_000);
+      files.delete("log");
+      files.put("new", 60_000);
+      assertEquals(["photo", "log"].map((name) => store.versions({ name, limit: 9 }).length), [1, 2]);
+    },
+  );
+
   /** Writes both records of a move. */
   function move(files: Writer, { record, to }: { readonly record: FileRecord; readonly to: string }): void {
     const more = JSON.stringify({ moved: { from: record.name, to } });
@@ -301,6 +328,14 @@ export function testVersions(testWithStore: StoreTest): void {
     });
     assertEquals(counts, [[3, 1], [2, 1], [2, 0]]);
     assertEquals(store.removals.deletedFiles?.names, ["photo"]);
+  });
+
+  testWithQuota("reports a dropped deleted file whose name another file has had since", (store, files) => {
+    files.put("scan", 60_000);
+    files.delete("scan");
+    move(files, { record: files.put("scan", 1000), to: "rent" });
+    files.put("new", 60_000);
+    assertEquals(store.removals.deletedFiles?.names, ["scan"]);
   });
 
   testWithQuota("does not report the dropped version of a moved file as a deleted file", (store, files) => {

@@ -6,10 +6,10 @@
  * the files. So a **census** reads all versions, counts each body once, and sorts them into three groups. **They go in
  * this order, whatever is short:**
  *
- * 1. **Older versions** of existing files, except the newest of each. Files that have many lose theirs first.
- * 2. **Last copies**, which the undo of a recent mistake needs: deleted files, and the newest version of each existing
- *    file. The oldest go first. A version is of a deleted file if its name is in the bin, or a deletion has ended it.
- *    A move is no deletion: the versions under the old name count as those of an existing file.
+ * 1. **Older versions**, except the newest of each file. Files that have many lose theirs first.
+ * 2. **Last copies**, which the undo of a recent mistake needs: deleted files, and the newest version of each file. The
+ *    oldest go first. A name has one deleted file, as in the bin: the content that its last deletion has ended. So a
+ *    log that is deleted and made again every day has older versions like any file. A move is no deletion.
  * 3. **Rows**: tombstones, empty files, and versions whose body a file has. They free next to nothing, and an undo
  *    needs them. So they count for no limit, and go only on a full disk.
  */
@@ -63,9 +63,9 @@ export interface Droppable {
   readonly record: FileRecord;
   readonly hasBody: boolean;
   readonly bytes: number;
-  /** Whether any of its versions is of a deleted file. */
+  /** Whether the last deletion of a name has ended any of its versions. */
   readonly isDeleted: boolean;
-  /** Whether `record` is the last content of a file that was deleted, not moved. */
+  /** Whether `record` is such a version, and its name has no file. */
   readonly isDeletedFile: boolean;
   /** How many newer versions its file has. Those with the content of the file do not count. */
   readonly depth: number;
@@ -135,18 +135,19 @@ function* versionsOf(kept: KeptVersions): Generator<Droppable | undefined> {
     for (const [name, versions] of Map.groupBy(page, ({ record }) => record.name)) {
       const current = kept.look(name);
       const file = current?.deleted ? undefined : current;
-      const isInBin = file === undefined && movedTo(current ?? versions[0]?.record) === undefined;
-      let [newer, content] = [0, file?.sha256];
+      let [newer, content, hasDeleted] = [0, file?.sha256, false];
       for (const [index, { record, ended }] of versions.entries()) {
         const next = versions[index - 1]?.record ?? current;
         const isMoved = movedTo(next) !== undefined;
-        const isDeleted = !isMoved && (isInBin || next?.deleted === true);
+        // `ring gc` may have dropped the tombstone.
+        const isDeleted: boolean = !hasDeleted && !record.deleted && !isMoved && (next === undefined || !!next.deleted);
+        hasDeleted ||= isDeleted;
         // The record at the new name has the same body, and decides how long it stays.
         const isLeftBehind = isMoved && file === undefined;
         const depth = isLeftBehind ? versionsMax : newer;
-        const [bytes, isDeletedFile] = [bytesOfVersion(record) - record.size, isInBin && depth === 0];
+        const [bytes, isDeletedFile] = [bytesOfVersion(record) - record.size, isDeleted && file === undefined];
         yield { record, hasBody: false, bytes, isDeleted, isDeletedFile, depth, ended };
-        if (isLeftBehind) content = record.sha256;
+        if (isLeftBehind || isDeletedFile) content = record.sha256;
         if (!record.deleted && record.sha256 !== content) newer++;
       }
       after = name;

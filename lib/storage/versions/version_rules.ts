@@ -116,7 +116,7 @@ export interface StoreRoom {
   readonly fileBytes: number;
 }
 
-/** The bytes of the versions of existing files, and of deleted files. */
+/** The bytes of deleted files, and of all other versions. */
 export interface VersionBytes {
   readonly olderBytes: number;
   readonly deletedBytes: number;

@@ -10,9 +10,10 @@ const fileBytes = 70_000;
 const photos = 4;
 
 /**
- * The things that happen on a day, before the dump is replaced. `film` is an upload of unknown size that cannot fit.
+ * The things that happen on a day, before the dump is replaced. `film` is an upload of unknown size that cannot fit, and
+ * `clean` deletes the dump.
  */
-type Event = "nothing" | "delete" | "edit" | "add" | "film" | "restart";
+type Event = "nothing" | "clean" | "delete" | "edit" | "add" | "film" | "restart";
 
 interface FillingDisk {
   /** How much of the disk the files take at first. */
@@ -27,7 +28,7 @@ export const fillingDisk: StepKind<FillingDisk> = {
   weight: 1,
   choose(dice) {
     const percent = dice.pick([70, 72, 80, 88, 90, 92, 94, 96, 99]);
-    const events = ["nothing", "nothing", "delete", "delete", "edit", "add", "add", "add", "film", "restart"] as const;
+    const events = ["nothing", "clean", "delete", "delete", "edit", "add", "add", "add", "film", "restart"] as const;
     return { percent, days: Array.from({ length: 103 - percent }, () => dice.pick(events)) };
   },
   plan: ({ id, percent, days }, { actor, setup }) =>
@@ -45,6 +46,7 @@ export const fillingDisk: StepKind<FillingDisk> = {
           if (event === "add") await home.write(`photo${photos + day}`);
           else if (event === "edit" && photo) await home.write(photo);
           else if (event === "delete" && photo) await home.delete(photo);
+          else if (event === "clean") await home.delete("dump");
           else if (event === "film") await home.sendFilm();
           else if (event === "restart") {
             await server.stop();
@@ -62,6 +64,8 @@ export const fillingDisk: StepKind<FillingDisk> = {
 interface Version {
   readonly name: string;
   readonly sha256: string;
+  /** Whether a deletion has ended it. */
+  readonly isDeleted: boolean;
 }
 
 /** Writes to one server, and checks after each write which versions are gone. */
@@ -91,7 +95,7 @@ class Household {
   delete(name: string): Promise<void> {
     return this.#check(`the deletion of ${name}`, async () => {
       await this.server.ask(this.server.owner, (client) => client.delete(name));
-      this.#end(name);
+      this.#end(name, { isDeleted: true });
       return false;
     });
   }
@@ -105,16 +109,18 @@ class Household {
     });
   }
 
-  #end(name: string): void {
+  #end(name: string, { isDeleted = false } = {}): void {
     const sha256 = this.files.get(name);
-    if (sha256 !== undefined) this.#versions.push({ name, sha256 });
+    if (sha256 !== undefined) this.#versions.push({ name, sha256, isDeleted });
     this.files.delete(name);
   }
 
-  /** The older versions of existing files, except the newest of each. */
+  /** All versions, except the last deleted one of each name, and the one before the last content of each file. */
   get #firstGroup(): readonly Version[] {
-    const all = this.#versions;
-    return all.filter((one) => this.files.has(one.name) && all.findLast(({ name }) => name === one.name) !== one);
+    return [...Map.groupBy(this.#versions, ({ name }) => name)].flatMap(([name, versions]) => {
+      const deleted = versions.findLast(({ isDeleted }) => isDeleted);
+      return versions.slice(0, this.files.has(name) ? -1 : -2).filter((one) => one !== deleted);
+    });
   }
 
   /** Runs an action, which returns whether it may take versions of the second group. */
