@@ -103,7 +103,8 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   if (!wanted.yes) await confirmSync(context, sync);
   const question = forecast?.question ?? await prepareQuestion(context, sync);
   // A folder that loses its `_headers` gets the passwords of the folder around it, which more people may know.
-  const { otherPasswords }: Verdict = ruledFolders(plan.deleted).length > 0 ? await judgeSync(context, sync) : {};
+  const mayInherit = ruledFolders(plan.deleted).some((folder) => folder !== "");
+  const { otherPasswords }: Verdict = mayInherit ? await judgeSync(context, sync) : {};
   await uploads.change(stepsOf(sync), {
     ...routeOf(sync),
     path: folder,
