@@ -69,8 +69,15 @@ export class BinModel {
 
   /** The files at a place that can come back. */
   filesAt(place: string): readonly Version[] {
-    return [...this.#last.values()].filter((last) =>
-      isWithin(last.name, place) && this.#deleted.has(last) && !this.#moves.has(last) && this.#stored.has(last)
+    return [...this.#last.values()].filter((last) => isWithin(last.name, place) && this.#deleted.has(last))
+      .flatMap((last) => this.#moves.has(last) ? this.#findDeletedBefore(last) ?? [] : last)
+      .filter((version) => this.#stored.has(version));
+  }
+
+  /** The last deleted file among those that had the name of a moved one. A deletion may have been taken back. */
+  #findDeletedBefore({ name }: Version): Version | undefined {
+    return this.#model.versionsOf(name).findLast((one, index, all) =>
+      this.#deleted.has(one) && !this.#moves.has(one) && all[index + 1]?.content !== one.content
     );
   }
 

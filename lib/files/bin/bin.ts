@@ -1,8 +1,8 @@
 /**
  * The bin: the deleted files that can come back.
  *
- * Nothing is stored for it. A name is in the bin if its newest record is a tombstone that no move has written, and this
- * server has the content that the tombstone has replaced. A list reads only the versions in its folder.
+ * Nothing is stored for it. A name is in the bin if it has no file, and this server has the content that its last
+ * deletion has ended. A move is no deletion. A list reads only the versions in its folder.
  */
 import { isRuleName } from "../../protocol/records/guest_files.ts";
 import { movedTo } from "../../protocol/records/move.ts";
@@ -17,7 +17,7 @@ import { hasVersions } from "../../storage/versions/version_rules.ts";
 import { nameForms, searchedForms } from "../file_request.ts";
 import { endOf } from "../folder.ts";
 import type { History, HistoryStore } from "../history/history.ts";
-import { isOneCommand } from "../moves/earlier_names.ts";
+import { endsFile, isOneCommand } from "../moves/earlier_names.ts";
 import { isDatabase } from "../history/past_databases.ts";
 import { hasReplaced } from "../history/past_steps.ts";
 
@@ -89,9 +89,9 @@ export class Bin {
   #findAlone(name: string): DeletedFile | undefined {
     if (this.liveFile(name) !== undefined) return undefined;
     const records = this.#past.versions(name);
-    const index = records.findIndex(({ deleted }) => !deleted);
+    const index = findLastDeleted(records);
     const [record, deletion] = [records[index], records[index - 1]];
-    if (record === undefined || deletion === undefined || records.slice(0, index).some(movedTo)) return undefined;
+    if (record === undefined || deletion === undefined) return undefined;
     // Of several forms of Unicode, only the last one is listed.
     if (record.name !== name && records.some((other) => other.name === name)) return undefined;
     return this.#read((store) => {
@@ -132,6 +132,20 @@ export class Bin {
       ["", endOf(ownFolder)].some((after) => store.scan({ ...query, after }).some((file) => hasVersions(file.name)))
     );
   }
+}
+
+/**
+ * The index of the last content that was deleted, among a name's records, the newest first; -1 if there is none. Later
+ * files may have been moved away: a scanner calls every new file `scan.pdf`.
+ */
+function findLastDeleted(records: readonly FileRecord[]): number {
+  let start = 0;
+  for (const [index, { deleted }] of records.entries()) {
+    if (deleted) continue;
+    if (!records.slice(start, index).some(movedTo) && endsFile(records, start)) return index;
+    start = index + 1;
+  }
+  return -1;
 }
 
 /** Whether a log is that of the last content of a database. A slow deletion may have taken the log first. */

@@ -75,7 +75,10 @@ async function planPurge(
 
 /** Adds a deleted file, and those of its earlier names that have nothing else. */
 function addFile({ purged, skipped }: Purge, { past, file }: { past: History; file: DeletedFile }): void {
-  const { record: { name, size }, deletion: { stamp } } = file;
+  const { record: { name, size }, deletion } = file;
+  // A later file may have been moved away from this name, and deleted.
+  const [last] = past.versions(name);
+  const { stamp } = last?.deleted ? last : deletion;
   if (!mayPurge(past, name)) return void skipped.push(name);
   for (const [earlier, own] of Map.groupBy(earlierVersions(past, name).toReversed(), (version) => version.name)) {
     const [newest, ...older] = past.versions(earlier);

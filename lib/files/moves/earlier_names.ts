@@ -44,13 +44,16 @@ function findStays(past: Pick<History, "versions">, name: string): readonly Stay
   return stays;
 }
 
-/** The contents of the last file of a name. A deletion does not end it if it was part of a save, or was taken back. */
+/** The contents of the last file of a name. */
 function lastStayIn(records: readonly FileRecord[]): readonly FileRecord[] {
-  const end = records.findIndex((record, index) => {
-    const [after, before] = [records[index - 1], records[index + 1]];
-    return record.deleted && !(after && (isOneCommand(record, after) || after.sha256 === before?.sha256));
-  });
+  const end = records.findIndex((_, index) => endsFile(records, index));
   return records.slice(0, end === -1 ? undefined : end).filter(({ deleted }) => !deleted);
+}
+
+/** Whether one of a name's records, the newest first, is a tombstone that was neither part of a save nor taken back. */
+export function endsFile(records: readonly FileRecord[], index: number): boolean {
+  const [after, record, before] = [records[index - 1], records[index], records[index + 1]];
+  return record?.deleted === true && !(after && (isOneCommand(record, after) || after.sha256 === before?.sha256));
 }
 
 /** Whether one command has written both records. */

@@ -158,6 +158,20 @@ testAsOwner("a key has the bin of the folders that it may write, and cannot empt
   assertEquals(await owner.names(), ["d/a"]);
 });
 
+testAsOwner("a deleted file is in the bin again when a later file has left its name", async (owner) => {
+  await put(owner, { "scan": "receipt", "letter": "letter" });
+  await owner.run("delete scan letter");
+  await owner.run("restore letter --deleted");
+  await put(owner, { "scan": "contract" });
+  assertEquals(await bin(owner), []);
+  for (const line of ["move scan rent", "move letter sent"]) await owner.run(line);
+  assertEquals(await bin(owner), ["scan"]);
+  // The name also has the past of a live file.
+  await owner.run("purge / --deleted --yes");
+  await owner.run("restore / --deleted");
+  assertEquals(await contents(owner), { scan: "receipt", rent: "contract", sent: "letter" });
+});
+
 testAsOwner("--append-only refuses to empty the bin", async (owner) => {
   assertStringIncludes((await askPage(owner, "POST empty")).text, "--append-only");
 }, { web: { isAppendOnly: true } });
