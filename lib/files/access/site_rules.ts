@@ -164,17 +164,22 @@ export class SiteRules {
 
   /**
    * The folders in which the `_headers` of a folder may protect files. That of the site counts for other public ones.
+   * Mounted folders are named apart, as the list of the folder around them lacks their files.
    */
   async foldersRuledBy(top: string): Promise<readonly string[]> {
     const { site, published = [] } = this.#backend.privacy.now;
-    if (site === undefined || (top !== site && top !== "")) return [top];
+    if (site === undefined) return [top];
     const headers = await this.#newestHeaders(top);
     const protectedPaths = headers instanceof SiteHeaders ? headers.protectedPaths : [];
     // Another folder may be a bucket with millions of files.
     const starts = protectedPaths.map((path) => decodeURI(path).normalize().slice(1).replace(/[*:].*/, ""));
-    return published.filter((folder) =>
-      folder === site || starts.some((start) => start.startsWith(folder) || folder.startsWith(start))
-    );
+    const isReached = (folder: string) => {
+      const path = folder.startsWith(top) ? folder.slice(top.length) : folder;
+      return starts.some((start) => start.startsWith(path) || path.startsWith(start));
+    };
+    const folders = top === site || top === "" ? published.filter((one) => one === site || isReached(one)) : [top];
+    const isInner = (mount: string) => folders.some((folder) => mount !== folder && mount.startsWith(folder));
+    return [...folders, ...(this.#backend.status().mounts ?? []).filter(isInner).filter(isReached)];
   }
 
   /** Searches the folders above a file, and then the site's folder if the file is in another public one. */
