@@ -202,7 +202,8 @@ async function reportIfMistyped(
 }
 
 async function listKeys(client: RingClient, context: CommandContext): Promise<JsonFields> {
-  const records = await Array.fromAsync(client.list(ownNames.keys));
+  const stored = await Array.fromAsync(client.list(ownNames.keys));
+  const records = stored.filter(({ name }) => !name.startsWith(ownNames.mounts));
   const keys = [];
   for (const record of records) {
     const name = record.name.slice(ownNames.keys.length);

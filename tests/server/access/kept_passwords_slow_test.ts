@@ -4,6 +4,7 @@ import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { useTerminal } from "../../cli/terminal.ts";
 import { s3Client } from "../../web/s3/s3_client.ts";
 import { portOf, textsIn } from "../../web/s3/s3_ring.ts";
+import { mountFolder, openStore } from "../buckets/mounted_ring.ts";
 import { atPage, fill, statusesOf, withSite } from "./site_ring.ts";
 
 const rulesFor = (...paths: string[]) => paths.map((path) => `${path}\n  Basic-Auth: ada:secret\n`).join("");
@@ -204,4 +205,35 @@ testAsOwner("a mirror takes a _headers along with its folder, and moves no file 
   owner.save({ "www/club/a.txt": "next" });
   await mirror.says(/would lose its password/);
   assertEquals(await statusesOf(owner, "/a.txt"), [404]);
+}, withSite);
+
+for (const top of ["", "members/"]) {
+  testAsOwner(`a bucket that is mounted in the site keeps the password of www/${top}_headers`, async (owner) => {
+    await using store = await openStore();
+    const folder = "www/members/films/";
+    await deploy(owner, { "site/index.html": "start", [`site/${top}_headers`]: rulesFor(top ? "/*" : "/members/*") });
+    await owner.context().ask((client) => mountFolder({ client, store }, { folder, prefix: "", secret: owner.secret }));
+    await fill(owner, { [`${folder}a.mp4`]: "film" });
+    owner.save({ [`site/${top}_headers`]: undefined });
+    assertStringIncludes((await owner.run("sync ~/site/ --dry-run")).output, lost);
+    assertStringIncludes(await deploy(owner, {}), `"${folder}a.mp4" ${lost}`);
+    assertEquals(await statusesOf(owner, "/members/films/a.mp4"), [401]);
+    assertEquals((await owner.run("key list")).json.keys, []);
+  }, withSite);
+}
+
+testAsOwner("a program that deletes _headers first learns the right order", async (owner) => {
+  await fill(owner, { "www/members/_headers": rulesFor("/*"), "www/members/a.txt": "a" });
+  assertStringIncludes((await atPage(owner, "DELETE /www/members/_headers")).text, "delete that file last");
+  for (const name of ["a.txt", "_headers"]) await atPage(owner, `DELETE /www/members/${name}`);
+  assertEquals(await owner.names(), []);
+}, withSite);
+
+testAsOwner("! Basic-Auth lifts no password of an outer _headers", async (owner) => {
+  await fill(owner, {
+    "www/_headers": rules,
+    "www/members/join/_headers": consentFor("/*"),
+    "www/members/join/a": "a",
+  });
+  assertEquals(await statusesOf(owner, "/members/join/a"), [401]);
 }, withSite);

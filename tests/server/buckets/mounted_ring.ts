@@ -43,7 +43,7 @@ export const realStore: (RunningStore & { readonly name: StoreName }) | undefine
   : JSON.parse(Deno.env.get("TEST_STORE") ?? "null") ?? undefined;
 
 /** Starts a ring as the store, unless there is a real one: each test gets a folder of its own there. */
-async function openStore(): Promise<TestStore> {
+export async function openStore(): Promise<TestStore> {
   if (realStore !== undefined) {
     return { ...realStore, prefix: `${crypto.randomUUID()}/`, async [Symbol.asyncDispose]() {} };
   }
@@ -91,7 +91,7 @@ export async function withMount(
 /** Mounts the bucket `films`, or the objects in it that begin with a prefix, as `ring mount` does. */
 export async function mountFolder(
   { client, store }: Pick<Mounted, "client" | "store">,
-  place: { readonly folder: string; readonly prefix: string },
+  place: { readonly folder: string; readonly prefix: string; readonly secret?: Secret | undefined },
 ): Promise<void> {
   const { port, accessKey, secretKey, prefix } = store;
   const mount = {
@@ -102,7 +102,7 @@ export async function mountFolder(
     credentials: { accessKey, secretKey },
   };
   const save = async (habits?: StoreHabits) => {
-    const body = new TextEncoder().encode(encodeMount({ ...mount, habits }, secret));
+    const body = new TextEncoder().encode(encodeMount({ ...mount, habits }, place.secret ?? secret));
     await client.put(mountFileOf(place.folder), { size: body.length, body });
   };
   await save();
