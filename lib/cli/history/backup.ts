@@ -1,10 +1,12 @@
 /** `ring backup`: makes a local folder equal to the ring (`lib/sync/backup/backup.ts`). */
+import { dirname } from "node:path";
 import { isOwnFile } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { makeBackup } from "../../sync/backup/backup.ts";
 import { planBackup } from "../../sync/backup/backup_plan.ts";
 import { reportBackup } from "../../sync/backup/backup_report.ts";
+import { isKeptBackup } from "../../sync/backup/kept_backups.ts";
 import type { NextFiles } from "../../sync/backup/next_files.ts";
 import { heldText, type Rotation } from "../../sync/backup/retention.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -98,6 +100,7 @@ async function backUp(
     const lack = reportLack(context, { next, folder });
     return { json: { folder, ...planned, ...lack, ...reportRotation(context, rotation) } };
   }
+  if (!yes && Deno.stdin.isTerminal() && isKeptBackup(folder)) confirmOverwrite(folder);
   const tally = new Tally(context);
   // A user at a terminal sees a failure there, and its cause may be a typing error.
   const report = async (failure?: string, held?: string) => {
@@ -188,4 +191,10 @@ function lackOf({ ring: { status: { members, compared, completeness } } }: NextF
   const { lacking = 0, uncompared = [] } = completeness ?? {};
   // The files of a forgotten server are a problem of the ring, and no later backup would have them.
   return compared === undefined && members.some(({ id }) => uncompared.includes(id)) ? lacking : 0;
+}
+
+/** Asks before a dated backup gets today's files. The shell may have completed the name of the folder around it. */
+function confirmOverwrite(folder: string): void {
+  if (confirm(`${folder} is an earlier backup. Replace its files with those of today?`)) return;
+  throw new LocalError(`No backup was made. For a new one, type: ring backup ${shellWord(dirname(folder))}`);
 }

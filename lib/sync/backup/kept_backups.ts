@@ -11,7 +11,7 @@
  * with `rsync --link-dest`. So a file in a backup is never changed, only replaced. On a disk without hard links, each
  * backup downloads all files.
  */
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { logger } from "../../runtime/log.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { exists } from "../folder/write_file.ts";
@@ -39,6 +39,11 @@ export function listBackups(folder: string): readonly string[] {
   } catch (error) {
     throw localFailure(error, `read the folder ${quoteText(folder)}`);
   }
+}
+
+/** Whether a folder is one of the dated backups that `--keep` makes. */
+export function isKeptBackup(path: string): boolean {
+  return backupNames.test(basename(path)) && exists(join(path, backupListName));
 }
 
 /** Whether a folder with the name of a backup may be deleted as one. Cameras give their folders such names, too. */

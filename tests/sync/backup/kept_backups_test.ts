@@ -4,6 +4,7 @@ import { basename, relative } from "node:path";
 import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
 import { expiredBackups } from "../../../lib/sync/backup/retention.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { useTerminal } from "../../cli/terminal.ts";
 import { replaceMethod } from "../../server/double.ts";
 
 const days = ["2025-12-31", "2026-01-05", "2026-01-31", "2026-04-01", "2026-04-30", "2026-05-01", "2026-05-02"];
@@ -176,4 +177,13 @@ testAsOwner("a private folder from before `ring site` comes back without the sit
     assertEquals((await owner.run(line)).exitCode, 0, line);
   }
   assertEquals(await owner.names(), ["Documents/a", "www/_headers"]);
+});
+
+testAsOwner("a terminal asks before a dated backup gets today's files", async (owner) => {
+  await owner.send({ method: "PUT", target: "/a", body: "old" });
+  using terminal = useTerminal(false);
+  const { folder } = (await owner.run("backup ~/b --keep 3")).json;
+  await owner.send({ method: "PUT", target: "/a", body: "new" });
+  await assertRejects(() => owner.run(`backup ${folder}/`), Error, "No backup was made");
+  assertEquals([terminal.questions.length, Deno.readTextFileSync(`${folder}/a`)], [1, "old"]);
 });
