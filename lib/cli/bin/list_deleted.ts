@@ -32,9 +32,10 @@ export async function listDeleted(context: CommandContext, given: string): Promi
   const bytes = files.reduce((sum, { size }) => sum + size, 0);
   const { secret } = await context.connectOptions();
   const way = secret?.user === undefined ? `ring restore ${shellWord(prefix || "/")} --deleted` : wayOfKeys;
+  const renamed = "Those from before a rename are under the old name";
   context.remark(
     files.length === 0
-      ? `There are no deleted files ${prefix === "" ? "in the ring" : `at ${prefix}`}`
+      ? `There are no deleted files ${prefix === "" ? "in the ring" : `at ${prefix}. ${renamed}`}`
       : `${countText(files.length, "deleted file")}, ${sizeText(bytes)}; to get all back: ${way}`,
   );
   return { json: { prefix, files } };

@@ -138,7 +138,7 @@ class BinDialog {
     if (restored > 0) this.#page.onDone({ text: done, command: result.id });
     // A database brings its logs along, and a photo its companions.
     const error = await this.#load(restored > 1 ? this.#folder : name);
-    if (this.#files.length === 0 && error === "") this.#dialog.close();
+    if (restored > 0 && this.#files.length === 0 && error === "") this.#dialog.close();
     return error || done;
   }
 

@@ -172,6 +172,13 @@ testAsOwner("a deleted file is in the bin again when a later file has left its n
   assertEquals(await contents(owner), { scan: "receipt", rent: "contract", sent: "letter" });
 });
 
+testAsOwner("the empty bin of a renamed folder points to its old name", async (owner) => {
+  await put(owner, { "trip/a": "a", "trip/b": "b" });
+  for (const line of ["delete trip/a", "move trip/ rome/"]) await owner.run(line);
+  assertStringIncludes((await owner.run("list --deleted rome/")).output, "under the old name");
+  assertEquals(await bin(owner), ["trip/a"]);
+});
+
 testAsOwner("--append-only refuses to empty the bin", async (owner) => {
   assertStringIncludes((await askPage(owner, "POST empty")).text, "--append-only");
 }, { web: { isAppendOnly: true } });
