@@ -1,5 +1,6 @@
 /** Lists and removes what has ended with the former secret: keys, links, logins, computers and their invitations. */
 import type { RingClient } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
 import { type AccessKey, keyNameError, linkDaysMax, placeOfLink } from "../../protocol/own_files/access_key.ts";
 import { type Computer, decodeComputer, encodeComputer, isActive } from "../../protocol/own_files/computer.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
@@ -26,6 +27,17 @@ export async function removeEndedAccess(
   }
   for (const line of keyLines) context.warn(`  ${printable(line)}`);
   if (computers.length > 0) context.warn(`These computers have to join again: ${computers.join(", ")}`);
+  try {
+    await removeFiles(client, kept);
+  } catch (error) {
+    // The secret has changed, so the user needs the invitation now. The ring may refuse writes until a server joins.
+    if (!(error instanceof RingError && error.kind === "unavailable")) throw error;
+    context.warn(`The keys, logins and computers have ended, but are still listed. ${error.message}`);
+  }
+  return { keyLines, computers };
+}
+
+async function removeFiles(client: RingClient, kept: string | undefined): Promise<void> {
   const { keys, logins, computerUses, invitations } = ownNames;
   for (const prefix of [keys, logins, ownNames.computers, computerUses, invitations]) {
     for (const { name } of await Array.fromAsync(client.list(prefix))) {
@@ -35,7 +47,6 @@ export async function removeEndedAccess(
       else if (!name.includes("/", prefix.length)) await unlessMissing(client.delete(name));
     }
   }
-  return { keyLines, computers };
 }
 
 /** Notes in the file of a computer, if the ring has one, that it has had the secret, and these other changes. */

@@ -27,7 +27,11 @@ async function forget(context: CommandContext, name: string): Promise<Outcome> {
     if (knowsComputers && rotates && isServerName(name)) first = await forgetComputer(context, name);
   } catch (error) {
     // A ring may be unable to list its files until this very server is forgotten.
-    if (!(isServer && error instanceof RingError)) throw error;
+    if (!(error instanceof RingError)) throw error;
+    if (!isServer) {
+      if (error.kind === "unavailable") context.warn("If this cannot wait, type `ring secret change`");
+      throw error;
+    }
     context.warn(`If a computer has this name, too, repeat the command. ${error.message}`);
   }
   const computers = first === undefined ? [] : [first];
@@ -55,7 +59,8 @@ async function forgetComputer(context: CommandContext, name: string): Promise<Fo
 async function forgetServer(context: CommandContext, name: string): Promise<JsonFields> {
   const { id, address } = await context.ask((client) => client.forget(name)).catch((error) => {
     if (!(error instanceof RingError && error.kind === "notFound")) throw error;
-    const advice = "`ring status` lists servers and computers; a key ends with `ring key remove`";
+    const advice = "`ring status` lists servers and computers. A key ends with `ring key remove`, " +
+      "and a laptop that has joined with the secret ends with `ring secret change`";
     throw new RingError("notFound", `${error.message}. ${advice}`, { cause: error });
   });
   context.print(`forgot ${address}, ${id}`);

@@ -24,8 +24,9 @@ export type BackupTrouble = typeof backupTroubles[number];
 /** A folder that gets backups. All times are in milliseconds since 1970, by the clock of a server. */
 export interface ListedBackup extends BackupReport {
   readonly machine: string;
-  /** The ID of its computer, if that has a key of its own. */
+  /** The ID and the name of its computer, if that has a key of its own. */
   readonly computerId?: string;
+  readonly computer?: string;
   readonly triedAt: number;
   /** The end of the last complete backup; absent if there was none. */
   readonly doneAt?: number;
@@ -55,17 +56,20 @@ function intervalsOf({ intervalMs, intervalsMs }: ListedBackup): readonly number
   return intervalsMs ?? (intervalMs === undefined ? [] : [intervalMs]);
 }
 
-/** Whether two entries are about the same folder. */
-function isSameBackup(a: BackupReport, b: BackupReport): boolean {
-  return a.machine === b.machine && a.path === b.path;
+/** The folder of a backup or a mirror. */
+type Folder = Pick<ListedBackup, "machine" | "path" | "computer">;
+
+/** Whether two entries are about the same folder. Two computers may have one host name, such as `raspberrypi`. */
+export function isSameFolder(a: Folder, b: Folder): boolean {
+  return a.machine === b.machine && a.path === b.path && (a.computer ?? b.computer) === (b.computer ?? a.computer);
 }
 
 /** The backups after a report. The newest one is the first. */
 export function withReport(
   backups: readonly ListedBackup[],
-  report: Pick<ListedBackup, keyof BackupReport | "triedAt" | "computerId">,
+  report: Pick<ListedBackup, keyof BackupReport | "triedAt" | "computerId" | "computer">,
 ): readonly ListedBackup[] {
-  const before = backups.find((backup) => isSameBackup(backup, report));
+  const before = backups.find((backup) => isSameFolder(backup, report));
   const { triedAt: doneAt } = report;
   const intervalMs = Math.max(0, doneAt - (before?.doneAt ?? doneAt));
   const interval = before?.doneAt !== undefined &&

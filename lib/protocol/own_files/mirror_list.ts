@@ -15,7 +15,14 @@ import type { MirrorEvent, MirrorReport } from "../../ring/request.ts";
 import { listOf, objectOf, oneOf, readCount, readDate, readId, readLabel, readTrue, textUpTo } from "../field.ts";
 import { isLongerThan } from "../records/name.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
-import { backupsMax, backupTroubles, currentBackups, intervalsMax, type ListedBackup } from "./backup_states.ts";
+import {
+  backupsMax,
+  backupTroubles,
+  currentBackups,
+  intervalsMax,
+  isSameFolder,
+  type ListedBackup,
+} from "./backup_states.ts";
 
 /** The most mirrors in the list. Those with a key are dropped first, and then those that were seen longest ago. */
 export const mirrorsMax = 100;
@@ -45,6 +52,8 @@ interface Source {
   readonly key?: string;
   /** The ID of its computer, if it has joined with a key of its own. */
   readonly computerId?: string;
+  /** The name of that computer. Unlike its ID, it stays when the computer joins again. */
+  readonly computer?: string;
 }
 
 /** A mirror with its last report. */
@@ -123,6 +132,7 @@ const readBackup = objectOf(
     held: readText,
     told: oneOf(backupTroubles),
     computerId: readLabel,
+    computer: readText,
   },
 );
 
@@ -131,6 +141,7 @@ const readMirror = objectOf(
   {
     key: readText,
     computerId: readLabel,
+    computer: readText,
     server: readId,
     folderGoneAt: readDate,
     unsent: readUnsent,
@@ -140,7 +151,7 @@ const readMirror = objectOf(
 
 const readEvent = objectOf(
   { ...source, ...event, at: readDate },
-  { key: readText, computerId: readLabel, command: readLabel, isTold: readTrue },
+  { key: readText, computerId: readLabel, computer: readText, command: readLabel, isTold: readTrue },
 );
 
 const readList = objectOf(
@@ -206,15 +217,13 @@ export function currentList(
 ): MirrorList {
   const live = new Set(members.filter(isLive).map(({ id }) => id));
   const isAway = ({ state }: ListedMirror) => state === "away";
-  const seen = new Set<string>();
   const mirrors = list.mirrors.map((mirror) => live.has(mirror.server ?? "") ? mirror : asAway(mirror)).sort((a, b) =>
     Number(a.key !== undefined) - Number(b.key !== undefined) ||
     Number(isAway(a)) - Number(isAway(b)) || b.seenAt - a.seenAt
-  ).filter((mirror) => {
-    const source = JSON.stringify([mirror.machine, mirror.path, mirror.key]);
-    const isOver = seen.has(source) || (!list.isLasting && now - mirror.seenAt > olderKeptMs.mirror);
-    seen.add(source);
-    return !(isAway(mirror) && isOver);
+  ).filter((mirror, index, all) => {
+    if (!isAway(mirror)) return true;
+    const first = all.findIndex((other) => other.key === mirror.key && isSameFolder(other, mirror));
+    return first === index && (list.isLasting || now - mirror.seenAt <= olderKeptMs.mirror);
   });
   const events = list.events.filter(({ at }) => now - at <= eventKeptMs);
   const backups = list.backups.filter(({ triedAt }) => list.isLasting || now - triedAt <= olderKeptMs.backup);

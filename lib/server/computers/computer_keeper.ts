@@ -207,7 +207,8 @@ export class ComputerKeeper implements Job {
     await this.#backend.mirrors.dropForgotten();
     const witnesses = await this.disclosures.askAll();
     const [computers, grants] = [await this.computers.all(), await this.#listGrants()];
-    return judgeForgotten(name, { computers, grants, witnesses, now: Date.now() });
+    const secretUsers = await this.#backend.mirrors.listSecretUsers();
+    return judgeForgotten(name, { computers, grants, witnesses, secretUsers, now: Date.now() });
   }
 
   /** Takes the logins of ended computers off the list. They have stopped working already. */

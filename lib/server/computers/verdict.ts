@@ -1,5 +1,6 @@
 /** The verdict of `ring forget`: decides whether the end of a computer locks a thief out, and puts that into words. */
 import { type Computer, isActive } from "../../protocol/own_files/computer.ts";
+import { printable } from "../../protocol/records/name.ts";
 import { releasesWithout } from "../../ring/abilities.ts";
 import { isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
 import type { Forgotten } from "../../ring/computer_request.ts";
@@ -26,6 +27,8 @@ export interface Evidence {
   readonly computers: readonly Computer[];
   readonly witnesses: readonly Witness[];
   readonly grants: readonly Grant[];
+  /** The mirrors and backups that use the secret. An older release saves it at a join, and records that nowhere. */
+  readonly secretUsers: readonly { readonly machine: string; readonly path: string }[];
   readonly now: number;
 }
 
@@ -96,7 +99,7 @@ function findDisclosed(suspects: readonly Computer[], { witnesses, computers }: 
 }
 
 /** The ways to the secret that the machine itself has. */
-function findRisks(computer: Computer, { computers, witnesses, now }: Evidence): readonly string[] {
+function findRisks(computer: Computer, { computers, witnesses, secretUsers, now }: Evidence): readonly string[] {
   const { name, host, hadSecret, invitation, invitedBy } = computer;
   const isInvited = invitation * 1000 > now &&
     (invitedBy === undefined || isActive(computers.find(({ id }) => id === invitedBy)));
@@ -107,6 +110,8 @@ function findRisks(computer: Computer, { computers, witnesses, now }: Evidence):
       ? [`The invitation with which ${name} has joined is still valid, until ${utcText(invitation * 1000)}.`]
       : [],
     ...servers.map(({ member }) => `The server ${nameOf(member)} has the secret, and the name or address of ${name}.`),
+    ...secretUsers.filter(({ machine }) => machine === name)
+      .map(({ machine, path }) => `A mirror or a backup has used the secret at ${machine}:${printable(path)}.`),
   ];
 }
 

@@ -105,7 +105,7 @@ export class MirrorKeeper implements Job {
       machine: report.machine ?? client,
       path: report.path,
       ...optional("key", key),
-      ...optional("computerId", computerId),
+      ...this.#computerFields(computerId),
     };
     const mirror = { ...report, ...source, ...this.#secretMark, folder: fitText(folder), seenAt: now };
     this.#connected.set(session, { ...mirror, server: this.#self });
@@ -119,12 +119,26 @@ export class MirrorKeeper implements Job {
     { machine, ...report }: BackupReport,
     { client, computerId }: Pick<Reporter, "client" | "computerId">,
   ): Promise<void> {
-    const tried = { ...report, machine: machine ?? client, triedAt: Date.now(), ...optional("computerId", computerId) };
+    const tried = { ...report, machine: machine ?? client, triedAt: Date.now(), ...this.#computerFields(computerId) };
     try {
       await this.#file.change((list) => this.#current({ ...list, backups: withReport(list.backups, tried) }));
     } catch (error) {
       log.warn(`Cannot note the backup of ${tried.machine}: ${String(error)}`);
     }
+  }
+
+  #computerFields(computerId: string | undefined): Pick<ListedMirror, "computerId" | "computer"> {
+    if (computerId === undefined) return {};
+    return { computerId, ...optional("computer", this.#backend.computerKeeper?.computers.look(computerId)?.name) };
+  }
+
+  /** The mirrors and backups that have used the ring's present secret, or may have. */
+  async listSecretUsers(): Promise<readonly Pick<ListedMirror, "machine" | "path">[]> {
+    const { mirrors, backups } = await this.#file.read();
+    const current = mirrors.filter(({ key, secretMark }) =>
+      key === undefined && (secretMark === undefined || this.secretMarks.includes(secretMark))
+    );
+    return [...current, ...backups].filter(({ computerId }) => computerId === undefined);
   }
 
   /** Takes the entries of forgotten computers off the list. If that fails, the next write of the list does it. */

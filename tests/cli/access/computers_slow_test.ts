@@ -482,3 +482,44 @@ testAsOwner("a computer mounts a bucket, and no undo skips that", async (owner) 
 testAsOwner("forget says where the names are, and how a key ends", async (owner) => {
   await assertRejects(() => owner.run("forget kid"), Error, "`ring key remove`");
 });
+
+/** Reports a backup from a machine, as `ring backup` does. */
+async function reportBackup(
+  { ring }: Owner,
+  { secret, ...backup }: { secret: Secret | undefined; machine: string; failure?: string },
+): Promise<void> {
+  const client = await RingClient.connect(ring.server().address, { timeoutMs: 60_000, ...secret && { secret } });
+  await client.watch("", "", { backup: { ...backup, path: "/backup" } }).finally(() => client.close());
+}
+
+testAsOwner("forget is not enough if a backup on that machine uses the secret", async (owner) => {
+  for (const name of ["lost", "other"]) await backdate(await Laptop.join(owner, name));
+  await reportBackup(owner, { secret: owner.secret, machine: "lost" });
+  assertMatch(await forget(owner, "lost"), /not enough.*\n.*has used the secret at lost:\/backup/);
+  assertStringIncludes(await forget(owner, "other"), "That is enough");
+});
+
+testAsOwner("two computers with one host name do not hide each other's failures", async (owner) => {
+  const [ada, ben] = [await Laptop.join(owner, "ada"), await Laptop.join(owner, "ben")];
+  const countBackups = async () => (await owner.run("status")).output.match(/^backup /gm)?.length;
+  await reportBackup(owner, { secret: owner.secret, machine: "pi" });
+  await reportBackup(owner, { secret: ada.joined.secret, machine: "pi", failure: "no disk" });
+  await reportBackup(owner, { secret: ben.joined.secret, machine: "pi" });
+  assertStringIncludes((await owner.run("status")).output, "no disk");
+  await ada.type(`join ${invitationOf(owner)}`);
+  await reportBackup(owner, { secret: ada.joined.secret, machine: "pi" });
+  assertEquals(await countBackups(), 2);
+  await forget(owner, "ben");
+  assertEquals(await countBackups(), 1);
+});
+
+testAsOwner("a ring that refuses writes ends a computer by a new secret, and gives the invitation", async (owner) => {
+  const stolen = await addServer(owner, { minCopies: 2 });
+  const [lost, other] = [await Laptop.join(owner, "lost"), await Laptop.join(owner, "other")];
+  await stolen.stop();
+  await assertRejects(() => forget(owner, "lost"), Error, "2 copies");
+  const output = await other.type("secret change --yes");
+  assertStringIncludes(output, "have ended, but are still listed");
+  await redeem(output.trim().split("\n").at(-1) ?? "");
+  await assertRejects(() => lost.type("list"), Error, "ring join");
+}, { server: { minCopies: 2 } });
