@@ -25,6 +25,8 @@ export interface FileWriterOptions extends NewBody {
   /** The memory in which bytes are gathered. Without it, they are written as they come. */
   readonly spareChunks: SpareChunks | undefined;
   readonly onClose: () => void;
+  /** Called when a file with some bytes was removed, so that the disk has more room. */
+  readonly onDiscard?: () => void;
   readonly openWritten: () => WrittenBody;
 }
 
@@ -124,7 +126,9 @@ export class FileWriter implements BodyWriter {
     this.#isOpen = false;
     this.#file.close();
     this.#options.onClose();
-    if (!this.#isKept) ifFound(() => Deno.removeSync(this.#options.path));
+    if (this.#isKept) return;
+    ifFound(() => Deno.removeSync(this.#options.path));
+    if (this.#writtenBytes > 0) this.#options.onDiscard?.();
   }
 
   /** Appends bytes to the file: all that are gathered, if there are any. */

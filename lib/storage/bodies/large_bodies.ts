@@ -24,7 +24,7 @@ import { BodyDamagedError, type BodyWriter, type NewBody, randomId, type Written
 export const gatheringMax = 32;
 
 /** A new body, and the store that it belongs to. */
-export interface CreateOptions extends NewBody, Pick<FileWriterOptions, "attempts"> {
+export interface CreateOptions extends NewBody, Pick<FileWriterOptions, "attempts" | "onDiscard"> {
   /** Called when the body is durable. */
   readonly onArrival: (sha256: string, summer: BlockSummer) => void;
 }

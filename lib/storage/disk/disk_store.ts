@@ -266,12 +266,13 @@ export class DiskStore implements Store {
   }
 
   createBody(body: NewBody = {}): BodyWriter {
-    const { cleaner, large, room } = this.#parts;
+    const { cleaner, large, room, space } = this.#parts;
     cleaner.expire();
     const create = () =>
       large.create({
         ...body,
         onArrival: (sha256) => cleaner.noteArrival(sha256),
+        onDiscard: () => space.noteRemoval(),
         attempts: (writer) => room.attemptsOf(body, writer),
       });
     for (const _ of this.canHold(body) ? room.attemptsOf(body) : []) {
