@@ -414,7 +414,10 @@ testAsOwner("after a thousand of each, a computer makes no invitation, and a joi
     { length: 1000 },
     (_, index) => [ownNames.computers + index, ownNames.invitations + (2 ** 32 + index)],
   );
-  await owner.context().ask((client) => Promise.all(names.flat().map((name) => put(client, [name, ""]))));
+  // All at once could block a busy server for so long that it refuses writes.
+  await owner.context().ask(async (client) => {
+    for (const pair of names) await Promise.all(pair.map((name) => put(client, [name, ""])));
+  });
   await assertRejects(() => laptop.invite(), Error, "1000 invitations");
   assertMatch(
     await new Laptop(owner, "ben").type(`join ${invitationOf(owner)}`),
