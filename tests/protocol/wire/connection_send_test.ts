@@ -40,7 +40,13 @@ Deno.test("FrameConnection.sendLater() writes a message together with the next o
   const frames = [1, 2, 3].map((n) => encodeFrame({ n }));
   const [first, second, third] = frames;
   assert(first !== undefined && second !== undefined && third !== undefined);
-  a.sendLater(() => [first]);
+  {
+    // On a busy machine, the short timer would be due before the next line.
+    const { setTimeout } = globalThis;
+    using _ = { [Symbol.dispose]: () => void Object.assign(globalThis, { setTimeout }) };
+    Object.assign(globalThis, { setTimeout: (act: () => void) => setTimeout(act, 600_000) });
+    a.sendLater(() => [first]);
+  }
   await new Promise((resolve) => setImmediate(resolve));
   await new Promise((resolve) => setImmediate(resolve));
   assertEquals(near.writes, []);
