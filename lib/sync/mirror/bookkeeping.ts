@@ -21,7 +21,7 @@ import type { MirroredNames } from "./mirrored_names.ts";
 import type { MirroredPlace } from "./mirrored_place.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import type { Notes } from "./notes.ts";
-import type { Doubt } from "./plan.ts";
+import type { Doubt, FolderStep } from "./plan.ts";
 import type { FileFacts, MirrorState, SyncedFile } from "./state.ts";
 import { beforeStart } from "./waiting.ts";
 
@@ -215,6 +215,14 @@ export class Bookkeeping {
     this.#sealedStamp = stamp;
     this.#unsavedFolders.add(parentOf(name));
     if (file !== undefined) this.#parts.folder.noteFilled(parentOf(name));
+  }
+
+  /** As {@linkcode noteEqual}, after a step of the folder. The rename that a step has followed is planned again. */
+  noteReceived({ name, follows, record }: FolderStep, file?: Content & Pick<SyncedFile, "isOwn">): void {
+    this.noteEqual(follows ?? name, record, file);
+    if (follows === undefined) return;
+    for (const folder of foldersOf(name)) this.#unsavedFolders.add(folder);
+    for (const one of [follows, name]) this.planAgain(one);
   }
 
   /** As {@linkcode noteEqual}, for the files of a folder that has just been renamed into place. */

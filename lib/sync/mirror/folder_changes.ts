@@ -28,6 +28,7 @@ import type { Planned } from "./mirror.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
 import { findProven } from "./proofs.ts";
 import { RenamedFolders } from "./renamed_folders.ts";
+import { planFollowing } from "./renamed_here.ts";
 import { uploadOf } from "./ring_steps.ts";
 import { canStage, StagedFolder } from "./staged_folder.ts";
 import type { FileFacts, SyncedFile } from "./state.ts";
@@ -107,6 +108,21 @@ export class FolderChanges {
     return hasChanged;
   }
 
+  /** Begins to bring the changes of the ring into the folders that were renamed here. Returns whether there are any. */
+  async beginFollowing(planned: Planned): Promise<boolean> {
+    const { steps, waiting } = await planFollowing(planned, { parts: this.#parts, books: this.#books });
+    if (steps.length === 0) return false;
+    const run = async () => {
+      await this.#carryOut(steps, planned.contents);
+      // The old names rest again, so that the rename is one change. Newer files must not be sent before it.
+      for (const { type, name } of waiting) if (type === "remove") this.#books.planAgain(name);
+      this.#transfers.dropOutdated({ all: true });
+    };
+    const bytes = steps.reduce((sum, { record }) => sum + record.size, 0);
+    this.#transfers.add([{ to: "folder", steps: [...steps, ...waiting], bytes, run }]);
+    return true;
+  }
+
   /** Makes a database of the folder a conflict copy, with its logs. */
   async setDatabaseAside(name: string): Promise<void> {
     const { ring, report } = this.#parts;
@@ -138,10 +154,8 @@ export class FolderChanges {
     };
     using _ = remote.keepConnection();
     const prove = (steps: readonly FolderStep[]) => {
-      const names = steps.filter(({ name, doubt }) => !doubt && contents.has(name) && tree.findFacts(name)).map((
-        { name },
-      ) => name);
-      return findProven(names, { contents, parts: this.#parts });
+      const leaving = steps.filter(({ name, doubt }) => !doubt && contents.has(name) && tree.findFacts(name));
+      return findProven(leaving, { contents, parts: this.#parts });
     };
     const erase = async (steps: readonly Erase[], { isAlone }: { isAlone: boolean }) => {
       for (let start = 0; start < steps.length; start += provenAtOnceMax) {
@@ -208,7 +222,8 @@ export class FolderChanges {
    */
   #findInNewFolders(gets: readonly Get[]): ReadonlySet<Get> {
     const { tree, state } = this.#parts;
-    const isPlain = ({ sha256, from, record }: Get) => (sha256 ?? from) === undefined && record.size <= inlineBytesMax;
+    const isPlain = ({ sha256, from, follows, record }: Get) =>
+      (sha256 ?? from ?? follows) === undefined && record.size <= inlineBytesMax;
     const folders = Map.groupBy(canStage(tree.traits) ? gets.filter(isPlain) : [], ({ name }) => parentOf(name));
     const isNew = (folder: string) => folder !== "" && tree.isFree(folder) && !state.hasFolder(folder);
     return new Set(folders.keys().filter(isNew).toArray().sort().flatMap((folder) => folders.get(folder) ?? []));
@@ -369,7 +384,7 @@ export class FolderChanges {
     const { name, record, keep } = step;
     const wasOwn = state.findFile(name)?.isOwn === true;
     const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), isOwn: false };
-    this.#books.noteEqual(name, record, file);
+    this.#books.noteReceived(step, file);
     report.printFile(gotText(step));
     const { what = "" } = wasOwn && !keep ? originOf(record) : {};
     if (step.isExecutable !== undefined) this.#books.planAgain(name);
@@ -413,17 +428,18 @@ export class FolderChanges {
   }
 
   #erase(
-    { name, record }: Erase,
+    step: Erase,
     { contents, proven, isAlone }: { contents: Contents; proven: ReadonlySet<string>; isAlone: boolean },
   ): true {
     const { report, tree, writer } = this.#parts;
+    const { name, record } = step;
     this.#assertChangeable(name, contents);
     const facts = contents.get(name)?.facts;
     const file: Leaving | undefined = facts && { facts, keptIn: proven.has(name) ? "ring" : "nowhere" };
     const isErased = tree.look(name).type !== "file" || (file !== undefined && writer.erase(record, { name, file }));
     if (!isErased) throw new FileChangedError(name);
     removeEmptied({ name, record, isAlone }, this.#parts);
-    this.#books.noteEqual(name, record);
+    this.#books.noteReceived(step);
     report.printFile(`deleted ${name}`);
     return true;
   }

@@ -5,7 +5,7 @@
  * A folder is the same only if its inode and its time of creation are: ext4 gives the inode of a deleted folder to the
  * next one. The state has both in one text. Where the disk does not tell them, only the moves of the files count.
  */
-import { foldersOf } from "../../protocol/records/name.ts";
+import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import type { RingStep } from "./plan.ts";
@@ -84,6 +84,24 @@ export class FolderIdentities {
       const to = folders.get(inode) ?? from;
       return to === from ? [] : { from, to };
     });
+  }
+
+  /** The folders of these files that are here under other names now, by their old names. */
+  findNewNames(names: readonly string[]): ReadonlyMap<string, Renaming> {
+    const { state } = this.#parts;
+    const folders = new Set(new Set(names.map(parentOf)).values().flatMap((folder) => foldersOf(`${folder}/`)));
+    // Most folders of a first download have no inode yet, and need no look at the disk.
+    const missing = folders.values().flatMap((folder) => {
+      const [inode = ""] = state.inodesOf(folder);
+      return isExact(inode) && this.#look(folder).now === undefined ? [[inode, folder] as const] : [];
+    });
+    const oldNames = new Map(missing);
+    if (oldNames.size === 0) return new Map();
+    const found = state.findInodes(new Set(oldNames.keys())).flatMap(({ folder: to, inode }) => {
+      const from = oldNames.get(inode);
+      return from !== undefined && this.#look(to).now === inode ? { from, to } : [];
+    });
+    return new Map(found.map((renaming) => [renaming.from, renaming]));
   }
 
   /** The outermost folder that has certainly moved with a file. */

@@ -35,9 +35,9 @@ import { needsClosed, type Plan, planMirror } from "./plan.ts";
 import { closeLost, notePlacePrivacy } from "./private_folders.ts";
 import { tellPublished } from "./published_files.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
+import { reportSplitFolders } from "./renamed_here.ts";
 import { Reporter } from "./reporter.ts";
 import { RingChanges } from "./ring_changes.ts";
-import { reportSplitFolders } from "./split_folders.ts";
 import { isSameFile } from "./state.ts";
 import { StuckFiles } from "./stuck_files.ts";
 import { Transfers } from "./transfers.ts";
@@ -297,6 +297,7 @@ export class Mirror {
     const { ring, folder, state, alarm } = this.#parts;
     // The next plan has the other changes, under their new names.
     if (await this.#folderChanges.renameFolders({ plan: whole, entries, contents })) return alarm.ring();
+    if (await this.#folderChanges.beginFollowing({ plan: whole, entries, contents })) return alarm.ring();
     // A withheld log is one that the ring lacks.
     for (const name of whole.withheld) contents.delete(name);
     const databases = findDatabaseConflicts(whole, { contents, parts: this.#parts });

@@ -105,8 +105,10 @@ export type RingStep =
  */
 export type FolderStep =
   & {
-    /** Present if a doubt has decided the step. Unless there is a conflict copy, the file of the folder is set aside. */ readonly doubt?:
-      Doubt;
+    /** Present if a doubt has decided the step. Without a conflict copy, the file of the folder is set aside. */
+    readonly doubt?: Doubt;
+    /** The name in the ring and in the state, if the folder of the file was renamed here (`renamed_here.ts`). */
+    readonly follows?: string;
   }
   & ({
     readonly type: "get";

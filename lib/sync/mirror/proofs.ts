@@ -9,19 +9,20 @@ import { PatchError } from "../../protocol/pieces.ts";
 import type { ByteRange, Content } from "../../ring/request.ts";
 import { blockBytes } from "../../storage/bodies/block_checksums.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
+import type { FolderStep } from "./plan.ts";
 import { askEach, findVersion } from "./ring_versions.ts";
 
 /** How many blocks of a content the server has to read and check. That is all of them up to 1 MiB. */
 const blocksMax = 64;
 
-/** The names among these whose contents the ring has now. Call this just before their files leave the folder. */
+/** The names of those steps whose contents the ring has now. Call this just before their files leave the folder. */
 export async function findProven(
-  names: readonly string[],
+  steps: readonly Pick<FolderStep, "name" | "follows">[],
   { contents, parts: { remote, ring } }: { contents: Contents; parts: Pick<MirrorParts, "remote" | "ring"> },
 ): Promise<ReadonlySet<string>> {
-  const files = names.flatMap((name) => {
+  const files = steps.flatMap(({ name, follows = name }) => {
     const content = contents.get(name);
-    return content ? [{ name, item: ring.nameInRing(name), sha256: content.sha256, size: content.facts.size }] : [];
+    return content ? [{ name, item: ring.nameInRing(follows), sha256: content.sha256, size: content.facts.size }] : [];
   });
   if (files.length === 0) return new Set();
   return await remote.ask(async (client) => {

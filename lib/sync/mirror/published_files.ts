@@ -8,14 +8,18 @@ import type { MirrorParts } from "./bookkeeping.ts";
 import type { Put, RingStep } from "./plan.ts";
 import type { Renaming } from "./renamed_folders.ts";
 
-/** Whether the new name of a folder may open it to more visitors, or to another link or key. */
-export async function mayGainReaders(renaming: Renaming, parts: MirrorParts): Promise<boolean> {
+/**
+ * Whether the new name of a folder may open it to more visitors, or to another link or key. `isSent` says whether the
+ * ring has renamed the folder already.
+ */
+export async function mayGainReaders(renaming: Renaming, parts: MirrorParts, { isSent = true } = {}): Promise<boolean> {
   const { remote, ring, place, hasKey } = parts;
   const inRing = (folder: string) => ring.nameInRing(`${folder}/`).normalize();
   const [from, to, readers] = [inRing(renaming.from), inRing(renaming.to), new ReaderMap()];
   for (const folder of [from, to]) await remote.ask((client) => client.list(folder, { readers }).next());
   // A link to the folder itself has followed it.
-  const isNew = (linked: string) => linked !== to && isWithin(to, linked) && !isWithin(from, linked);
+  const isOwn = (linked: string) => linked === to && (isSent || hasKey);
+  const isNew = (linked: string) => !isOwn(linked) && isWithin(to, linked) && !isWithin(from, linked);
   // The ring shows no links to a key, so any folder may have one.
   const shared = hasKey ? foldersAbove(to) : readers.keys?.flatMap(({ places }) => places);
   if (shared?.some(isNew)) return true;

@@ -230,7 +230,8 @@ function findCandidates(moves: readonly Renaming[]): readonly { renaming: Renami
   }).sort((a, b) => a.renaming.from.length - b.renaming.from.length);
 }
 
-function newName(name: string, { from, to }: Renaming): string {
+/** The name that a file or a folder gets with the renamed folder above it. */
+export function newName(name: string, { from, to }: Renaming): string {
   return to + name.slice(from.length);
 }
 

@@ -116,7 +116,9 @@ function isNew(step: Step): boolean {
 
 /** The name of a step, and the old name of its file. */
 function namesOf(step: Step): readonly string[] {
-  const old = step.type === "put" ? step.from ?? step.oldName : step.type === "get" && step.from;
+  const old = step.type === "put"
+    ? step.from ?? step.oldName
+    : step.type !== "remove" && (step.follows ?? (step.type === "get" && step.from));
   return old ? [step.name, old] : [step.name];
 }
 

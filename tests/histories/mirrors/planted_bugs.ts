@@ -286,6 +286,13 @@ export const mirrorBugs: readonly PlantedBug[] = [
     replace: "bytesMax === batchBytesMax) ?? lanes[2]",
   },
   {
+    name: "a mirror that has renamed a folder offline leaves the changes of others under the old name",
+    rule: "equal",
+    file: "lib/sync/mirror/renamed_here.ts",
+    find: "if (renamings.size === 0) return",
+    replace: "return",
+  },
+  {
     name: "a mirror renames a folder without its state",
     rule: "equal",
     file: "lib/sync/mirror/renamed_folders.ts",

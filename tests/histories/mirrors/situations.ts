@@ -356,11 +356,17 @@ const renameFolder: MachineKind<{ readonly contents: readonly Content[]; readonl
   },
 };
 
-/** Renames a folder while another machine is off, and changes it. Those changes have to arrive under the new name. */
-const renameWhileOff: MachineKind<{ readonly contents: readonly Content[] }> = {
-  weight: 2,
-  choose: (dice) => ({ contents: Array.from({ length: 4 }, () => dice.content()) }),
-  plan({ id, on, contents }, scene) {
+/**
+ * One machine renames a folder, and another changes it. One of them is off meanwhile. The changes have to arrive under
+ * the new name.
+ */
+const renameWhileOff: MachineKind<{ readonly contents: readonly Content[]; readonly isRenamerOff?: true }> = {
+  weight: 3,
+  choose: (dice) => ({
+    contents: Array.from({ length: 4 }, () => dice.content()),
+    ...(dice.chance(0.5) && { isRenamerOff: true }),
+  }),
+  plan({ id, on, contents, isRenamerOff }, scene) {
     const { machines } = scene;
     const [from, to] = [`thesis${id}/`, `book${id}/`];
     const save = (index: number) =>
@@ -368,11 +374,12 @@ const renameWhileOff: MachineKind<{ readonly contents: readonly Content[] }> = {
     async function* turns() {
       for (const index of [0, 1, 2]) await save(index);
       if (!(yield* comeToRest(scene))) return;
-      await act({ id, on, do: "stop" }, scene);
+      await act({ id, on: isRenamerOff ? otherThan(on) : on, do: "stop" }, scene);
       await act({ id, on: otherThan(on), do: "rename", place: from, to }, scene);
       yield* machines.rest();
       await save(3);
       await act({ id, on, do: "unlink", place: `${from}1` }, scene);
+      yield* machines.rest();
       if (yield* comeToRest(scene)) {
         expectInRing(scene, { [`${from}0`]: undefined, [`${to}0`]: contents[3], [`${to}1`]: undefined });
       }

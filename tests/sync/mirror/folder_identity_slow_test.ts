@@ -1,4 +1,5 @@
 /** The link to an album, while a person changes the album in a mirror. */
+import { existsSync } from "node:fs";
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
@@ -111,18 +112,87 @@ for (const user of ["the owner", "a key"]) {
   });
 }
 
-testAsOwner("a mirror names the changes of others that stay behind in a folder that it has renamed", async (owner) => {
-  await using mirrors = await PlayedMirrors.start(owner);
-  type(owner, "save all/tax/1; save all/tax/in/2; save all/tax/in/3; save all/trip/1; save all/other");
+/** Renames a folder in the first mirror while that is off, and lets `meanwhile` change the folders before it returns. */
+async function renameWhileOff(
+  mirrors: PlayedMirrors,
+  { commands, meanwhile }: { commands: string; meanwhile: Record<string, string | undefined> },
+): Promise<void> {
   await mirrors.pass(1000);
   await mirrors.a.stop();
-  type(owner, "mv all/tax all/tax-2026; mv all/trip all/rome");
-  owner.save({ "b/all/tax/in/2": "newer", "b/all/other": "newer" });
+  type(mirrors.owner, commands);
+  mirrors.owner.save(meanwhile);
   await mirrors.pass(15_000);
   await mirrors.a.start(0);
-  await mirrors.pass(15_000);
-  mirrors.assertTexts({ "a/all/tax/in/2": "newer" });
+  await mirrors.pass(30_000);
+}
+
+const followings = [
+  ["an edit", { "b/tax/in/2": "newer" }, { "a/new/in/2": "newer" }],
+  ["edits of all files", { "b/tax/1": "x", "b/tax/in/2": "y", "b/tax/in/3": "z" }, { "a/new/1": "x" }],
+  ["new files", { "b/tax/4": "4", "b/tax/more/5": "5" }, { "a/new/4": "4", "a/new/more/5": "5" }],
+  ["a large file", { "b/tax/1": "film".repeat(100_000) }, { "a/new/1": "film".repeat(100_000) }],
+  ["a deletion", { "b/tax/in/2": undefined }, { "a/new/in/2": undefined }],
+  ["a move", { "b/tax/1": undefined, "b/1": "saved as tax/1" }, { "a/new/1": undefined, "a/1": "saved as tax/1" }],
+  ["an edit of a file that was deleted here", { "a/new/1": undefined, "b/tax/1": "newer" }, { "a/new/1": "newer" }],
+  ["an edit that has arrived before a crash", { "a/new/1": "newer", "b/tax/1": "newer" }, { "a/new/1": "newer" }],
+] as const;
+
+for (const [change, meanwhile, expected] of followings) {
+  testAsOwner(`a folder that was renamed offline gets ${change}, and is renamed elsewhere`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner, ["--from", "docs/", "--private"]);
+    type(owner, "save tax/1; save tax/in/2; save tax/in/3; save other");
+    await mirrors.pass(1000);
+    const findPlace = await share(owner, "docs/tax/");
+    owner.save({ "b/tax/.git/HEAD": "main" });
+    await renameWhileOff(mirrors, { commands: "mv tax new", meanwhile });
+    mirrors.assertTexts({ ...expected, "b/new/.git/HEAD": "main" });
+    owner.save({ "b/new/.git": undefined });
+    assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"));
+    assertEquals(["a/tax", "b/tax", "a/.ring/replaced"].filter((path) => existsSync(owner.path(path))), []);
+    assertEquals(await findPlace(), "docs/new/", mirrors.a.output);
+  });
+}
+
+testAsOwner("changes follow an inner folder that was moved out of a renamed one", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save tax/1; save tax/in/2; save tax/in/3; save other");
+  const meanwhile = { "b/tax/1": "one", "b/tax/in/2": "two" };
+  await renameWhileOff(mirrors, { commands: "mv tax new; mv new/in out", meanwhile });
+  assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"));
+  mirrors.assertTexts({ "b/new/1": "one", "b/out/2": "two", "b/tax/1": undefined, "b/tax/in/2": undefined });
+});
+
+testAsOwner("a folder that was renamed offline stays if another machine has deleted all of it", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save tax/1; save tax/2; save other; save more; save most");
+  await renameWhileOff(mirrors, { commands: "mv tax new", meanwhile: { "b/tax": undefined } });
+  mirrors.assertTexts({ "b/new/1": "saved as tax/1", "b/new/2": "saved as tax/2" });
+});
+
+for (const place of ["kids/", "kids/tax/"]) {
+  testAsOwner(
+    `the changes of others do not follow an offline rename into ${place}, which a key reads`,
+    async (owner) => {
+      await owner.addKey({ name: "kid", read: [place], write: [] });
+      await using mirrors = await PlayedMirrors.start(owner);
+      type(owner, "save tax/1; save kids/1; save other");
+      await renameWhileOff(mirrors, { commands: "mv tax kids/tax", meanwhile: { "b/tax/secret": "secret" } });
+      mirrors.assertTexts({
+        "a/tax/secret": "secret",
+        "b/kids/tax/secret": undefined,
+        "b/kids/tax/1": "saved as tax/1",
+      });
+    },
+  );
+}
+
+testAsOwner("a mirror names the files of a renamed folder that both sides have changed", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save all/tax/1; save all/tax/in/2; save all/tax/in/3; save all/trip/1; save all/other");
+  const meanwhile = { "a/all/new/in/2": "mine", "b/all/tax/in/2": "yours", "b/all/tax/1": "1", "b/all/other": "newer" };
+  await renameWhileOff(mirrors, { commands: "mv all/tax all/new; mv all/trip all/rome", meanwhile });
+  mirrors.assertTexts({ "a/all/tax/in/2": "yours", "b/all/new/in/2": "mine", "b/all/new/1": "1" });
   assertEquals(mirrors.a.output.match(/You have renamed.*/g), [
-    'You have renamed all/tax/ to all/tax-2026/. Newer files from other machines stay in all/tax/: "all/tax/in/2"',
+    'You have renamed all/tax/ to all/new/. Newer files from other machines stay in all/tax/: "all/tax/in/2"',
   ]);
 });

@@ -1,4 +1,4 @@
-/** Two mirrors of a whole ring in virtual time, with the machines of the histories: a test never waits for them. */
+/** Two mirrors of a ring in virtual time, with the machines of the histories: a test never waits for them. */
 import { assertEquals } from "@std/assert";
 import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
 import { type Owner } from "../../cli/owner.ts";
@@ -10,22 +10,21 @@ type Texts = Readonly<Record<string, string | undefined>>;
 
 /** The mirrors of the folders `a` and `b`. */
 export class PlayedMirrors implements MirroredRing, AsyncDisposable {
-  readonly flags = ["--from", "/"];
   readonly a: Machine;
   readonly b: Machine;
   files: RingFiles = new Map();
   readonly #stack = new AsyncDisposableStack();
 
-  private constructor(readonly owner: Owner) {
+  private constructor(readonly owner: Owner, readonly flags: readonly string[]) {
     this.a = new Machine(owner.path("a"), this);
     this.b = new Machine(owner.path("b"), this);
   }
 
   /** Starts both mirrors, and waits until they are equal with the owner's ring. */
-  static async start(owner: Owner): Promise<PlayedMirrors> {
+  static async start(owner: Owner, flags: readonly string[] = ["--from", "/"]): Promise<PlayedMirrors> {
     await using stack = new AsyncDisposableStack();
     stack.use(MirrorProcess.intercept());
-    const mirrors = new PlayedMirrors(owner);
+    const mirrors = new PlayedMirrors(owner, flags);
     for (const machine of [mirrors.a, mirrors.b]) {
       stack.defer(() => machine.stop());
       await machine.start(0);
