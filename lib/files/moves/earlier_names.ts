@@ -34,7 +34,8 @@ function findStays(past: Pick<History, "versions">, name: string): readonly Stay
     const from = movedFrom(arrival);
     if (from === undefined) continue;
     const all = past.versions(from);
-    const versions = lastStayIn(all.filter(({ stamp }) => stamp < arrival.stamp));
+    // While servers were apart, one side may have deleted the file that the other has moved. The move takes that back.
+    const versions = lastStayIn([arrival, ...all.filter(({ stamp }) => stamp < arrival.stamp)]).slice(1);
     const isCopiedFact = !all.some(({ stamp }) => stamp === arrival.stamp) &&
       all.some(({ stamp }) => stamp < arrival.stamp);
     if (isCopiedFact) continue;
