@@ -4,7 +4,7 @@
  *
  * | doubt     | evidence                                              | names                                |
  * | --------- | ----------------------------------------------------- | ------------------------------------ |
- * | `noState` | the state is new                                      | all files that are there at first    |
+ * | `noState` | the state is new, or a line has hidden a file from it | the files that the state lacks       |
  * | `copy`    | the file of the state is not the one of the last run  | files that differ from the state     |
  * | `rules`   | `.ringignore` has changed                             | missing files that a line covers     |
  * | `emptied` | no visible file is left (`waiting.ts`)                | missing files                        |
@@ -119,17 +119,26 @@ export class Evidence {
     const { tree, folder, state, selection } = this.#parts;
     const texts = [...new Set([...this.#seen.texts ?? [], selection.ignored])];
     // If the rules have changed, and their text has not, any line may have come and gone.
-    const isCovered = doubt === "rules" && texts.length > 1 ? selection.coverageOf(texts) : () => true;
+    const hasNewLines = doubt === "rules" && texts.length > 1;
+    const isCovered = hasNewLines ? selection.coverageOf(texts) : () => true;
     const isMissing = (name: string) => isCovered(name) && tree.findFacts(name) === undefined;
     doubtFolders(this.#parts, isCovered);
     await forEachInTurns(folder.changed.keys(), (name) => {
       if (doubt === "copy" || (state.findFile(name) && isMissing(name))) this.#books.note(name, { doubt });
+      else if (hasNewLines && state.find(name) === undefined && isCovered(name)) this.#doubtUncovered(name);
     });
     // A file that is being sent gets into the state only when its transfer ends.
     for (const name of this.#books.namesIn("held").filter(isMissing)) {
       this.#books.note(name, { doubt });
       this.#books.planAgain(name);
     }
+  }
+
+  /** Doubts a file that was ignored so far. It may be older than the state, whose first merge has not seen it. */
+  #doubtUncovered(name: string): void {
+    const { state } = this.#parts;
+    if (state.fact("restored") === firstMerge.done) state.noteFact("restored", firstMerge.merging);
+    this.#books.note(name, { doubt: "noState" });
   }
 
   /**
