@@ -60,6 +60,8 @@ export class Machine implements Host {
   isUntouched = false;
   /** The lines of `.ringignore` at the last rest of its mirror. */
   seenLines: readonly string[] = [];
+  /** The lines that it has had since then. */
+  passingLines: readonly string[] = [];
   handleAnswer: (request: ClientRequest) => void = () => {};
   /**
    * The files that the person has had, and that are missing or cut off although nobody has deleted them. A new file of

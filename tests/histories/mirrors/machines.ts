@@ -277,6 +277,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
     for (const machine of working) {
       this.#lastActions.noteRest(machine);
       machine.seenLines = machine.folder.ignored;
+      machine.passingLines = [];
       machine.isUntouched = machine.isCurrent && machine.unsentNames.length === 0;
       for (const text of [...machine.differences({ hasRested: true }), ...machine.reportErrors()]) {
         this.#unequal.push(`${machine.name} is at rest, but ${text}`);

@@ -261,7 +261,10 @@ const ignore: MachineKind<{ readonly places: readonly string[] }> = {
       say(scene, step, `printf '${lines}' > ${on}/${ignoreFile}`);
       const { machines, machine } = scene;
       const { folder, lacking, seenLines } = machine;
-      const covered = [...lacking].filter(([name]) => folder.isIgnored(name));
+      const passingLines = machine.passingLines = [...machine.passingLines, ...folder.ignored];
+      const covered = [...lacking].filter(([name]) =>
+        folder.isIgnored(name) || passingLines.some((line) => isWithin(name, line))
+      );
       machines.change(machine, { act: () => folder.ignored = places, events, causesDoubt: true });
       // "A line that the mirror never saw protects nothing": this looks like a deletion beside an unrelated line.
       for (const [name, content] of places.join() === seenLines.join() ? [] : covered) {
