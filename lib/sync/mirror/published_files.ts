@@ -25,7 +25,10 @@ export async function mayGainReaders(renaming: Renaming, parts: MirrorParts, { i
   if (shared?.some(isNew)) return true;
   // Assumes the worst if the server cannot tell.
   const [before, after] = [readers.places.get(from) ?? "nobody", readers.places.get(to) ?? "everybody"];
-  return !place.isPrivate && before !== after && (before === "nobody" || after === "everybody");
+  if (place.isPrivate || before === after) return false;
+  // Without a site folder, the rename of a private folder will close its new name.
+  if (before === "nobody") return isSent || (await remote.status()).site !== undefined;
+  return after === "everybody";
 }
 
 /** Whether a step puts a content whose origin is not known under a new name. */

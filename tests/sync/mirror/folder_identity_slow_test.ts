@@ -186,6 +186,24 @@ for (const place of ["kids/", "kids/tax/"]) {
   );
 }
 
+testAsOwner("the changes of others stay private when they follow a private folder", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save tax/1; save tax/2; save other");
+  await mirrors.pass(1000);
+  await owner.mark("tax/");
+  await renameWhileOff(mirrors, { commands: "mv tax new", meanwhile: { "b/tax/1": "one", "b/tax/3": "three" } });
+  mirrors.assertTexts({ "b/new/1": "one", "b/new/3": "three" });
+  await owner.assertFiles({ public: ["other"], private: ["new/1", "new/2", "new/3"] });
+});
+
+testAsOwner("the changes of others do not follow an offline rename into the site", async (owner) => {
+  await owner.run("site www/ --yes");
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save tax/1; save www/index.html; save other");
+  await renameWhileOff(mirrors, { commands: "mv tax www/tax", meanwhile: { "b/tax/secret": "secret" } });
+  mirrors.assertTexts({ "a/tax/secret": "secret", "b/www/tax/secret": undefined, "b/www/tax/1": "saved as tax/1" });
+});
+
 testAsOwner("a mirror names the files of a renamed folder that both sides have changed", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save all/tax/1; save all/tax/in/2; save all/tax/in/3; save all/trip/1; save all/other");
