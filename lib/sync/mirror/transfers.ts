@@ -13,9 +13,12 @@ import { inlineBytesMax } from "../../ring/file_record.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import type { FolderStep, RingStep } from "./plan.ts";
 
-/** The limits of a batch. A larger file is a batch by itself. */
+/**
+ * The limits of a batch. A larger file is a batch by itself. The files of one turn (`turn_budget.ts`) make two batches:
+ * with a third, small one, a server would write a tenth more to its disk.
+ */
 export const batchBytesMax = 4 * 1024 * 1024;
-const batchFilesMax = 1000;
+const batchFilesMax = 1250;
 
 /** The most bytes of a batch that passes quickly on any line. */
 const quickBytesMax = 256 * 1024;
