@@ -28,9 +28,10 @@ const pauseMs = 10_000;
 
 /**
  * A new folder is read again after these times, in milliseconds. Within a recursive watch, Deno reports a folder before
- * it watches it, so the first files in it may have no events.
+ * it watches it, so the first files in it may have no events. A folder that has come from the ring with its files is
+ * read again only once: no program is about to fill it.
  */
-const againMs = [500, 5000];
+const againMs = { first: 500, last: 5000 };
 
 /** How many files and folders a scan looks at between two turns. */
 export const slicedNames = 1000;
@@ -386,11 +387,13 @@ export class MirroredFolder implements Disposable {
       if (isKnown && !isChanged) return "synced";
       if (type === "reserved") this.#passedOver.add(name);
       if (type === "folder" && this.#takesPart(`${name}/`, search)) {
-        for (const ms of againMs) this.#again.push({ name, at: at + ms });
+        const known = state.names(name).toArray();
+        const changed = known.filter((file) => this.#changed.has(file));
         // The folder may have been closed: its files need not wait for their next try.
-        for (const file of state.names(name)) {
-          if (this.#changed.has(file)) this.#changed.set(file, at);
-        }
+        for (const file of changed) this.#changed.set(file, at);
+        const isDownloaded = known.length > 0 && changed.length === 0;
+        this.#again.push({ name, at: at + againMs.last });
+        if (!isDownloaded) this.#again.push({ name, at: at + againMs.first });
         yield* this.#walk(name, { at, search });
       }
     } catch (error) {
