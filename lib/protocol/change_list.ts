@@ -120,9 +120,12 @@ const readPreviewLine = objectOf({
 
 /** Encodes a list. The list of a preview begins with the facts about the preview. */
 export function encodeList(files: Iterable<ListedFile>, preview?: PreviewFacts): Uint8Array<ArrayBuffer> {
-  // One text for all lines would take three times the memory of the list.
+  return joinBytes([...encodeParts(files, preview)]);
+}
+
+/** Encodes a list part by part. One text for all lines would take three times the memory of the list. */
+export function* encodeParts(files: Iterable<ListedFile>, preview?: PreviewFacts): Generator<Uint8Array, void, void> {
   const encoder = new TextEncoder();
-  const parts: Uint8Array[] = [];
   let text = preview === undefined ? "" : `${JSON.stringify({ preview })}\n`;
   let lastUsers: Readers["users"];
   for (const file of files) {
@@ -135,10 +138,10 @@ export function encodeList(files: Iterable<ListedFile>, preview?: PreviewFacts):
     const line = { name, replaces, sha256, size, contentType, modified, more, moved, readers };
     text += `${JSON.stringify(line)}\n`;
     if (text.length < pieceBytes) continue;
-    parts.push(encoder.encode(text));
+    yield encoder.encode(text);
     text = "";
   }
-  return joinBytes([...parts, encoder.encode(text)]);
+  yield encoder.encode(text);
 }
 
 /**

@@ -54,6 +54,15 @@ export function foldersOf(name: string): string[] {
   return folders;
 }
 
+/** The folders that some names are in, each after those above it. */
+export function foldersOfAll(names: Iterable<string>): ReadonlySet<string> {
+  const folders = new Set<string>();
+  for (const name of names) {
+    if (!folders.has(parentOf(name))) { for (const folder of foldersOf(name)) folders.add(folder); }
+  }
+  return folders;
+}
+
 /** The last of {@linkcode foldersOf}: `a/b` for `a/b/c`, and empty at the top. */
 export function parentOf(name: string): string {
   return name.slice(0, Math.max(0, name.lastIndexOf("/")));

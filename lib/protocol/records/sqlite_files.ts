@@ -7,8 +7,6 @@
 /** The endings of the files of a database, the logs first. The index `-shm` has no rows. */
 export const databaseEndings = ["-wal", "-journal", "-shm", ""] as const;
 
-const logEnding = /-(wal|shm|journal)$/;
-
 /** The first bytes of a database that is not encrypted, in hex: "SQLite f". */
 export const databaseStart = "53514c6974652066";
 
@@ -19,12 +17,12 @@ export function startsLikeDatabase(bytes: Uint8Array): boolean {
 
 /** The name of the database that a log belongs to; any other name as it is. */
 export function databaseOf(name: string): string {
-  return name.replace(logEnding, "");
+  return isLog(name) ? name.slice(0, name.lastIndexOf("-")) : name;
 }
 
-/** Whether a name is that of a log. */
+/** Whether a name is that of a log. A mirror asks this for each waiting name in each turn, so it uses no pattern. */
 export function isLog(name: string): boolean {
-  return logEnding.test(name);
+  return name.endsWith("-wal") || name.endsWith("-shm") || name.endsWith("-journal");
 }
 
 /** The names that belong together with this one, and itself. */

@@ -11,6 +11,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
+import { forEachInTurns } from "../../runtime/turn.ts";
 import { thinnedTo } from "../../storage/versions/version_rules.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import { type Entry, isOverlooked, seriesOf } from "./plan.ts";
@@ -26,16 +27,16 @@ export async function withAncestry(
 ): Promise<readonly Entry[]> {
   const corrected = new Map<Entry, Entry>();
   const open: Contested[] = [];
-  for (const entry of entries.filter(isContested)) {
+  await forEachInTurns(entries.filter(isContested), (entry) => {
     const { name, local, synced, remote } = entry;
-    if (synced !== undefined && remote.stamp < synced.stamp) continue;
+    if (synced !== undefined && remote.stamp < synced.stamp) return;
     if (local.sha256 !== synced?.sha256) {
       if (!remote.deleted && remote.stamp !== synced?.stamp) open.push(entry);
     } else {
       const isKnown = ring.hasShown(name) || seriesOf(remote)?.after === synced.stamp;
       if (!isKnown || isOverlooked(entry)) open.push(entry);
     }
-  }
+  });
   if (open.length > 0) {
     await remote.ask(async (client) => {
       const found = askEach(open, (entry) => checkVersions(client, entry));

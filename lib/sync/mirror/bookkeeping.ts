@@ -71,7 +71,7 @@ export type Progress =
   /** It is planned when it has come to rest. */
   | { readonly type: "changed" }
   /** The new file is hashed in a later turn. `at` is its time in the changes of the folder. */
-  | { readonly type: "unread"; readonly at: number; readonly facts: FileFacts }
+  | { readonly type: "unread"; readonly name: string; readonly at: number; readonly facts: FileFacts }
   /** The new file of the ring is planned in a later turn. */
   | { readonly type: "queued" }
   /** The large file is being hashed beside the loop. */

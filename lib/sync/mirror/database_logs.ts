@@ -37,7 +37,8 @@ interface Entries {
 }
 
 /** Applies the first two rules. `waiting` are the changed names that are not due yet. */
-export function withDatabaseLogs({ due, gone }: Entries, waiting: readonly string[]): Entries {
+export function withDatabaseLogs({ due, gone }: Entries, waiting: IteratorObject<string>): Entries {
+  if (due.length + gone.length === 0) return { due, gone };
   const databases = new Set([...due, ...gone].map(({ name }) => databaseOf(name)));
   const incomplete = new Set(waiting.filter((name) => isLog(name) || databases.has(name)).map(databaseOf));
   const isComplete = ({ name }: Entry) => !incomplete.has(databaseOf(name));

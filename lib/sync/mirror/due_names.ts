@@ -102,14 +102,12 @@ export class DueNames {
   }
 
   async #observeAll(names: readonly string[], turn: Turn): Promise<readonly Observation[]> {
-    const { folder } = this.#parts;
-    const { budget, erased } = turn;
     const observations: Observation[] = [];
     const turns = new Turns();
     for (const name of names) {
-      // Nearly all names of a first download take this way, in every turn.
-      if (!budget.admitsLeftOver && erased.size === 0 && this.#books.is(name, "queued") && !folder.changed.has(name)) {
-        observations.push({ type: "queued", name });
+      const leftOver = this.#findLeftOver(name, turn);
+      if (leftOver !== undefined) {
+        observations.push(leftOver);
         continue;
       }
       if (turns.isOver) await turns.share();
@@ -124,15 +122,22 @@ export class DueNames {
     return observations;
   }
 
+  /** The observation of a new file that waits for a later turn again, as nearly all do in each turn of a first mirror. */
+  #findLeftOver(name: string, { budget, erased }: Turn): Observation | undefined {
+    const { folder } = this.#parts;
+    const { progress } = this.#books.of(name);
+    if (progress.type === "unread") {
+      return budget.delaysHash(progress.at) && progress.at === folder.changed.get(name) ? progress : undefined;
+    }
+    const waits = progress.type === "queued" && !budget.admitsLeftOver && erased.size === 0;
+    return waits && !folder.changed.has(name) ? { type: "queued", name } : undefined;
+  }
+
   /** The observation of a name that needs no look at the disk in this turn. */
   #recall(name: string, turn: Turn): Observation | undefined {
-    const { folder } = this.#parts;
     const { progress } = this.#books.of(name);
     if (progress.type === "held" && !this.#books.isTouched(name, "folder")) return { type: "held", name };
     if (progress.type === "held" || this.#books.isPostponed(name, turn.now)) return unsettled(name, untilEvent);
-    if (progress.type === "unread" && progress.at === folder.changed.get(name) && turn.budget.delaysHash(progress.at)) {
-      return { type: "unread", name, facts: progress.facts };
-    }
     this.#books.end(name, "unread");
     return this.#queues(name, turn) ? { type: "queued", name } : undefined;
   }
@@ -233,8 +238,9 @@ export class DueNames {
     const isUnread = synced === undefined && at !== undefined && !this.#books.of(name).hashed &&
       facts.size <= batchBytesMax;
     if (isUnread && !turn.budget.spendHash(at, facts.size)) {
-      this.#books.note(name, { progress: { type: "unread", at, facts } });
-      return { type: "unread", name, facts };
+      const unread = { type: "unread", name, at, facts } as const;
+      this.#books.note(name, { progress: unread });
+      return unread;
     }
     const content = await this.#read(name, { found, synced, now: turn.now });
     if ("ms" in content) {

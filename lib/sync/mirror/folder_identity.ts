@@ -5,8 +5,9 @@
  * A folder is the same only if its inode and its time of creation are: ext4 gives the inode of a deleted folder to the
  * next one. The state has both in one text. Where the disk does not tell them, only the moves of the files count.
  */
-import { foldersOf, parentOf } from "../../protocol/records/name.ts";
+import { foldersOf, foldersOfAll } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
+import { forEachInTurns } from "../../runtime/turn.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import type { RingStep } from "./plan.ts";
 import type { Renaming } from "./renamed_folders.ts";
@@ -57,10 +58,14 @@ export class FolderIdentities {
    * 2. The folder moves.
    * 3. It gets its changed and its new files.
    */
-  divide(steps: readonly RingStep[]): readonly (readonly RingStep[])[] {
-    const renamingOf = (step: RingStep) =>
-      step.type === "put" && step.from ? this.#findRenaming({ from: step.from, to: step.name }) : undefined;
-    const newNames = new Map(steps.flatMap((step) => renamingOf(step) ?? []).map(({ from, to }) => [from, to]));
+  async divide(steps: readonly RingStep[]): Promise<readonly (readonly RingStep[])[]> {
+    const [moves, newNames] = [new Set<RingStep>(), new Map<string, string>()];
+    await forEachInTurns(steps, (step) => {
+      const renaming = step.type === "put" && step.from && this.#findRenaming({ from: step.from, to: step.name });
+      if (!renaming) return;
+      moves.add(step);
+      newNames.set(renaming.from, renaming.to);
+    });
     if (newNames.size === 0) return [steps];
     const entered = new Set(newNames.values());
     const isChanged = ({ type, name }: RingStep) =>
@@ -70,14 +75,20 @@ export class FolderIdentities {
       );
     const isAdded = ({ type, name }: RingStep) => type === "put" && foldersOf(name).some((to) => entered.has(to));
     const stageOf = ({ steps }: Group<RingStep>) =>
-      steps.every(isChanged) ? "before" : steps.some(isAdded) && !steps.some(renamingOf) ? "after" : "move";
+      steps.some((step) => moves.has(step))
+        ? "move"
+        : steps.every(isChanged)
+        ? "before"
+        : steps.some(isAdded)
+        ? "after"
+        : "move";
     const { before, move, after } = Object.groupBy(groupSteps(steps, () => 0), stageOf);
     return [before, move, after].flatMap((groups) => groups ? [groups.flatMap(({ steps }) => steps)] : []);
   }
 
   /** The renames that have led to the folders of these files, at any time. */
   findRenamings(names: readonly string[]): readonly Renaming[] {
-    const folders = new Map(names.flatMap(foldersOf).map((folder) => [this.#look(folder).now ?? "", folder]));
+    const folders = new Map(foldersOfAll(names).values().map((folder) => [this.#look(folder).now ?? "", folder]));
     const inodes = new Set(folders.keys().filter(isExact));
     if (inodes.size === 0) return [];
     return this.#parts.state.findInodes(inodes).flatMap(({ folder: from, inode }) => {
@@ -89,9 +100,8 @@ export class FolderIdentities {
   /** The folders of these files that are here under other names now, by their old names. */
   findNewNames(names: readonly string[]): ReadonlyMap<string, Renaming> {
     const { state } = this.#parts;
-    const folders = new Set(new Set(names.map(parentOf)).values().flatMap((folder) => foldersOf(`${folder}/`)));
     // Most folders of a first download have no inode yet, and need no look at the disk.
-    const missing = folders.values().flatMap((folder) => {
+    const missing = foldersOfAll(names).values().flatMap((folder) => {
       const [inode = ""] = state.inodesOf(folder);
       return isExact(inode) && this.#look(folder).now === undefined ? [[inode, folder] as const] : [];
     });

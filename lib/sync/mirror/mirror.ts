@@ -31,7 +31,7 @@ import { withFormerNames } from "./former_names.ts";
 import { noteMissingFiles, noteMissingPlaces } from "./no_site_folder/missing_private.ts";
 import { holdBackLasting } from "./older_releases/lasting_deletions.ts";
 import { tellLinked } from "./linked_folders.ts";
-import { needsClosed, type Plan, planMirror } from "./plan.ts";
+import { completePlan, decideSteps, needsClosed, type Plan, planMirror } from "./plan.ts";
 import { closeLost, notePlacePrivacy } from "./private_folders.ts";
 import { tellPublished } from "./published_files.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
@@ -175,7 +175,9 @@ export class Mirror {
       waiting: waiting.map((name) => ({ name, synced: parts.state.findFile(name) })),
     };
     await turns.share();
-    const plan = planMirror(checked, options);
+    const decisions = decideSteps(checked, options);
+    await turns.share();
+    const plan = completePlan(decisions, options);
     await turns.share();
     const open = await this.#findOpen(plan, contents);
     if (open.size === 0) return { plan, entries: checked, contents };

@@ -4,8 +4,9 @@
  */
 import { basename, dirname } from "node:path";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
-import { foldersAbove, foldersOf, isWithin, parentOf } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, foldersOfAll, isWithin, parentOf } from "../../protocol/records/name.ts";
 import { databaseOf, isLog } from "../../protocol/records/sqlite_files.ts";
+import { Turns } from "../../runtime/turn.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
 import { confidentialIn, ignoreFileName, readConfidential } from "../folder/excluded_files.ts";
 import { ListedPlaces, privateListName } from "../folder/private_list.ts";
@@ -199,7 +200,9 @@ export class MirroredNames {
   async findListed(names: readonly string[]): Promise<Record<"places" | "moved", string[]>> {
     const listed = new ListedPlaces();
     if (names.length > 0) await listed.add(this.#tree.root, this.#ring.nameInRing(""));
-    for (const folder of new Set(names.flatMap(foldersOf))) {
+    const turns = new Turns();
+    for (const folder of foldersOfAll(names)) {
+      if (turns.isOver) await turns.share();
       if (this.#tree.look(`${folder}/${privateListName}`).type === "absent") continue;
       await listed.add(this.#tree.pathOf(folder), this.#ring.nameInRing(`${folder}/`));
     }

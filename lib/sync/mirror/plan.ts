@@ -147,26 +147,36 @@ export interface Plan {
   readonly open: ReadonlySet<string>;
 }
 
-/**
- * Plans the steps for some names. The names in `waiting` have changed, too, but get no steps yet. If the folder is a
- * copy, the original has made the writes up to the stamp `copied`.
- */
-export function planMirror(
-  entries: Iterable<Entry>,
-  { waiting = [], copied = "" }: {
-    waiting?: readonly Entry[];
-    copied?: Stamp;
-  } = {},
-): Plan {
+/** The facts for a plan beside its entries. */
+export interface PlanOptions {
+  /** The names that have changed, too, but get no steps yet. */
+  readonly waiting?: readonly Entry[];
+  /** If the folder is a copy, the original has made the writes up to this stamp. */
+  readonly copied?: Stamp;
+}
+
+/** The steps of single names, before any of them are joined into moves. */
+export interface Decisions extends Pick<Plan, "open"> {
+  readonly entries: readonly Entry[];
+  readonly steps: readonly Step[];
+}
+
+/** Plans the steps for some names. With very many, a caller may pause between the two halves. */
+export function planMirror(entries: Iterable<Entry>, options: PlanOptions = {}): Plan {
+  return completePlan(decideSteps(entries, options), options);
+}
+
+/** The first half of {@linkcode planMirror}: decides about each name. */
+export function decideSteps(entries: Iterable<Entry>, { copied = "" }: PlanOptions): Decisions {
   const all = [...entries];
   const open = new Set<string>();
-  const waits = ({ name }: Step) => open.has(databaseOf(name));
+  const waits = ({ name }: Step) => open.size > 0 && open.has(databaseOf(name));
   const decided = all.filter((entry) => !isWithheld(entry)).map((entry) => ({
     entry,
     step: decideStep(entry, copied),
   }));
   const sent = new Set(
-    decided.flatMap(({ entry, step }) =>
+    (all.some(({ doubt }) => doubt) ? decided : []).flatMap(({ entry, step }) =>
       step?.type === "put" && entry.doubt !== "cut" && !entry.past ? step.sha256 : []
     ),
   );
@@ -176,6 +186,11 @@ export function planMirror(
     if (entry.isOpen && step !== undefined && needsClosed(step)) open.add(databaseOf(entry.name));
     return step ?? [];
   }).filter((step) => !waits(step));
+  return { entries: all, steps, open };
+}
+
+/** The second half of {@linkcode planMirror}: finds the moves, and sorts the steps by their sides. */
+export function completePlan({ entries: all, steps, open }: Decisions, { waiting = [] }: PlanOptions): Plan {
   const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(steps, ({ type }) => type) as {
     [Type in Step["type"]]?: Extract<Step, { type: Type }>[];
   };
@@ -195,6 +210,7 @@ export function planMirror(
 
 /** The doubted files that would leave the folder. A log stays only with its database: it would damage a newer one. */
 function findKept(erasures: readonly Erase[], gets: readonly Get[]): ReadonlySet<string> {
+  if (!erasures.some(({ doubt }) => doubt)) return new Set();
   const moved = new Set(gets.map(({ from }) => from));
   const names = new Set(erasures.filter(({ name, doubt }) => doubt && !moved.has(name)).map(({ name }) => name));
   return new Set(names.keys().filter((name) => names.has(databaseOf(name))));
@@ -359,6 +375,7 @@ function pairByNames<Transfer extends Put | Get>(
 
 /** Adds the old name to each renamed file that the ring cannot move. Empty files are all equal, and get none. */
 function withOldNames(puts: readonly Put[], entries: readonly Entry[]): readonly Put[] {
+  if (puts.every(({ from }) => from !== undefined)) return puts;
   const oldNames = new Map<string, string>();
   for (const { name, local, synced: { sha256 = emptySha256 } = {} } of entries) {
     if (sha256 !== emptySha256 && sha256 !== local?.sha256) oldNames.set(sha256, name);

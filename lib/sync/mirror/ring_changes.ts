@@ -95,7 +95,7 @@ export class RingChanges {
       ...group,
       to: "ring",
       run: async () => {
-        for (const steps of new FolderIdentities(this.#parts).divide(group.steps)) {
+        for (const steps of await new FolderIdentities(this.#parts).divide(group.steps)) {
           await this.#carryOut(steps, { ...command, mode });
         }
       },

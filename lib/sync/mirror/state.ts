@@ -170,7 +170,11 @@ export class MirrorState {
         PRAGMA user_version = 2;
         COMMIT;`);
     }
-    this.#get = database.prepare("SELECT * FROM files LEFT JOIN series USING (name, stamp) WHERE name = ?");
+    this.#get = database.prepare(`
+      SELECT sha256, stamp, size, modified, changed, executable, own, after_stamp, first_write
+      FROM files LEFT JOIN series USING (name, stamp) WHERE name = ?`);
+    // An object takes half as long again to read.
+    this.#get.setReturnArrays(true);
     this.#page = database.prepare(
       "SELECT name FROM files WHERE name > ? AND name < ? AND sha256 != '' ORDER BY name LIMIT ?",
     );
@@ -199,7 +203,7 @@ export class MirrorState {
   find(name: string): SyncedFile | SyncedDeletion | undefined {
     if (this.#unsaved.has(name)) return this.#unsaved.get(name);
     const row = this.#get.get(name);
-    return row && decodeRow(row);
+    return Array.isArray(row) ? decodeRow(row) : undefined;
   }
 
   /** The file that both sides had under a name. */
@@ -385,15 +389,15 @@ function encodeRow(synced: SyncedFile | SyncedDeletion): readonly (string | numb
   return [sha256, stamp, size, modified, changed, Number(isExecutable), Number(isOwn)];
 }
 
-function decodeRow(row: Record<string, SQLOutputValue>): SyncedFile | SyncedDeletion {
-  const stamp = String(row.stamp);
-  if (row.sha256 === "") return { stamp };
-  return {
-    sha256: String(row.sha256),
-    stamp,
-    facts: { size: Number(row.size), modified: Number(row.modified), changed: Number(row.changed) },
-    isExecutable: row.executable === 1,
-    isOwn: row.own === 1,
-    ...(row.after_stamp !== null && { series: { after: String(row.after_stamp), first: String(row.first_write) } }),
+function decodeRow(row: readonly SQLOutputValue[]): SyncedFile | SyncedDeletion {
+  const [sha256, stamp, size, modified, changed, executable, own, after, first] = row;
+  if (sha256 === "") return { stamp: String(stamp) };
+  const file = {
+    sha256: String(sha256),
+    stamp: String(stamp),
+    facts: { size: Number(size), modified: Number(modified), changed: Number(changed) },
+    isExecutable: executable === 1,
+    isOwn: own === 1,
   };
+  return after === null ? file : Object.assign(file, { series: { after: String(after), first: String(first) } });
 }

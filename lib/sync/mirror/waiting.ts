@@ -13,7 +13,7 @@
  *
  * Times are in milliseconds, by the monotonic clock.
  */
-import { foldersOf } from "../../protocol/records/name.ts";
+import { foldersOfAll } from "../../protocol/records/name.ts";
 import { withDatabaseLogs } from "./database_logs.ts";
 import type { Entry } from "./plan.ts";
 import { type FileFacts, sizeAndDate } from "./state.ts";
@@ -102,7 +102,7 @@ export function chooseDue({ names, fileCount, isEmpty, mayFindMore, isCrowded }:
   const { ready = [], gone: missing = [], unsettled = [], unread = [], queued = [] } = byType;
   const { due, gone } = withDatabaseLogs(
     { due: ready.map(({ entry }) => entry), gone: missing.map(({ entry }) => entry) },
-    names.filter((one) => !("entry" in one)).map(({ name }) => name),
+    names.values().filter(({ type }) => type !== "ready" && type !== "gone").map(({ name }) => name),
   );
   const reused = findReused(ready, [...unsettled, ...unread]);
   const others = due.filter(({ name }) => !reused.has(name));
@@ -156,7 +156,8 @@ function findReused(
   ready: readonly Observed<"ready">[],
   awaited: readonly Observed<"unsettled" | "unread">[],
 ): ReadonlySet<string> {
-  const dates = new Set(ready.map(({ before }) => before?.modified));
+  const dates = new Set(ready.flatMap(({ before }) => before?.modified ?? []));
+  if (dates.size === 0) return new Set();
   // Comparing numbers first saves a text for each file of a first upload.
   const found = new Set(awaited.flatMap(({ facts }) => facts && dates.has(facts.modified) ? sizeAndDate(facts) : []));
   return new Set(ready.filter(({ before }) => before && found.has(sizeAndDate(before))).map(({ name }) => name));
@@ -197,11 +198,11 @@ function withoutDeletions(
   if (waits === "many" && deleted.length > 0 && saved.length >= togetherMin) return [];
   // The ring cannot have a file and a folder of the same name.
   const files = new Set(deleted.map(({ name }) => name));
-  const folders = new Set(deleted.flatMap(({ name }) => foldersOf(name)));
-  const isBlocked = ({ name }: Entry) => folders.has(name) || foldersOf(name).some((folder) => files.has(folder));
-  if (entries.some(isBlocked)) return [];
+  const folders = foldersOfAll(files);
+  const names = new Set(entries.map(({ name }) => name));
+  if (!names.isDisjointFrom(folders) || !files.isDisjointFrom(foldersOfAll(names))) return [];
   // A file that was changed in a renamed folder looks like a deleted one.
-  const isSplit = waits === "many" && moved.some(({ name }) => foldersOf(name).some((folder) => folders.has(folder)));
+  const isSplit = waits === "many" && !folders.isDisjointFrom(foldersOfAll(moved.map(({ name }) => name)));
   if (waits !== "moves" && !isSplit) return [...entries, ...moved];
   // A new file in a renamed private folder must not be there before the others.
   const contents = new Set(moved.map(({ synced }) => synced?.sha256));

@@ -17,7 +17,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { SharedTexts } from "../../protocol/wire/shared_texts.ts";
 import { describeAbsence, releasesWithout } from "../../ring/abilities.ts";
 import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
-import { Turns } from "../../runtime/turn.ts";
+import { forEachInTurns } from "../../runtime/turn.ts";
 import type { BucketTags } from "../folder/bucket_tags.ts";
 import { LocalError } from "../local_error.ts";
 import { areInBucket } from "../places.ts";
@@ -275,9 +275,8 @@ class Sender {
 
   /** Sends one list. */
   async #change(steps: readonly Step[], deploy?: Deploy): Promise<readonly Result[]> {
-    const turns = new Turns();
-    const lines = this.#linesOf(steps);
-    await turns.share();
+    const lines: ListedFile[] = [];
+    await forEachInTurns(steps, (step) => lines.push(...this.#linesOf([step])));
     const { copies, stamp, replaced = 0, refused = [] } = await this.#remote.ask((client) =>
       client.change(lines, { deploy })
     );

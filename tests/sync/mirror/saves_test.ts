@@ -49,7 +49,7 @@ Deno.test("a database and its logs wait for each other, and a deleted log does n
     const { due } = withDatabaseLogs({
       due: saved.map((name) => ({ name, synced, local: { sha256: "new", modified: 1 } })),
       gone: deleted.map((name) => ({ name, synced })),
-    }, waiting);
+    }, waiting.values());
     assertEquals(due.map(({ name }) => name), [...expected]);
   }
 });
