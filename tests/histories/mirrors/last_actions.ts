@@ -55,7 +55,9 @@ export class LastActions {
       const action = this.#actions.get(place);
       return machine !== undefined && action?.machine === machine ? action.places : [];
     });
-    const rivals = [...own?.unseen ?? [], ...others.flatMap(({ unsent, unseen }) => withNewNames([...unsent], unseen))];
+    // This action may bring a deleted folder back under another name. To a mirror that has missed both, that is a rename.
+    const following = others.flatMap(({ unsent, unseen }) => withNewNames([...unsent], unseen, places));
+    const rivals = [...own?.unseen ?? [], ...following];
     const stands = !own?.isDoubted && !overlap(places, rivals);
     this.#end(withNewNames(places, own?.unseen), { except: stands ? machine : undefined });
     for (const place of places) {
@@ -152,15 +154,19 @@ export function changedPlaces(before: Files, after: Files): string[] {
   return [...new Set([...names, ...gone].map((place) => place.normalize()))];
 }
 
-/** Some places, and the names that they may have got with a folder whose rename is `unseen`. */
-function withNewNames(places: readonly string[], unseen: ReadonlySet<string> = new Set()): string[] {
+/** Some places, and the names that they may have got with a folder whose rename is `unseen`, or ends with `added`. */
+function withNewNames(
+  places: readonly string[],
+  unseen: ReadonlySet<string> = new Set(),
+  added: readonly string[] = [],
+): string[] {
   const gone = [...unseen].filter((place) => place.endsWith("/"));
   const ends = gone.flatMap((folder) =>
     places.filter((place) => place !== folder && place.startsWith(folder)).map((place) =>
       place.slice(folder.length - 1)
     )
   );
-  return [...places, ...unseen.values().filter((name) => ends.some((end) => name.endsWith(end)))];
+  return [...places, ...[...unseen, ...added].filter((name) => ends.some((end) => name.endsWith(end)))];
 }
 
 /** Whether two lists share a place: the same name, a folder and a name in it, or a database and its log. */
