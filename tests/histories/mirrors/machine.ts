@@ -62,6 +62,8 @@ export class Machine implements Host {
   seenLines: readonly string[] = [];
   /** The lines that it has had since then. */
   passingLines: readonly string[] = [];
+  /** The other contents of `.ringignore` with which its mirror has run since then. */
+  glimpsedLines: (readonly string[])[] = [];
   handleAnswer: (request: ClientRequest) => void = () => {};
   /**
    * The files that the person has had, and that are missing or cut off although nobody has deleted them. A new file of
@@ -195,6 +197,8 @@ export class Machine implements Host {
   /** Lets time pass, and yields after each turn in which the mirror has sent or printed something. */
   async *run({ ms, isDeaf, events }: Stretch): AsyncGenerator<void, void, void> {
     const [mirror, end] = [this.#mirror, this.now + ms];
+    const { ignored } = this.folder;
+    if (this.isRunning && ignored.join() !== this.seenLines.join()) this.glimpsedLines.push(ignored);
     for (let count = 0, activeAt = this.now; mirror?.hasEnded === false;) {
       await this.disk.deliver(this.now);
       const turn = await mirror.takeTurn({ isDeaf: isDeaf === true });

@@ -278,6 +278,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
       this.#lastActions.noteRest(machine);
       machine.seenLines = machine.folder.ignored;
       machine.passingLines = [];
+      machine.glimpsedLines = [];
       machine.isUntouched = machine.isCurrent && machine.unsentNames.length === 0;
       for (const text of [...machine.differences({ hasRested: true }), ...machine.reportErrors()]) {
         this.#unequal.push(`${machine.name} is at rest, but ${text}`);

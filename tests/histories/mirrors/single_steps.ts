@@ -267,8 +267,13 @@ const ignore: MachineKind<{ readonly places: readonly string[] }> = {
       );
       machines.change(machine, { act: () => folder.ignored = places, events, causesDoubt: true });
       // "A line that the mirror never saw protects nothing": this looks like a deletion beside an unrelated line.
-      for (const [name, content] of places.join() === seenLines.join() ? [] : covered) {
-        if (!folder.isIgnored(name) && !seenLines.some((line) => isWithin(name, line))) machines.release(content);
+      for (const [name, content] of covered) {
+        // If the same lines are back, the mirror doubts all missing files, unless it has seen unrelated lines between.
+        const isRelated = (lines: readonly string[]) => lines.some((line) => isWithin(name, line));
+        const { glimpsedLines } = machine;
+        const isDoubted = glimpsedLines.length === 0 || glimpsedLines.some(isRelated);
+        if (places.join() === seenLines.join() && isDoubted) continue;
+        if (!folder.isIgnored(name) && !isRelated(seenLines)) machines.release(content);
       }
     }),
 };
