@@ -249,7 +249,8 @@ export class Server {
     if (origin !== undefined || fields?.host !== undefined) return request;
     const { site, published = [] } = this.privacy;
     if (site === undefined) return request;
-    const isVisit = method === "GET" && person.name === person.visitor && published.some((at) => path.startsWith(at));
+    const isPublished = published.some((at) => path.startsWith(at) || path.startsWith(encodePath(at)));
+    const isVisit = method === "GET" && person.name === person.visitor && isPublished;
     if (!isVisit) return { ...request, origin: "page" };
     if (path.startsWith(site)) return { ...request, path: path.slice(site.length) };
     // The site's own file comes first at this path. restic's way of reading is left.
