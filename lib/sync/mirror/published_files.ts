@@ -26,8 +26,8 @@ export async function mayGainReaders(renaming: Renaming, parts: MirrorParts, { i
   // Assumes the worst if the server cannot tell.
   const [before, after] = [readers.places.get(from) ?? "nobody", readers.places.get(to) ?? "everybody"];
   if (place.isPrivate || before === after) return false;
-  // Without a site folder, the rename of a private folder will close its new name.
-  if (before === "nobody") return isSent || (await remote.status()).site !== undefined;
+  // In a ring that is public as a whole, the rename of a private folder will close its new name.
+  if (before === "nobody") return isSent || (await remote.status()).isPrivate === true;
   return after === "everybody";
 }
 

@@ -196,13 +196,15 @@ testAsOwner("the changes of others stay private when they follow a private folde
   await owner.assertFiles({ public: ["other"], private: ["new/1", "new/2", "new/3"] });
 });
 
-testAsOwner("the changes of others do not follow an offline rename into the site", async (owner) => {
-  await owner.run("site www/ --yes");
-  await using mirrors = await PlayedMirrors.start(owner);
-  type(owner, "save tax/1; save www/index.html; save other");
-  await renameWhileOff(mirrors, { commands: "mv tax www/tax", meanwhile: { "b/tax/secret": "secret" } });
-  mirrors.assertTexts({ "a/tax/secret": "secret", "b/www/tax/secret": undefined, "b/www/tax/1": "saved as tax/1" });
-});
+for (const lines of [["site www/ --yes"], ["private /", "public www/"]]) {
+  testAsOwner(`the changes of others do not follow an offline rename into www/ after: ${lines}`, async (owner) => {
+    for (const line of lines) assertEquals((await owner.run(line)).exitCode, 0);
+    await using mirrors = await PlayedMirrors.start(owner);
+    type(owner, "save tax/1; save www/index.html; save other");
+    await renameWhileOff(mirrors, { commands: "mv tax www/tax", meanwhile: { "b/tax/secret": "secret" } });
+    mirrors.assertTexts({ "a/tax/secret": "secret", "b/www/tax/secret": undefined, "b/www/tax/1": "saved as tax/1" });
+  });
+}
 
 testAsOwner("a mirror names the files of a renamed folder that both sides have changed", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
