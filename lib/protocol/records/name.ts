@@ -58,7 +58,8 @@ export function foldersOf(name: string): string[] {
 export function foldersOfAll(names: Iterable<string>): ReadonlySet<string> {
   const folders = new Set<string>();
   for (const name of names) {
-    if (!folders.has(parentOf(name))) { for (const folder of foldersOf(name)) folders.add(folder); }
+    if (folders.has(parentOf(name))) continue;
+    for (const folder of foldersOf(name)) folders.add(folder);
   }
   return folders;
 }

@@ -1,7 +1,7 @@
 /** Looks at each name that has changed on one side, and reads what `waiting.ts` and the planner need to know of it. */
 import { hash } from "node:crypto";
 import { basename } from "node:path";
-import { nameError, parentOf } from "../../protocol/records/name.ts";
+import { foldersOf, nameError, parentOf } from "../../protocol/records/name.ts";
 import { system } from "../../runtime/system/system.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { exclusionLines, exclusionSentence, reasonText } from "../folder/excluded_files.ts";
@@ -42,6 +42,8 @@ interface Turn {
   readonly erased: ReadonlySet<string>;
   /** The contents that are being sent, and whose files have changed meanwhile. */
   readonly leaving: ReadonlySet<string>;
+  /** The renamed folders that are getting the changes of others (`renamed_here.ts`). */
+  readonly heldFolders: ReadonlySet<string>;
   /** Whether the folders of new files of the ring are absent here. */
   readonly free: Map<string, boolean>;
   /** Collects the contents of the files that are ready. */
@@ -97,8 +99,9 @@ export class DueNames {
       hasGone: this.#hasGone,
     };
     const budget = new TurnBudget(now === endOfTime ? undefined : load);
+    const { heldFolders } = this.#transfers;
     const erased = await this.#findErased();
-    return { now, budget, leaving, erased, free: new Map(), contents: new Map(), missed: [], links: [] };
+    return { now, budget, leaving, erased, heldFolders, free: new Map(), contents: new Map(), missed: [], links: [] };
   }
 
   async #observeAll(names: readonly string[], turn: Turn): Promise<readonly Observation[]> {
@@ -139,6 +142,8 @@ export class DueNames {
     if (progress.type === "held" && !this.#books.isTouched(name, "folder")) return { type: "held", name };
     if (progress.type === "held" || this.#books.isPostponed(name, turn.now)) return unsettled(name, untilEvent);
     this.#books.end(name, "unread");
+    const isInHeld = turn.heldFolders.size > 0 && foldersOf(name).some((folder) => turn.heldFolders.has(folder));
+    if (isInHeld && this.#parts.folder.changed.has(name)) return { type: "held", name };
     return this.#queues(name, turn) ? { type: "queued", name } : undefined;
   }
 

@@ -110,16 +110,17 @@ export class FolderChanges {
 
   /** Begins to bring the changes of the ring into the folders that were renamed here. Returns whether there are any. */
   async beginFollowing(planned: Planned): Promise<boolean> {
-    const { steps, waiting } = await planFollowing(planned, { parts: this.#parts, books: this.#books });
+    const { steps, renamings } = await planFollowing(planned.entries, { parts: this.#parts, books: this.#books });
     if (steps.length === 0) return false;
     const run = async () => {
       await this.#carryOut(steps, planned.contents);
-      // The old names rest again, so that the rename is one change. Newer files must not be sent before it.
-      for (const { type, name } of waiting) if (type === "remove") this.#books.planAgain(name);
-      this.#transfers.dropOutdated({ all: true });
+      // The old names rest again, so that the rename is one change with the files that have just arrived.
+      const names = renamings.flatMap(({ from }) => this.#parts.state.names(from).toArray());
+      await forEachInTurns(names, (name) => this.#books.planAgain(name));
     };
     const bytes = steps.reduce((sum, { record }) => sum + record.size, 0);
-    this.#transfers.add([{ to: "folder", steps: [...steps, ...waiting], bytes, run }]);
+    const heldFolders = renamings.flatMap(({ from, to }) => [from, to]);
+    this.#transfers.add([{ to: "folder", steps, bytes, heldFolders, run }]);
     return true;
   }
 

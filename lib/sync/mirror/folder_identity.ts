@@ -74,14 +74,9 @@ export class FolderIdentities {
         newNames.has(from) && this.#parts.tree.findFacts(newNames.get(from) + name.slice(from.length))
       );
     const isAdded = ({ type, name }: RingStep) => type === "put" && foldersOf(name).some((to) => entered.has(to));
+    const isMove = (step: RingStep) => moves.has(step);
     const stageOf = ({ steps }: Group<RingStep>) =>
-      steps.some((step) => moves.has(step))
-        ? "move"
-        : steps.every(isChanged)
-        ? "before"
-        : steps.some(isAdded)
-        ? "after"
-        : "move";
+      steps.every(isChanged) ? "before" : !steps.some(isMove) && steps.some(isAdded) ? "after" : "move";
     const { before, move, after } = Object.groupBy(groupSteps(steps, () => 0), stageOf);
     return [before, move, after].flatMap((groups) => groups ? [groups.flatMap(({ steps }) => steps)] : []);
   }

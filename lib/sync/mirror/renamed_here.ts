@@ -15,28 +15,27 @@ import { withAncestry } from "./ancestry.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { findOpenSign } from "./database_logs.ts";
 import { FolderIdentities } from "./folder_identity.ts";
-import type { Planned } from "./mirror.ts";
-import { type Entry, type FolderStep, type Get, type Plan, planMirror, type RingStep } from "./plan.ts";
+import { type Entry, type FolderStep, type Get, type Plan, planMirror } from "./plan.ts";
 import { mayGainReaders } from "./published_files.ts";
 import { newName, type Renaming } from "./renamed_folders.ts";
 
-/** The steps that follow renamed folders, and the steps of the plan that wait for them. */
+/** The steps that follow renamed folders, and these folders. */
 export interface Following {
   readonly steps: readonly FolderStep[];
-  readonly waiting: readonly (RingStep | FolderStep)[];
+  readonly renamings: readonly Renaming[];
 }
 
 /** Plans the changes of the ring in the folders whose rename is not sent yet. */
 export async function planFollowing(
-  { plan, entries }: Planned,
+  entries: readonly Entry[],
   { parts, books }: { parts: MirrorParts; books: Bookkeeping },
 ): Promise<Following> {
   const { ring, state } = parts;
   const changes = entries.filter(({ name, local, doubt }) => !local && !doubt && ring.changed.has(name));
   const renamings = new FolderIdentities(parts).findNewNames(changes.map(({ name }) => name));
-  if (renamings.size === 0) return { steps: [], waiting: [] };
+  if (renamings.size === 0) return { steps: [], renamings: [] };
   const byName = new Map(entries.map((entry) => [entry.name, entry]));
-  const [steps, places]: [FolderStep[], Set<string>] = [[], new Set()];
+  const [steps, followed]: [FolderStep[], Renaming[]] = [[], []];
   for (const [renaming, inside] of Map.groupBy(changes, ({ name }) => findRenaming(name, renamings))) {
     if (renaming === undefined || !state.hasFolder(renaming.from) || state.hasFolder(renaming.to)) continue;
     // If the ring has deleted or moved the whole folder, the renamed one stays.
@@ -49,10 +48,9 @@ export async function planFollowing(
     const found = await planSteps(followers, parts);
     if (found.length === 0 || await mayGainReaders(renaming, parts, { isSent: false })) continue;
     for (const step of found) steps.push({ ...step, name: newName(step.name, renaming), follows: step.name });
-    places.add(renaming.from).add(renaming.to);
+    followed.push(renaming);
   }
-  const waits = ({ name }: RingStep | FolderStep) => foldersOf(name).some((folder) => places.has(folder));
-  return { steps, waiting: [...plan.ring, ...plan.folder].filter(waits) };
+  return { steps, renamings: followed };
 }
 
 /** The outermost renamed folder of a file, unless a folder in between has moved elsewhere. */

@@ -46,6 +46,8 @@ export interface Group<Kind extends Step = Step> {
 /** Some work in the background. */
 export interface Batch extends Group {
   readonly to: "ring" | "folder";
+  /** The folders whose changes on this machine wait until the batch has ended. */
+  readonly heldFolders?: readonly string[];
   run(): Promise<void>;
 }
 
@@ -149,6 +151,12 @@ export class Transfers {
       (sum, { steps }) => sum + Math.max(1, steps.length),
       0,
     );
+  }
+
+  /** The folders that the batches hold. */
+  get heldFolders(): ReadonlySet<string> {
+    const jobs = [...this.#running, ...[...this.#waiting.values()].flat()];
+    return new Set(jobs.flatMap(({ heldFolders = [] }) => heldFolders));
   }
 
   /** Whether files of the ring are about to be moved or deleted. */

@@ -68,7 +68,7 @@ export type Observation =
     | { readonly type: "unread"; readonly facts: FileFacts }
     /** The new file of the ring is planned in a later turn. */
     | { readonly type: "queued" }
-    /** A transfer has the name, and its file is unchanged. */
+    /** A transfer has the name, and its file is unchanged; or it has the whole folder. */
     | { readonly type: "held" }
   );
 

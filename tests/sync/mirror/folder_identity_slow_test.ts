@@ -153,6 +153,26 @@ for (const [change, meanwhile, expected] of followings) {
   });
 }
 
+testAsOwner(
+  "an offline rename stays one change while the changes of others arrive one after another",
+  async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    type(owner, "save tax/1; save tax/2; save other");
+    await mirrors.pass(1000);
+    await mirrors.a.stop();
+    type(owner, "mv tax new");
+    owner.save({ "b/tax/film": "film".repeat(100_000), "b/tax/.git/HEAD": "main" });
+    await mirrors.pass(1000);
+    mirrors.a.slowLine = { ms: 40_000, bytesMin: 100_000 };
+    await mirrors.a.start(0);
+    owner.save({ "b/tax/3": "three" });
+    await mirrors.pass(10_000);
+    mirrors.assertTexts({ "a/new/3": "three", "a/new/film": undefined, "b/tax/3": "three" });
+    await mirrors.pass(60_000);
+    mirrors.assertTexts({ "b/new/3": "three", "b/new/.git/HEAD": "main" });
+  },
+);
+
 testAsOwner("changes follow an inner folder that was moved out of a renamed one", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save tax/1; save tax/in/2; save tax/in/3; save other");
