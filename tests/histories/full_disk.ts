@@ -2,6 +2,7 @@
  * Lets every other step that stores no new content meet disks that are more than 95 % full. A write would take the room
  * of deleted files there. These steps must succeed as usual, and drop nothing (`kept_contents.ts`).
  */
+import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { SmallDisk } from "../storage/small_disk.ts";
 import type { Step } from "./script.ts";
 import type { Plan, Scene } from "./steps/step.ts";
@@ -18,6 +19,13 @@ export function onFullDisks(plan: Plan, { step, scene }: { readonly step: Step; 
   const isStored = (content: string) => view.stored.some((one) => one.content === content);
   const storesNothing = writes.length > 0 && writes.every(({ content }) => content === undefined || isStored(content));
   if (!storesNothing || step.id % 2 === 0 || otherSteps.includes(step.do)) return plan;
+  // The large loser of a conflict is at first only at one server. If it comes back, it is a new content to the others.
+  const largeVersions = ring.live.map(({ store }) =>
+    store.versions({ limit: 1000 })
+      .filter(({ name, size }) => size > inlineBytesMax && writes.some((write) => write.name === name))
+      .map(({ sha256 }) => sha256).sort().join()
+  );
+  if (new Set(largeVersions).size > 1) return plan;
   return {
     ...plan,
     async run() {
