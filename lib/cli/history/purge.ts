@@ -18,7 +18,7 @@ import { readNames } from "../flags/ring_names.ts";
 
 /** Names the copies that a purge does not reach. */
 const copiesElsewhere =
-  `Copies outside the ring remain: downloads, caches, backups, ${asideFolder}/ in mirrors, and files with the name ` +
+  "Copies outside the ring remain: downloads, caches, backups, .ring/ in mirrors, and files with the name " +
   "ring.db.damaged-… in the servers' folders. If a file was renamed or copied, purge its other " +
   "names, too. If it had a password or a key, change that";
 
@@ -32,7 +32,8 @@ export const purgeCommand: Command<PurgeOptions> = {
 
 This cannot be undone. Servers that are switched off delete the file when they return.
 Copies outside the ring remain: downloads, caches, backups, and for 30 days
-.ring/replaced/ in mirrors. If the file had a password or a key, change it.
+.ring/replaced/ and .ring/databases/ in mirrors. If the file had a password
+or a key, change it.
 `,
   flags: [dryRunFlag, yesFlag, {
     name: "deleted",

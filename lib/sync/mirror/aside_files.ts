@@ -4,6 +4,7 @@
  * name.
  *
  * A copy ends for three reasons only: it is 30 days old, its name gets a fourth copy, or the disk is short of room.
+ * The same reasons end the unchanged databases of `aside_databases.ts`, which go last for room.
  */
 import { dirname } from "node:path";
 import process from "node:process";
@@ -14,6 +15,7 @@ import { readableNames } from "../../runtime/system/files.ts";
 import { exists } from "../folder/write_file.ts";
 import { isMissing } from "../local_error.ts";
 import { namesText } from "../words.ts";
+import { type AsideDatabase, AsideDatabases, databasesFolder, filesOf } from "./aside_databases.ts";
 import { ownFolder } from "./local_tree.ts";
 
 /** The path of the folder in a mirror. */
@@ -57,16 +59,23 @@ interface Copy {
 
 /** The copies of one mirror. */
 export class AsideFiles {
+  readonly databases: AsideDatabases;
   readonly #path: string;
   readonly #clock: Clock;
   readonly #roomOf: (path: string) => DiskRoom;
   /** The names of the copies that have come or gone since {@linkcode takeLines}. */
-  readonly #news: Record<"added" | "surplus" | "givenUp", string[]> = { added: [], surplus: [], givenUp: [] };
+  readonly #news: Record<"added" | "surplus" | "givenUp" | "databases", string[]> = {
+    added: [],
+    surplus: [],
+    givenUp: [],
+    databases: [],
+  };
   #sweptAt = -Infinity;
 
   /** `root` is the folder of the mirror. */
   constructor(root: string, { clock, roomOf = measureDisk }: { clock: Clock; roomOf?: (path: string) => DiskRoom }) {
     this.#path = `${root}/${asideFolder}`;
+    this.databases = new AsideDatabases(root);
     this.#clock = clock;
     this.#roomOf = roomOf;
   }
@@ -118,28 +127,40 @@ export class AsideFiles {
     for (const { path, day } of this.#listFolders()) {
       if (Date.parse(day) + (asideDays + 1) * dayMs < this.#clock.date()) Deno.removeSync(path, { recursive: true });
     }
+    for (const copies of Map.groupBy(this.databases.findUnchanged(), ({ name }) => name).values()) {
+      for (const [newerCount, copy] of copies.toReversed().entries()) {
+        if (newerCount >= copiesMax || copy.movedAt + asideDays * dayMs < this.#clock.date()) {
+          this.databases.remove(copy);
+        }
+      }
+    }
     if (checksRoom) this.makeRoom(0);
   }
 
   /** Gives up the oldest copies if the disk is too short for so many new bytes. Keeps all if that would not help. */
   makeRoom(bytes: number): void {
-    if (this.#listFolders().length === 0) return;
-    const { total, free } = this.#roomOf(this.#path);
+    if (this.#listFolders().length === 0 && this.databases.isEmpty) return;
+    const { total, free } = this.#roomOf(dirname(this.#path));
     const spareBytes = Math.min(total * spare.share, spare.bytesMax);
     // Some file systems in user space report no size at all.
     if (total === 0 || free >= bytes + spareBytes) return;
     // With twice the spare room, the disk is not short again at once.
     const copies = this.#findOldest(bytes + 2 * spareBytes - free) ?? this.#findOldest(bytes - free) ?? [];
-    for (const { folder, name } of copies) {
-      Deno.removeSync(`${folder.path}/${name}`);
-      this.#removeEmptied(`${folder.path}/${name}`);
-      this.#news.givenUp.push(name);
+    for (const copy of copies) {
+      if ("fingerprint" in copy) {
+        this.databases.remove(copy);
+        this.#news.databases.push(copy.name);
+      } else {
+        Deno.removeSync(`${copy.folder.path}/${copy.name}`);
+        this.#removeEmptied(`${copy.folder.path}/${copy.name}`);
+        this.#news.givenUp.push(copy.name);
+      }
     }
   }
 
   /** The fewest of the oldest copies that have so many bytes; `undefined` if all together have less. */
-  #findOldest(bytes: number): readonly Copy[] | undefined {
-    const found: Copy[] = [];
+  #findOldest(bytes: number): readonly (Copy | AsideDatabase)[] | undefined {
+    const found: (Copy | AsideDatabase)[] = [];
     let leftBytes = bytes;
     for (const folders of Map.groupBy(this.#listFolders(), ({ day }) => day).values()) {
       if (leftBytes <= 0) break;
@@ -149,6 +170,11 @@ export class AsideFiles {
         leftBytes -= copy.size;
       }
     }
+    for (const database of this.databases.findUnchanged()) {
+      if (leftBytes <= 0) break;
+      found.push(database);
+      for (const { facts } of filesOf(database)) leftBytes -= facts.size;
+    }
     return leftBytes <= 0 ? found : undefined;
   }
 
@@ -157,7 +183,7 @@ export class AsideFiles {
     const folder = `${path}/${asideFolder}`;
     const line = (names: string[], describe: (files: string) => string) =>
       names.length === 0 ? [] : [describe(countText(names.length, "file")) + namesText(names.splice(0))];
-    const { added, surplus, givenUp } = this.#news;
+    const { added, surplus, givenUp, databases } = this.#news;
     return [
       ...line(
         added,
@@ -168,6 +194,7 @@ export class AsideFiles {
         (files) => `${folder} keeps ${copiesMax} copies of a name, and has given up the oldest of ${files}`,
       ),
       ...line(givenUp, (files) => `The disk is short of room, so ${folder} has given up its oldest ${files}`),
+      ...line(databases, (files) => `The disk is short of room, so ${path}/${databasesFolder} has given up ${files}`),
     ];
   }
 

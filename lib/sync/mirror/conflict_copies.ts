@@ -22,6 +22,7 @@ import { FileChangedError } from "../send/put_file.ts";
 import { sendAll } from "../send/send.ts";
 import type { Upload } from "../send/step.ts";
 import { dateText } from "../words.ts";
+import { type AsideDatabase, filesOf } from "./aside_databases.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { copyChecked } from "./local_bodies.ts";
 import { noteCopy } from "./private_folders.ts";
@@ -126,25 +127,48 @@ export class ConflictCopies {
    * Returns `undefined` if the folder has none of these files.
    */
   async setDatabaseAside(name: string): Promise<string | undefined> {
-    const { tree, writer, ring, notes } = this.#parts;
+    const { tree, writer, notes } = this.#parts;
     for (const ending of databaseEndings) this.#books.forget(name + ending);
     // Otherwise the files would count as deleted after a crash.
     await this.#books.save();
     const found = databaseEndings.filter((ending) => tree.findFacts(name + ending));
     if (found.length === 0) return undefined;
     const dates = found.map((ending) => tree.findFacts(name + ending)?.modified ?? 0);
-    const loser = { machine: hostName() ?? "localhost", modified: Math.max(...dates) };
+    const copy = this.#chooseDatabaseName(name, Math.max(...dates));
+    for (const ending of found) {
+      writer.rename(name + ending, copy + ending);
+      this.#books.planAgain(copy + ending);
+    }
+    await writer.syncFolder(parentOf(copy));
+    notes.noteEvent({ type: "conflict", name, count: 1 });
+    return copy;
+  }
+
+  /** Brings a database that was set aside back into the folder. Hard links let its program go on writing there. */
+  async keepAsideDatabase(database: AsideDatabase): Promise<string> {
+    const { tree, writer, notes } = this.#parts;
+    // A file may have taken the name of its folder.
+    const name = writer.makeFolders(database.name) === undefined ? database.name : basename(database.name);
+    const files = filesOf(database);
+    const copy = this.#chooseDatabaseName(name, Math.max(...files.map(({ facts }) => facts.modified)));
+    for (const { ending, path } of files) {
+      Deno.linkSync(path, tree.pathOf(copy + ending));
+      this.#books.planAgain(copy + ending);
+    }
+    tree.refresh();
+    await writer.syncFolder(parentOf(copy));
+    writer.aside.databases.remove(database);
+    notes.noteEvent({ type: "conflict", name: database.name, count: 1 });
+    return copy;
+  }
+
+  /** Finds a name for a copy that is free for a database and for its logs. */
+  #chooseDatabaseName(name: string, modified: number): string {
+    const { tree, ring } = this.#parts;
     const isFree = (file: string) => tree.look(file).type === "absent" && !ring.find(file);
     for (let number = 1; number <= numberMax; number++) {
-      const copy = conflictName(name, { ...loser, number });
-      if (!databaseEndings.every((ending) => isFree(copy + ending))) continue;
-      for (const ending of found) {
-        writer.rename(name + ending, copy + ending);
-        this.#books.planAgain(copy + ending);
-      }
-      await writer.syncFolder(parentOf(copy));
-      notes.noteEvent({ type: "conflict", name, count: 1 });
-      return copy;
+      const copy = conflictName(name, { machine: hostName() ?? "localhost", modified, number });
+      if (databaseEndings.every((ending) => isFree(copy + ending))) return copy;
     }
     throw noFreeName(name);
   }

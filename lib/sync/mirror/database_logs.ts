@@ -14,18 +14,27 @@
  * 6. The mirror changes no file of an open database (`plan.ts`): the program would write its later commits into files
  *    that have no name any more. SQLite's lock tells (`database_lock.ts`). Where that cannot be asked, a database is
  *    open while it has a log that a program on this machine has made.
+ * 7. A database with such a log may be open although its lock is free. The mirror changes only a copy of its files
+ *    (`aside_databases.ts`).
+ * 8. An upload replaces only the database. The mirror deletes the logs that a mirror had sent with the former one.
  */
-import { databaseOf, databaseStart, filesOfDatabase, isLog } from "../../protocol/records/sqlite_files.ts";
+import { commandKindOf } from "../../protocol/records/command_kind.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import { databaseOf, databaseStart, filesOfDatabase, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { isMissing } from "../local_error.ts";
 import { shellWord } from "../words.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
 import { askLock } from "./database_lock.ts";
-import type { Entry, FolderStep, Plan, Put, RingStep, Step } from "./plan.ts";
+import type { Entry, FolderStep, Get, Plan, Put, RingStep, Step } from "./plan.ts";
+import { findNewest } from "./ring_versions.ts";
 import { type FileFacts, sizeAndDate, type SyncedFile } from "./state.ts";
 
 /** The first bytes of a rollback journal. Source: SQLite, "Database File Format", section 3. */
 const journalStarts = { duringCommit: "d9d505f920a163d7", otherwise: "0000000000000000" };
+
+/** The first bytes of a write-ahead log, for both byte orders. Source: the same, section 4.1. */
+const walStarts = ["377f0682002de218", "377f0683002de218"];
 
 /** The size of a database is a multiple of this. */
 const pageBytesMin = 512;
@@ -69,12 +78,40 @@ export function isOwnLog(
 export function findOpenSign(name: string, parts: MirrorParts): "lock" | "logs" | undefined {
   const { tree, writer } = parts;
   const database = databaseOf(name);
-  const facts = tree.findFacts(database);
-  if (facts === undefined) return undefined;
-  const canAsk = tree.traits.isLocal && facts.size % pageBytesMin === 0 && isSqlite(database, parts);
-  const answer = canAsk ? tree.probe(database, (path) => askLock(path, writer.newTemporaryPath())) : "unknown";
+  if (tree.findFacts(database) === undefined) return undefined;
+  const answer = canAskLock(database, parts)
+    ? tree.probe(database, (path) => askLock(path, writer.newTemporaryPath()))
+    : "unknown";
   if (answer === "unknown") return findOwnLogs(name, parts).length > 0 ? "logs" : undefined;
   return answer === "locked" ? "lock" : undefined;
+}
+
+function canAskLock(database: string, parts: MirrorParts): boolean {
+  const facts = parts.tree.traits.isLocal ? parts.tree.findFacts(database) : undefined;
+  return facts !== undefined && facts.size % pageBytesMin === 0 && isSqlite(database, parts);
+}
+
+/** Whether a program may have the database of a name open, even if its lock is free. */
+export function mayHaveLostLock(name: string, parts: MirrorParts): boolean {
+  return canAskLock(databaseOf(name), parts) && findOwnLogs(name, parts).some((log) => !parts.writer.isDetached(log));
+}
+
+/** The logs of the folder that the ring has left unchanged, and that SQLite would apply to the file of this step. */
+export function findStayingLogs({ name, sha256, record }: Get, { tree, state, ring }: MirrorParts): readonly string[] {
+  // These commands change a database together with its logs.
+  if (sha256 === record.sha256 || ["mirror", "restore", "undo"].includes(commandKindOf(originOf(record)).type)) {
+    return [];
+  }
+  return logsOf(name).filter((log) =>
+    state.findFile(log) !== undefined && !ring.changed.has(log) &&
+    mayStartWith(tree.pathOf(log), [...walStarts, journalStarts.duringCommit])
+  );
+}
+
+/** Whether a mirror has sent the ring's log. Another program may upload a log first, and then its database. */
+export async function isSentByMirror(log: string, { remote, ring }: MirrorParts): Promise<boolean> {
+  const record = await remote.ask((client) => findNewest(client, ring.nameInRing(log)));
+  return record !== undefined && commandKindOf(originOf(record)).type === "mirror";
 }
 
 function isSqlite(name: string, { tree }: MirrorParts): boolean {

@@ -6,7 +6,7 @@ import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
-import { filesOfDatabase, isLog } from "../../protocol/records/sqlite_files.ts";
+import { filesOfDatabase } from "../../protocol/records/sqlite_files.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import { numberText } from "../../runtime/counts.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
@@ -21,7 +21,7 @@ import { sendAll } from "../send/send.ts";
 import { sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
-import { findOpenSign, hasUnplannedLog } from "./database_logs.ts";
+import { DatabaseChanges } from "./database_changes.ts";
 import { removeEmptied } from "./empty_folders.ts";
 import type { Leaving } from "./folder_writer.ts";
 import type { Planned } from "./mirror.ts";
@@ -62,6 +62,7 @@ interface Arrived {
 
 /** Changes the folder as the ring has changed. */
 export class FolderChanges {
+  readonly databases: DatabaseChanges;
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
   readonly #copies: ConflictCopies;
@@ -71,6 +72,7 @@ export class FolderChanges {
     this.#parts = parts;
     this.#books = books;
     this.#transfers = transfers;
+    this.databases = new DatabaseChanges(parts, books);
     this.#copies = new ConflictCopies(parts, books);
   }
 
@@ -124,21 +126,9 @@ export class FolderChanges {
     return true;
   }
 
-  /** Makes a database of the folder a conflict copy, with its logs. */
-  async setDatabaseAside(name: string): Promise<void> {
-    const { ring, report } = this.#parts;
-    try {
-      const copy = await this.#copies.setDatabaseAside(name);
-      if (copy === undefined) return;
-      const what = ring.find(name)?.deleted ? "it was deleted or renamed in the ring" : "that of the ring stays";
-      report.warn(`Conflict in the database ${name}: ${what}. Yours is kept: ${copy}`);
-    } catch (error) {
-      this.#books.postpone(name, error);
-    }
-  }
-
-  async #carryOut(steps: readonly FolderStep[], contents: Contents): Promise<void> {
+  async #carryOut(planned: readonly FolderStep[], contents: Contents): Promise<void> {
     const { remote, report, path, tree } = this.#parts;
+    const steps = await this.databases.prepare(planned, contents);
     const gets = steps.filter((step) => step.type === "get");
     const erasures = steps.filter((step) => step.type === "erase");
     const sources = new Set(gets.map(({ from }) => from));
@@ -351,7 +341,8 @@ export class FolderChanges {
     this.#assertChangeable(name, contents);
     // A program has written another file of this database during the download.
     const isSaved = (other: string) =>
-      other !== name && folder.changed.has(other) && !contents.has(other) && tree.findFacts(other);
+      other !== name && folder.changed.has(other) && !contents.has(other) && tree.findFacts(other) &&
+      !writer.isDetached(other);
     if (filesOfDatabase(name).some(isSaved)) throw new FileChangedError(name);
     if (!this.#makeFolders(name)) return false;
     const executable = (step.isExecutable ?? isExecutable(record)) || undefined;
@@ -365,11 +356,7 @@ export class FolderChanges {
    * Ends a step if the folder has gone since the plan, or if a program has opened or written the database of this name.
    */
   #assertChangeable(name: string, contents: Contents): void {
-    const parts = this.#parts;
-    // A new file needs a free name, so only a log can belong to an open database.
-    const isOpen = (contents.has(name) || isLog(name)) && findOpenSign(name, parts) !== undefined;
-    const isWritten = contents.has(name) && hasUnplannedLog(name, { contents, parts });
-    if (isOpen || isWritten || !parts.folder.isThere) throw new FileChangedError(name);
+    if (this.databases.isInUse(name, contents) || !this.#parts.folder.isThere) throw new FileChangedError(name);
   }
 
   /** Creates the folders of a file. Returns whether nothing is in the way. */
@@ -472,6 +459,7 @@ export class FolderChanges {
   /** Keeps the late writes at the end of the mirror. They become only copies: the end does not wait for the ring. */
   async keepLateWritesHere(): Promise<void> {
     const { writer, ring, notes } = this.#parts;
+    await this.databases.keepLateWrites();
     for (const [path, winner] of writer.findLateWrites()) {
       const name = ring.localName(winner);
       try {

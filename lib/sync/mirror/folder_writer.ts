@@ -11,6 +11,7 @@
 import { dirname } from "node:path";
 import { originalOf } from "../../protocol/records/excluded_names.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
+import { databaseEndings } from "../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { assertSyncUnsupported, isSystemError, readableNames, syncPath } from "../../runtime/system/files.ts";
 import { system } from "../../runtime/system/system.ts";
@@ -19,6 +20,8 @@ import { isShare } from "../folder/folder_watcher.ts";
 import { isPartName, keptPathIn, removePartsIn } from "../folder/part_files.ts";
 import { exists, removeIfExists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
+import { FileChangedError } from "../send/put_file.ts";
+import type { DatabaseFile } from "./aside_databases.ts";
 import { AsideFiles } from "./aside_files.ts";
 import {
   type DiskTraits,
@@ -30,7 +33,7 @@ import {
 } from "./local_tree.ts";
 import { isExecutable } from "./plan.ts";
 import { removeStaged } from "./staged_folder.ts";
-import type { FileFacts } from "./state.ts";
+import { type FileFacts, sizeAndDate } from "./state.ts";
 
 const temporaryFolder = `${ownFolder}/tmp`;
 
@@ -114,6 +117,8 @@ export class FolderWriter {
   readonly #clock: Clock;
   /** By their temporary paths, the oldest first. */
   readonly #replaced = new Map<string, Replaced>();
+  /** The size and date of each copy that {@linkcode detachDatabase} has made, by its name. */
+  readonly #detached = new Map<string, string>();
   #temporaryCount = 0;
   #mayHaveParts = true;
 
@@ -185,6 +190,50 @@ export class FolderWriter {
     move(path);
     this.#keepReplaced(path, { record, facts });
     return path;
+  }
+
+  /**
+   * Replaces a database and its logs by copies that no program has open, and keeps the originals
+   * (`aside_databases.ts`). The files keep their facts, so the plan stays valid.
+   *
+   * @throws {FileChangedError} if a program writes one of them meanwhile.
+   */
+  async detachDatabase(name: string): Promise<void> {
+    const [tree, { databases }] = [this.#tree, this.aside];
+    const files = databaseEndings.flatMap((ending) => {
+      const facts = tree.findFacts(name + ending);
+      return facts ? { ending, facts, path: tree.pathOf(name + ending), copy: this.newTemporaryPath() } : [];
+    });
+    this.aside.makeRoom(files.reduce((sum, { facts }) => sum + facts.size, 0));
+    const database = await databases.prepare(name, { files, movedAt: this.#clock.date() });
+    try {
+      for (const file of files) await this.#copy(file, file.copy);
+      if (files.some(({ ending, facts }) => !tree.isUnchanged(name + ending, facts))) throw new FileChangedError(name);
+      for (const file of files) tree.probe(name + file.ending, () => databases.link(database, file));
+    } catch (error) {
+      databases.remove(database);
+      for (const { copy } of files) removeIfExists(copy);
+      throw error;
+    }
+    for (const { ending, facts, copy } of files) {
+      tree.probe(name + ending, (path) => Deno.renameSync(copy, path));
+      this.#detached.set(name + ending, sizeAndDate(facts));
+    }
+    await syncPath(database.folder);
+  }
+
+  /** Copies a file durably, with its permissions, group and date. */
+  async #copy({ path, facts }: DatabaseFile, copy: string): Promise<void> {
+    await Deno.copyFile(path, copy);
+    this.#setGroup(copy, { target: path, isNew: false });
+    Deno.utimeSync(copy, new Date(), new Date(facts.modified));
+    await syncPath(copy);
+  }
+
+  /** Whether a file is a copy from {@linkcode detachDatabase} that no program has written to. */
+  isDetached(name: string): boolean {
+    const facts = this.#tree.findFacts(name);
+    return facts !== undefined && this.#detached.get(name) === sizeAndDate(facts);
   }
 
   /** Sets a temporary file aside, for which the folder has no place. Returns its path. */

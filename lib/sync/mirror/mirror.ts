@@ -47,8 +47,11 @@ import { endOfTime, folderRestLeftMs } from "./waiting.ts";
 /** A turn looks at all files that wait. With many, the loop pauses for a millisecond for each of so many. */
 const pausedFiles = { min: 2000, perMs: 200 };
 
-/** How often the mirror looks at the folder without an event, in milliseconds: while files wait, and at rest. */
-const lookMs = { busy: 1000, atRest: 30_000 };
+/**
+ * How often the mirror looks at the folder without an event, in milliseconds: while files wait, while a database is set
+ * aside, and at rest.
+ */
+const lookMs = { busy: 1000, withDatabase: 5000, atRest: 30_000 };
 
 /** The pause after a failure, in milliseconds. */
 const retryMs = 1000;
@@ -235,6 +238,7 @@ export class Mirror {
     // More files may be about to be set aside.
     if (!this.#transfers.isReceiving) this.#tellSetAside();
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
+    await this.#folderChanges.databases.keepLateWrites();
     await this.#books.save();
     this.#evidence.settle();
     const foldersMs = await sendFolders(this.#parts, this.#names);
@@ -260,7 +264,8 @@ export class Mirror {
     const hasLeft = this.#books.namesIn("leftInRing").length + this.#books.namesIn("withheld").length > 0;
     state.noteFact("digest", hasLeft ? "" : ring.digest);
     if (ring.connection !== undefined) this.#tellEqual([...stuck.keys()]);
-    return writer.hasReplaced || this.#stuck.hasUndecided ? lookMs.busy : lookMs.atRest;
+    if (writer.hasReplaced || this.#stuck.hasUndecided) return lookMs.busy;
+    return writer.aside.databases.isEmpty ? lookMs.atRest : lookMs.withDatabase;
   }
 
   /** Compares all files of both sides again if `.ringignore` has changed: other files may take part now. */
@@ -303,7 +308,7 @@ export class Mirror {
     // A withheld log is one that the ring lacks.
     for (const name of whole.withheld) contents.delete(name);
     const databases = findDatabaseConflicts(whole, { contents, parts: this.#parts });
-    for (const name of databases) await this.#folderChanges.setDatabaseAside(name);
+    for (const name of databases) await this.#folderChanges.databases.keepConflict(name);
     if (databases.length > 0) return alarm.ring();
     await turns.share();
     const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(whole.ring) };

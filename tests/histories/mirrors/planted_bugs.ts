@@ -113,7 +113,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror replaces an open database",
     rule: "equal",
     file: "lib/sync/mirror/database_logs.ts",
-    find: "if (facts === undefined) return undefined;",
+    find: "if (tree.findFacts(database) === undefined) return undefined;",
     replace: "return undefined;",
   },
   {

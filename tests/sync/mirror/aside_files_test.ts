@@ -1,7 +1,9 @@
 /** The three bounds of `.ring/replaced`. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { systemClock } from "../../../lib/runtime/clock.ts";
+import { readableNames } from "../../../lib/runtime/system/files.ts";
 import { AsideFiles } from "../../../lib/sync/mirror/aside_files.ts";
+import { factsOf } from "../../../lib/sync/mirror/local_tree.ts";
 import { needs } from "../../permission.ts";
 import { TempDirectory } from "../../temp_directory.ts";
 import { asideTexts } from "./folder_texts.ts";
@@ -88,4 +90,32 @@ Deno.test("a full disk keeps the copies whose room would not help", permissions,
   world.free = 0;
   pass(1);
   assertEquals(asideTexts(directory.path), ["letter: short"]);
+});
+
+Deno.test("the same bounds end a database with its log, but never one that has changed", permissions, async () => {
+  using directory = new TempDirectory();
+  const { aside, world, add, pass } = asideIn(directory.path);
+  for (let number = 1; number <= 5; number++) {
+    const files = ["-wal", ""].map((ending) => {
+      const path = `${directory.path}/${number}${ending}`;
+      Deno.writeTextFileSync(path, "0123456789");
+      return { ending, path, facts: factsOf(Deno.statSync(path)) };
+    });
+    const database = await aside.databases.prepare("x.db", { files, movedAt: world.date });
+    for (const file of files) aside.databases.link(database, file);
+  }
+  const kept = () => readableNames(`${directory.path}/.ring/databases`).toSorted().join("");
+  Deno.writeTextFileSync(`${directory.path}/1-wal`, "a later commit");
+  pass(30);
+  assertEquals(kept(), "1345");
+  add("a", "a plain file goes first");
+  world.free = 9;
+  for (const left of ["1345", "145"]) {
+    aside.makeRoom(0);
+    assertEquals(kept(), left);
+  }
+  assertMatch(aside.takeLines("a").join(), /databases has given up 1 file.*x\.db/);
+  world.free = 1000;
+  pass(1);
+  assertEquals(kept(), "1");
 });

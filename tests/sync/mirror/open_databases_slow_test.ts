@@ -1,30 +1,10 @@
 /** A mirror changes no database that a program has open. These are real ones. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { cpSync } from "node:fs";
-import { basename } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { testAsOwner } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
-
-/** Opens the database of a folder, and adds a row. */
-function openAndAdd(owner: Owner, folder: string, { row, mode = "WAL" }: { row: string; mode?: string }): DatabaseSync {
-  const database = new DatabaseSync(owner.path(`${folder}/x.db`));
-  database.exec(`PRAGMA journal_mode = ${mode}; CREATE TABLE IF NOT EXISTS t (row); INSERT INTO t VALUES ('${row}')`);
-  return database;
-}
-
-/** The rows of each database in a copy of a folder, by name. */
-function rowsIn(owner: Owner, folder: string): string[] {
-  const copy = Deno.makeTempDirSync({ dir: owner.home });
-  cpSync(owner.path(folder), copy, { recursive: true });
-  return [...Deno.readDirSync(copy)].filter(({ name }) => name.endsWith(".db")).map(({ name }) => {
-    using database = new DatabaseSync(`${copy}/${name}`);
-    const rows = database.prepare("SELECT row FROM t").all().map(({ row }) => row).join(" ");
-    return `${name.replace(/conflict [^)]*/, "conflict")}: ${rows}`;
-  }).sort();
-}
+import { crashIn, openAndAdd, rowsIn } from "./real_databases.ts";
 
 /** The events between the opening of a database at `a`, and its change at `b`. */
 const interludes: Readonly<Record<string, (mirrors: PlayedMirrors) => Promise<void>>> = {
@@ -149,14 +129,6 @@ testAsOwner("logs that the mirror has downloaded hold nothing back, until a prog
   await mirrors.pass(30_000);
   assertEquals([rowsIn(owner, "b"), b.stuckNames], [["x.db: 1 2"], ["x.db"]]);
 });
-
-/** Puts a database into a folder as a program leaves it that is killed. */
-function crashIn(owner: Owner, folder: string, options: { row: string; mode?: string }): void {
-  const crashed = basename(Deno.makeTempDirSync({ dir: owner.home }));
-  ifFound(() => Deno.copyFileSync(owner.path(`${folder}/x.db`), owner.path(`${crashed}/x.db`)));
-  using _ = openAndAdd(owner, crashed, options);
-  cpSync(owner.path(crashed), owner.path(folder), { recursive: true });
-}
 
 for (const mode of ["WAL", "DELETE", "TRUNCATE", "PERSIST", "MEMORY", "OFF"]) {
   testAsOwner(`with the journal mode ${mode}, a closed database follows, and a locked one waits`, async (owner) => {
