@@ -1,6 +1,7 @@
 // deno-fmt-ignore-file
 /** The quick test files that `parts/` loads. Do not edit: `deno task test:list` writes this file. */
 export const quickFiles = {
+  "albums/arrangement_test.ts": () => import("./albums/arrangement_test.ts"),
   "bench/compare_test.ts": () => import("./bench/compare_test.ts"),
   "bench/prometheus_test.ts": () => import("./bench/prometheus_test.ts"),
   "bench/statistics_test.ts": () => import("./bench/statistics_test.ts"),
@@ -86,7 +87,6 @@ export const quickFiles = {
   "links/link_test.ts": () => import("./links/link_test.ts"),
   "manual_test.ts": () => import("./manual_test.ts"),
   "page/addresses_test.ts": () => import("./page/addresses_test.ts"),
-  "page/arrangement_test.ts": () => import("./page/arrangement_test.ts"),
   "page/dropped_test.ts": () => import("./page/dropped_test.ts"),
   "page/folder_test.ts": () => import("./page/folder_test.ts"),
   "page/history_test.ts": () => import("./page/history_test.ts"),
@@ -321,6 +321,11 @@ export const quickFiles = {
   "test_clock_test.ts": () => import("./test_clock_test.ts"),
   "tls/credentials_test.ts": () => import("./tls/credentials_test.ts"),
   "web/access/flags_test.ts": () => import("./web/access/flags_test.ts"),
+  "web/api/actions_test.ts": () => import("./web/api/actions_test.ts"),
+  "web/api/control_test.ts": () => import("./web/api/control_test.ts"),
+  "web/api/event_stream_test.ts": () => import("./web/api/event_stream_test.ts"),
+  "web/api/metrics_test.ts": () => import("./web/api/metrics_test.ts"),
+  "web/api/past_test.ts": () => import("./web/api/past_test.ts"),
   "web/auth/authorization_test.ts": () => import("./web/auth/authorization_test.ts"),
   "web/auth/client_network_test.ts": () => import("./web/auth/client_network_test.ts"),
   "web/dav/dav_test.ts": () => import("./web/dav/dav_test.ts"),
@@ -364,11 +369,6 @@ export const quickFiles = {
   "web/shares_test.ts": () => import("./web/shares_test.ts"),
   "web/side_test.ts": () => import("./web/side_test.ts"),
   "web/site_test.ts": () => import("./web/site_test.ts"),
-  "web/status/actions_test.ts": () => import("./web/status/actions_test.ts"),
-  "web/status/control_test.ts": () => import("./web/status/control_test.ts"),
-  "web/status/event_stream_test.ts": () => import("./web/status/event_stream_test.ts"),
-  "web/status/metrics_test.ts": () => import("./web/status/metrics_test.ts"),
-  "web/status/past_test.ts": () => import("./web/status/past_test.ts"),
   "web/uploads_test.ts": () => import("./web/uploads_test.ts"),
   "without_permissions_test.ts": () => import("./without_permissions_test.ts"),
 };

@@ -38,7 +38,7 @@ export function beginCommand(what: string): { id: string; headers: { "Ring-Comma
   return { id, headers: { "Ring-Command": `${id} ${text}` } };
 }
 
-/** The result of an undo or a restore, with the server's verdict (`lib/web/status/verdicts.ts`). */
+/** The result of an undo or a restore, with the server's verdict (`lib/web/api/verdicts.ts`). */
 export type Undone = {
   restored: number;
   deleted: number;

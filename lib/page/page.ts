@@ -13,7 +13,7 @@ import { startDropZone } from "./uploads/drop_zone.ts";
 import { chooseFiles, type NamedFile, placeFiles, withDates } from "./uploads/dropped.ts";
 import { find, setAttributes, setText } from "./shared/element.ts";
 import { factsOf } from "./servers/facts.ts";
-import { isFolder } from "../status/albums/file_kind.ts";
+import { isFolder } from "../albums/file_kind.ts";
 import { FileList } from "./files/file_list.ts";
 import { FilePanel } from "./files/file_panel.ts";
 import { Hops } from "./servers/hops.ts";

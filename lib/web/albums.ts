@@ -6,12 +6,12 @@ import type { Backend } from "../files/server_backend.ts";
 import { collectFacts, type Cover, isRawPhoto } from "../protocol/photo_facts.ts";
 import { isHiddenPath } from "../protocol/records/guest_files.ts";
 import { nextTurn } from "../runtime/turn.ts";
-import { describeAlbum } from "../status/albums/album_text.ts";
-import { arrange, timesOf } from "../status/albums/arrangement.ts";
-import { isFilm, isFolder, isOfSystem, isShot, isSideFile, lookOf, stemOf } from "../status/albums/file_kind.ts";
+import { describeAlbum } from "../albums/album_text.ts";
+import { arrange, timesOf } from "../albums/arrangement.ts";
+import { isFilm, isFolder, isOfSystem, isShot, isSideFile, lookOf, stemOf } from "../albums/file_kind.ts";
 import type { Opening } from "./auth/link_page.ts";
 import { type Entry, incompleteList, listFolder } from "./files/listing.ts";
-import { countFolders } from "./status/folder.ts";
+import { countFolders } from "./api/folder.ts";
 
 /** How many files of a folder are summed up, and how many are listed at a time. */
 const albumFilesMax = 10_000;

@@ -12,7 +12,7 @@ import { preflightFields } from "./http/cors.ts";
 import { refuseMethod, type Reply, withFields } from "./http/reply.ts";
 import { allow, isJson, isRestic, pathAt, type RootedTarget, targetName, type WebRequest } from "./http/request.ts";
 import { adaptToRestic, hasBlob, resticLock } from "./restic.ts";
-import { appendOnlyRefusal } from "./status/actions.ts";
+import { appendOnlyRefusal } from "./api/actions.ts";
 import { fileBytesFor, type Side, type WebOptions } from "./web_options.ts";
 
 /** Answers the requests for the files and folders of one site. */

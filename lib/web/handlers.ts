@@ -10,8 +10,8 @@ import type { Authorization } from "./auth/authorization.ts";
 import { Dav } from "./dav/dav.ts";
 import { EmptiedFolders } from "./dav/resources.ts";
 import type { Reads } from "./files/reads.ts";
-import { Control, type ControlOptions } from "./status/control.ts";
-import { guestListenersMax, listenersMax } from "./status/event_stream.ts";
+import { Control, type ControlOptions } from "./api/control.ts";
+import { guestListenersMax, listenersMax } from "./api/event_stream.ts";
 import type { WebOptions } from "./web_options.ts";
 
 /** The handlers for all clients that may use the same files. */

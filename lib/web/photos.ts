@@ -19,7 +19,7 @@ import { jsonReply, type Reply } from "./http/reply.ts";
 import { queryOf, readText, type WebRequest } from "./http/request.ts";
 import { asData } from "./origins.ts";
 import type { RouteParts } from "./ring_routes.ts";
-import { readTime } from "./status/past.ts";
+import { readTime } from "./api/past.ts";
 import type { Side } from "./web_options.ts";
 
 type Parts = Pick<RouteParts, "authorization" | "passwords" | "handlers" | "pictures">;

@@ -24,11 +24,11 @@ import { pageReply } from "./page.ts";
 import { Photos } from "./photos.ts";
 import type { Previews } from "./previews.ts";
 import { type Call, missingRoute, type Route, routeOf } from "./routes.ts";
-import type { Action } from "./status/actions.ts";
-import type { Control } from "./status/control.ts";
-import { listMirrors, readCurrentList } from "./status/mirror_file.ts";
-import { lacksVersions, pastFileIn, type PastFiles, type PastHandler, refuseOwn } from "./status/past.ts";
-import { linkPhoto, listShares } from "./status/shares.ts";
+import type { Action } from "./api/actions.ts";
+import type { Control } from "./api/control.ts";
+import { listMirrors, readCurrentList } from "./api/mirror_file.ts";
+import { lacksVersions, pastFileIn, type PastFiles, type PastHandler, refuseOwn } from "./api/past.ts";
+import { linkPhoto, listShares } from "./api/shares.ts";
 import { UploadRoutes } from "./upload_routes.ts";
 import type { Side, WebOptions } from "./web_options.ts";
 

@@ -8,12 +8,12 @@ import { redirectToFolder, type Reply } from "./http/reply.ts";
 import { allowReading, queryOf, type WebRequest } from "./http/request.ts";
 import { pagePaths, pageReply } from "./page.ts";
 import type { RingRoutes } from "./ring_routes.ts";
-import * as actions from "./status/actions.ts";
-import { empty, replyWithDeleted, undelete } from "./status/bin.ts";
-import type { Control } from "./status/control.ts";
-import { atFolder, type PastHandler, replyAtTime, replyWithLog, replyWithVersions } from "./status/past.ts";
-import { extend, relink, setAccess, share, showLink, unshare } from "./status/shares.ts";
-import { judgeTransfer } from "./status/verdicts.ts";
+import * as actions from "./api/actions.ts";
+import { empty, replyWithDeleted, undelete } from "./api/bin.ts";
+import type { Control } from "./api/control.ts";
+import { atFolder, type PastHandler, replyAtTime, replyWithLog, replyWithVersions } from "./api/past.ts";
+import { extend, relink, setAccess, share, showLink, unshare } from "./api/shares.ts";
+import { judgeTransfer } from "./api/verdicts.ts";
 import { additionsPath, tusPath } from "./tus.ts";
 import type { Side } from "./web_options.ts";
 

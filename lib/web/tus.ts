@@ -15,7 +15,7 @@ import type { Room } from "../files/uploads/room.ts";
 import { preflightFields } from "./http/cors.ts";
 import { refuseMethod, type Reply } from "./http/reply.ts";
 import { readBody, readWhole, type WebRequest } from "./http/request.ts";
-import { appendOnlyRefusal } from "./status/actions.ts";
+import { appendOnlyRefusal } from "./api/actions.ts";
 import { headerProblem, modifiedOf, storedFields } from "./files/writes.ts";
 
 /** The path at which uploads begin. Each is then at this path with its ID. */

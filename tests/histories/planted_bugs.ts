@@ -310,7 +310,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "the list of the page leaves out its first file",
     rule: "agreement",
-    file: "lib/web/status/control.ts",
+    file: "lib/web/api/control.ts",
     find: "const files = found.slice(0, limit);",
     replace: "const files = found.slice(1, limit);",
   },
@@ -380,7 +380,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a link that is made at a hidden server leads to that server",
     rule: "links",
-    file: "lib/web/status/shares.ts",
+    file: "lib/web/api/shares.ts",
     find: "outerPage + linkReferenceOf(",
     replace: "linkReferenceOf(",
   },

@@ -92,8 +92,8 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "web/s3/deletions.ts": { objectsAtOnce: 2 },
   "web/s3/merged_keys.ts": { groupedRecords: 2 },
   "web/albums.ts": { pageFiles: 2 },
-  "web/status/folder.ts": { countedAtOnce: 2 },
-  "web/status/shared_place.ts": { pageMarkers: 2 },
+  "web/api/folder.ts": { countedAtOnce: 2 },
+  "web/api/shared_place.ts": { pageMarkers: 2 },
   "files/photos/archives.ts": { pageFiles: 2, crcsMax: 2 },
   "files/photos/dates.ts": { rememberedMax: 2 },
 

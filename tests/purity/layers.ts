@@ -23,15 +23,16 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map(
     "runtime/system": "",
     "status": "protocol ring",
     "status/traffic": "protocol ring",
+    "albums": "protocol",
     "client": "protocol ring",
     "files": "storage/bucket status/traffic storage protocol ring",
     "files/photos": "runtime/log.ts files storage protocol ring",
     "sync": "runtime/log.ts runtime/system client files storage protocol ring",
-    "web": "runtime/log.ts storage/bucket status status/traffic files/photos files storage protocol ring",
+    "web": "runtime/log.ts storage/bucket albums status status/traffic files/photos files storage protocol ring",
     "server": "runtime/log.ts storage/bucket status status/traffic files/photos web files storage protocol ring " +
       "certificates certificates/acme",
     "library": "runtime/system sync client protocol ring",
-    "page": "page/shared status protocol",
+    "page": "page/shared albums status protocol",
     "page/shared": "",
     "cli": "runtime/log.ts runtime/system sync status status/traffic files/photos client library teaching/grade " +
       "teaching/lab server web files storage protocol ring",
@@ -49,7 +50,7 @@ const importableInWeb: ReadonlyMap<string, readonly string[]> = new Map([
   ["files", ["http", "auth"]],
   ["auth", ["http"]],
   ["dav", ["http", "files"]],
-  ["status", ["http", "files", "auth", "dav"]],
+  ["api", ["http", "files", "auth", "dav"]],
 ]);
 
 /** The directory of the project, as linters name files in full. */

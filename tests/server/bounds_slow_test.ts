@@ -7,7 +7,7 @@ import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
 import { Session } from "../../lib/server/port/session.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { listenersMax } from "../../lib/web/status/event_stream.ts";
+import { listenersMax } from "../../lib/web/api/event_stream.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
 import { bytesOf } from "../storage/sample.ts";

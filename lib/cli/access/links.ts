@@ -1,4 +1,4 @@
-/** The links of `ring key`: `ring key add --link` makes one, as Share does on the page (`lib/web/status/shares.ts`). */
+/** The links of `ring key`: `ring key add --link` makes one, as Share does on the page (`lib/web/api/shares.ts`). */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import {

@@ -1,4 +1,4 @@
-/** Links: their names, their times, and the list of all. `lib/web/status/shares.ts` has the actions that use these. */
+/** Links: their names, their times, and the list of all. `lib/web/api/shares.ts` has the actions that use these. */
 import { type AccessKey, atPlace, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
 import { encodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";

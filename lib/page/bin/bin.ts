@@ -1,7 +1,7 @@
 /** "Deleted files": a dialog with the deleted files of a folder, which restores or purges them. */
 import { isWithin } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
-import { isShot, stemOf } from "../../status/albums/file_kind.ts";
+import { isShot, stemOf } from "../../albums/file_kind.ts";
 import { formatSize } from "../../status/units.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { beginCommand, changeBack, type Done, send } from "../command.ts";

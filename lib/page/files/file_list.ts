@@ -8,7 +8,7 @@ import { announce } from "../controls/announcer.ts";
 import { startDragging } from "./dragging.ts";
 import { element, find, setAttributes, setText } from "../shared/element.ts";
 import { describeEmpty, forAdders, forVisitors } from "./empty_list.ts";
-import { isFolder, isOfSystem } from "../../status/albums/file_kind.ts";
+import { isFolder, isOfSystem } from "../../albums/file_kind.ts";
 import type { RowActions } from "./file_row.ts";
 import type { FirstList } from "./first_list.ts";
 import { entriesMax, type Entry, Folder } from "./folder.ts";

@@ -2,7 +2,7 @@
 import { downloadAttributes, fileUrl, lacksFiles, publicUrl, tabUrl } from "../addresses.ts";
 import { copyLine } from "../controls/copy_line.ts";
 import { element } from "../shared/element.ts";
-import { describeKind } from "../../status/albums/file_kind.ts";
+import { describeKind } from "../../albums/file_kind.ts";
 import { type Entry, ReadError, readFiles } from "./folder.ts";
 import { icon } from "../controls/icon.ts";
 import { loadOnDemand } from "../load_on_demand.ts";

@@ -2,7 +2,7 @@
 import { countText } from "../../runtime/counts.ts";
 import { downloadAttributes } from "../addresses.ts";
 import { element } from "../shared/element.ts";
-import { isFilm, isFolder, isPicture } from "../../status/albums/file_kind.ts";
+import { isFilm, isFolder, isPicture } from "../../albums/file_kind.ts";
 import type { Entry } from "./folder.ts";
 import { fileIcon, icon } from "../controls/icon.ts";
 import type { Lock } from "./locks.ts";

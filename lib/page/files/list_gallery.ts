@@ -2,8 +2,8 @@
  * Chooses between rows, tiles and covers, loads the gallery for the last two, and holds tiles back until their order is
  * known.
  */
-import type { Arrangement } from "../../status/albums/arrangement.ts";
-import { isFolder, isSideFile, type Look, lookOf } from "../../status/albums/file_kind.ts";
+import type { Arrangement } from "../../albums/arrangement.ts";
+import { isFolder, isSideFile, type Look, lookOf } from "../../albums/file_kind.ts";
 import { fileUrl } from "../addresses.ts";
 import { versionUrl } from "../history/versions.ts";
 import { loadOnDemand } from "../load_on_demand.ts";

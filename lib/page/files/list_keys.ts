@@ -1,5 +1,5 @@
 /** The keys in the list of files. */
-import { isFolder } from "../../status/albums/file_kind.ts";
+import { isFolder } from "../../albums/file_kind.ts";
 import { fileRoute } from "../route.ts";
 import { find } from "../shared/element.ts";
 import type { ListRows } from "./list_rows.ts";

@@ -13,7 +13,7 @@ import { ask, choose } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
 import { formatMoment, formatSize } from "../../status/units.ts";
 
-/** The facts about a folder or a file, as `shares.json` has them (`lib/web/status/shared_place.ts`). */
+/** The facts about a folder or a file, as `shares.json` has them (`lib/web/api/shared_place.ts`). */
 interface Facts {
   /** Whether it needs a link or a login. */
   isPrivate: boolean;

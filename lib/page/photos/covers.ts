@@ -2,8 +2,8 @@
  * The tiles of folders: a photo, the name, the months and the number of photos. Only those on the screen are asked for.
  */
 import type { Cover } from "../../protocol/photo_facts.ts";
-import { formatCounts, formatDates } from "../../status/albums/album_text.ts";
-import { timesOf } from "../../status/albums/arrangement.ts";
+import { formatCounts, formatDates } from "../../albums/album_text.ts";
+import { timesOf } from "../../albums/arrangement.ts";
 import { fileUrl } from "../addresses.ts";
 import type { Entry } from "../files/folder.ts";
 import { lastPart } from "../files/names.ts";

@@ -5,7 +5,7 @@
 import { collectFacts, type PhotoFacts } from "../../protocol/photo_facts.ts";
 import type { Entry } from "../files/folder.ts";
 import { readJson } from "../read_json.ts";
-import { timesOf } from "../../status/albums/arrangement.ts";
+import { timesOf } from "../../albums/arrangement.ts";
 
 /** How long to wait before the dates are read again, as photos often arrive in a row; in milliseconds. */
 const pauseMs = 2000;

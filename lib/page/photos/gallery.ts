@@ -1,11 +1,11 @@
 /** The part of the list that a folder of photos needs: the order of its tiles, their pictures, and the viewer. */
 import { element, find, setAttributes } from "../shared/element.ts";
 import { readStored, store } from "../shared/stored.ts";
-import { isFilm, isFolder, isShot } from "../../status/albums/file_kind.ts";
+import { isFilm, isFolder, isShot } from "../../albums/file_kind.ts";
 import type { Entry, Folder } from "../files/folder.ts";
-import { describeAlbum } from "../../status/albums/album_text.ts";
+import { describeAlbum } from "../../albums/album_text.ts";
 import { Covers } from "./covers.ts";
-import { arrange, type Arrangement, formatLength } from "../../status/albums/arrangement.ts";
+import { arrange, type Arrangement, formatLength } from "../../albums/arrangement.ts";
 import { FolderDates } from "./folder_dates.ts";
 import type { Photo } from "./pictures.ts";
 import { Thumbnails } from "./thumbnails.ts";

@@ -3,10 +3,10 @@ import { element } from "../shared/element.ts";
 import { formatSize } from "../../status/units.ts";
 import { downloadAttributes } from "../addresses.ts";
 import { icon } from "../controls/icon.ts";
-import { describeKind } from "../../status/albums/file_kind.ts";
+import { describeKind } from "../../albums/file_kind.ts";
 import { lastPart } from "../files/names.ts";
 import { fileRoute } from "../route.ts";
-import { formatClock, formatDay } from "../../status/albums/arrangement.ts";
+import { formatClock, formatDay } from "../../albums/arrangement.ts";
 import type { ViewedPhoto } from "./viewer.ts";
 
 export function describePhoto(photo: ViewedPhoto): HTMLElement[] {

@@ -2,7 +2,7 @@
  * The files in which photo programs keep their edits: `IMG_1.xmp`, `IMG_1.jpg.xmp`, `IMG_1.AAE`. They follow their
  * photo.
  */
-import { isShot, type Named, stemOf } from "../../status/albums/file_kind.ts";
+import { isShot, type Named, stemOf } from "../../albums/file_kind.ts";
 import type { Move } from "../files/destination.ts";
 
 /**

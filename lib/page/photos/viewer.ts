@@ -8,9 +8,9 @@
 import { reasonIn } from "../command.ts";
 import { element, find, replaceContent, setAttributes, setText } from "../shared/element.ts";
 import { icon } from "../controls/icon.ts";
-import { isFilm } from "../../status/albums/file_kind.ts";
+import { isFilm } from "../../albums/file_kind.ts";
 import { lastPart } from "../files/names.ts";
-import { formatClock, formatDay } from "../../status/albums/arrangement.ts";
+import { formatClock, formatDay } from "../../albums/arrangement.ts";
 import { replaceWhileBlank } from "./film.ts";
 import { describePhoto } from "./photo_details.ts";
 import { canShow, type Photo, pictureUrl } from "./pictures.ts";

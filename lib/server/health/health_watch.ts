@@ -16,7 +16,7 @@ import type { Address } from "../../ring/address.ts";
 import type { Health } from "../../ring/health_answer.ts";
 import { isLive, type Member } from "../../ring/membership/member.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
-import { MirrorFile } from "../../web/status/mirror_file.ts";
+import { MirrorFile } from "../../web/api/mirror_file.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { OwnCondition, type OwnConditionOptions } from "./own_condition.ts";

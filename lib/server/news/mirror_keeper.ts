@@ -23,7 +23,7 @@ import { originOf } from "../../protocol/records/origin.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import type { BackupReport, MirrorReport } from "../../ring/request.ts";
 import { withoutDismissed } from "../../status/health.ts";
-import { MirrorFile } from "../../web/status/mirror_file.ts";
+import { MirrorFile } from "../../web/api/mirror_file.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import type { RingSecrets } from "../ring_secrets.ts";

@@ -23,7 +23,7 @@ import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
 import type { Health, WebhookState } from "../../ring/health_answer.ts";
 import { comparePlace, isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
-import { MirrorFile } from "../../web/status/mirror_file.ts";
+import { MirrorFile } from "../../web/api/mirror_file.ts";
 import { describeDisclosure, type Disclosures } from "../computers/disclosures.ts";
 import type { HealthWatch } from "../health/health_watch.ts";
 import type { Job } from "../jobs.ts";

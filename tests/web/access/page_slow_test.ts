@@ -114,9 +114,9 @@ Deno.test({
       "ring_routes.ts",
       "previews.ts",
       "page.ts",
-      "status/past.ts",
-      "status/actions.ts",
-      "status/control.ts",
+      "api/past.ts",
+      "api/actions.ts",
+      "api/control.ts",
     ];
     const texts = await Promise.all(sources.map((name) => Deno.readTextFile(new URL(name, folder))));
     const paths = new Set(texts.join("").match(/(?<=")_ring\/[\w./]+(?=")/g));

@@ -5,8 +5,8 @@
  * Tokyo stays on its day wherever the album is opened, and a camera that names no zone fits between the photos of a
  * phone.
  */
-import { groupBy } from "../../runtime/group_by.ts";
-import { isRawPhoto, type PhotoFacts } from "../../protocol/photo_facts.ts";
+import { groupBy } from "../runtime/group_by.ts";
+import { isRawPhoto, type PhotoFacts } from "../protocol/photo_facts.ts";
 import { isFilm, isFolder, isPicture, isShot, type Listed, stemOf } from "./file_kind.ts";
 
 /** The longest film of a Live Photo, in seconds. */

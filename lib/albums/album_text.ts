@@ -1,5 +1,5 @@
 /** The line below the name of an album: when its photos were taken, and how many there are. */
-import { countText } from "../../runtime/counts.ts";
+import { countText } from "../runtime/counts.ts";
 import { isFilm, isFolder, isPicture, type Named } from "./file_kind.ts";
 
 /** For example `14 – 15 July 2024 · 6 photos, 1 film`. `times` are those of `timesOf()`. */

@@ -7,7 +7,7 @@ import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
 import { modifiedAt } from "../../ring/file_record.ts";
 import { nextTurn } from "../../runtime/turn.ts";
-import { isShot, isSideFile } from "../../status/albums/file_kind.ts";
+import { isShot, isSideFile } from "../../albums/file_kind.ts";
 import { type Entry, findFolder, incompleteList, jsonOf, listFolder } from "../files/listing.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 

@@ -1,6 +1,6 @@
 /** Kinds of files and folders in a list, and the look that suits them. The server and the page share this. */
-import { exclusionReason } from "../../protocol/records/excluded_names.ts";
-import { isRawPhoto } from "../../protocol/photo_facts.ts";
+import { exclusionReason } from "../protocol/records/excluded_names.ts";
+import { isRawPhoto } from "../protocol/photo_facts.ts";
 
 /** A file, or a folder with a slash at the end of its name. */
 export interface Named {

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { RingEvent } from "../../../lib/status/traffic/activity.ts";
-import { listenersMax } from "../../../lib/web/status/event_stream.ts";
+import { listenersMax } from "../../../lib/web/api/event_stream.ts";
 import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
 import { Client } from "../../server/crowd.ts";

@@ -3,8 +3,8 @@
 import { assertEquals } from "@std/assert";
 import { linesOf } from "../../lib/page/files/list_layout.ts";
 import { sideMovesOf } from "../../lib/page/photos/side_files.ts";
-import { lookOf } from "../../lib/status/albums/file_kind.ts";
-import { arrange, formatLength, timesOf } from "../../lib/status/albums/arrangement.ts";
+import { lookOf } from "../../lib/albums/file_kind.ts";
+import { arrange, formatLength, timesOf } from "../../lib/albums/arrangement.ts";
 import { contentTypeOf } from "../../lib/protocol/records/content_type.ts";
 import type { PhotoFacts } from "../../lib/protocol/photo_facts.ts";
 
