@@ -1,15 +1,15 @@
 /** Types the commands of the manual: all of them into the parser, and those of four pages into a ring. */
 import { assert, assertEquals } from "@std/assert";
 import { moveFiles } from "../lib/cli/files/move.ts";
-import { parseWords } from "./cli/parse.ts";
 import { encodeReference } from "../lib/protocol/records/name.ts";
 import { formatInvitation } from "../lib/protocol/wire/invitation.ts";
 import { Secret } from "../lib/protocol/wire/secret.ts";
 import { listBackups } from "../lib/sync/backup/kept_backups.ts";
 import { Owner, testAsOwner } from "./cli/owner.ts";
-import { manualPages, readPage } from "./manual_pages.ts";
-import { needs } from "./permission.ts";
+import { parseWords } from "./cli/parse.ts";
 import { ip, Ring } from "./server/ring.ts";
+import { manualPages, readPage } from "./support/manual_pages.ts";
+import { needs } from "./support/permission.ts";
 import { ask } from "./web/exchange.ts";
 
 const site = "www/";

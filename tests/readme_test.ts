@@ -8,10 +8,10 @@ import { Credentials } from "../lib/protocol/wire/credentials.ts";
 import { parseAddress } from "../lib/ring/address.ts";
 import { startServer } from "../lib/server/server.ts";
 import { needsProgram } from "./e2e/web_front.ts";
-import { eventually } from "./eventually.ts";
-import { manualPages, readPage, root } from "./manual_pages.ts";
-import { needs } from "./permission.ts";
-import { needsOpenssl } from "./tls/authority.ts";
+import { needsOpenssl } from "./support/certificate_authority.ts";
+import { eventually } from "./support/eventually.ts";
+import { manualPages, readPage, root } from "./support/manual_pages.ts";
+import { needs } from "./support/permission.ts";
 
 const pages = manualPages();
 

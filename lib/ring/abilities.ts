@@ -4,7 +4,7 @@
  * sentences.
  *
  * A new ability needs a row here, its field in `status_answer.ts`, and a reader in `lib/protocol/wire/messages.ts`.
- * `tests/e2e/released/abilities_test.ts` compares the table with the released programs.
+ * `tests/e2e/older_releases/abilities_test.ts` compares the table with the released programs.
  */
 import type { StatusAnswer } from "./status_answer.ts";
 

@@ -4,7 +4,7 @@ import { manualOf } from "../../lib/cli/command.ts";
 import { commands } from "../../lib/cli/commands.ts";
 import { flagText } from "../../lib/cli/flags/help.ts";
 import { flagsOf } from "../../lib/cli/flags/parse_flags.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 
 Deno.test("the reference of commands is up to date: otherwise type `deno task reference`", needs("read"), async () => {
   assertEquals(await Deno.readTextFile(referenceUrl), await makeReference());

@@ -1,7 +1,7 @@
 /** The shell scripts that start the program. */
 import { assertEquals } from "@std/assert";
 import { fillScript } from "../../lib/build/start_script.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 
 const canRun = needs("read", "write", "run").ignore ? { ignore: true } : { ignore: Deno.build.os === "windows" };
 

@@ -2,9 +2,9 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import project from "../../deno.json" with { type: "json" };
 import metadata from "../../package.json" with { type: "json" };
-import { oldServers } from "../../lib/status/releases.ts";
 import { refusalOf } from "../../lib/runtime/system/deno_version.ts";
-import { needs } from "../permission.ts";
+import { oldServers } from "../../lib/status/releases.ts";
+import { needs } from "../support/permission.ts";
 
 const root = new URL("../../", import.meta.url);
 

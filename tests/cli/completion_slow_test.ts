@@ -1,4 +1,4 @@
-/** `ring completion` finds the candidates for a word. `tests/e2e/completion_test.ts` tries real shells. */
+/** `ring completion` finds the candidates for a word. `tests/e2e/commands/completion_test.ts` tries real shells. */
 import { assertEquals } from "@std/assert";
 import { commands } from "../../lib/cli/commands.ts";
 import { complete, listLevel } from "../../lib/cli/completion/completion.ts";

@@ -1,6 +1,6 @@
 /** Fills a ring with many small files, quickly. */
 import { commandId } from "../../lib/protocol/records/command_id.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../support/eventually.ts";
 import type { Owner } from "./owner.ts";
 
 /** Adds files with one content to a folder, in one command. Their names are `0.txt`, `1.txt` and so on. */

@@ -15,12 +15,12 @@ import type { Acl } from "../../lib/protocol/records/facts.ts";
 import { encodeReference } from "../../lib/protocol/records/name.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { ip, Ring } from "../server/ring.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { ask, type HttpRequest } from "../web/exchange.ts";
-import { parseMirror, parseRun } from "./parse.ts";
 import { startWithWork } from "./mirror_work.ts";
+import { parseMirror, parseRun } from "./parse.ts";
 
 /** How long a command waits for the server, in milliseconds: long enough for a very busy machine. */
 const timeoutMs = 60_000;

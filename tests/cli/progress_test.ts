@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { clockText, ProgressBar, renderEstimate, renderProgress } from "../../lib/cli/progress.ts";
-import fc from "../property.ts";
 import { replaceMethod } from "../server/double.ts";
+import fc from "../support/property.ts";
 
 const half = { label: "get", doneBytes: 50_000_000, totalBytes: 100_000_000, elapsedMs: 5000 };
 

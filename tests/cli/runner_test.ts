@@ -5,7 +5,7 @@ import { commands } from "../../lib/cli/commands.ts";
 import { connectionFlags } from "../../lib/cli/flags/common_flags.ts";
 import { flagsOf } from "../../lib/cli/flags/parse_flags.ts";
 import { main } from "../../main.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import { type Owner, testAsOwner } from "./owner.ts";
 
 /** Runs a command, and returns what it has printed. */

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError, type RingErrorKind } from "../../lib/client/ring_error.ts";
 import type { ClientAnswer } from "../../lib/ring/request.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { answering, type Script, withServer } from "./fake_server.ts";
 import { bytes, failure, fileAnswer, hashOf, patient, withClient } from "./scripted_client.ts";
 

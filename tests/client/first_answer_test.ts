@@ -4,8 +4,8 @@ import { RingClient } from "../../lib/client/client.ts";
 import { connectToFirst } from "../../lib/client/first_answer.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
-import { testWithNet } from "../permission.ts";
 import { replaceMethod } from "../server/double.ts";
+import { testWithNet } from "../support/permission.ts";
 import { answering, withServer } from "./fake_server.ts";
 
 const timeoutMs = 60_000;

@@ -1,6 +1,6 @@
 /** Downloads with the client library. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import type { Script } from "./fake_server.ts";
 import { bytes, failure, fileAnswer, gather, hashOf, serving, withClient } from "./scripted_client.ts";
 

@@ -4,7 +4,7 @@ import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import type { JsonObject } from "../../lib/protocol/wire/frame.ts";
 import type { LoggedCommand } from "../../lib/ring/request.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { answering, withServer } from "./fake_server.ts";
 import { patient, withClient } from "./scripted_client.ts";
 

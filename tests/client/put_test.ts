@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { answering, type Script } from "./fake_server.ts";
 import { bytes, failure, fileAnswer, hashOf, hasty, swallow, text, withClient } from "./scripted_client.ts";
 

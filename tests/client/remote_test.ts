@@ -3,9 +3,9 @@ import { Remote } from "../../lib/client/remote.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import { uploadsMax } from "../../lib/client/upload_limit.ts";
 import { testAsOwner } from "../cli/owner.ts";
-import { testWithNet } from "../permission.ts";
 import { replaceMethod } from "../server/double.ts";
 import { Ring } from "../server/ring.ts";
+import { testWithNet } from "../support/permission.ts";
 import { Wire } from "../sync/wire.ts";
 
 function remoteOf(ring: Ring): Remote {

@@ -4,7 +4,7 @@ import { areEqual, compareMembers, lacksRoom, verifyMember } from "../../lib/cli
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import type { Member } from "../../lib/ring/membership/member.ts";
 import type { ClientAnswer, StatusAnswer } from "../../lib/ring/request.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { answering, type Script, withServer } from "./fake_server.ts";
 
 const patient = { timeoutMs: 20_000 };

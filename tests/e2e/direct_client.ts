@@ -5,7 +5,7 @@
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import type { FileAnswer, StatusAnswer } from "../../lib/ring/request.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../support/eventually.ts";
 import type { ServerProcess } from "./ring_process.ts";
 
 /** The timeout for a silent server, in milliseconds: the same as in `ring client`. */

@@ -1,7 +1,7 @@
 /** Runs nginx as a caching reverse proxy in front of a ring, with the rights of the current user. */
 import { join } from "node:path";
-import { eventually } from "../eventually.ts";
-import { freePort } from "../free_port.ts";
+import { eventually } from "../support/eventually.ts";
+import { freePort } from "../support/free_port.ts";
 import type { Machine, ServerProcess } from "./ring_process.ts";
 import { webUrl } from "./web_front.ts";
 

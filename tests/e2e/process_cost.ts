@@ -1,5 +1,5 @@
 /** CPU time and memory of a process, on Linux. */
-import { readProc } from "../proc.ts";
+import { readProc } from "../support/proc.ts";
 
 /** Clock ticks per second: USER_HZ, which is 100 on all systems that Deno supports. */
 const ticksPerSecond = 100;

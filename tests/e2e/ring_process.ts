@@ -9,11 +9,11 @@
  * the environment variable `RING_EXECUTABLE` names.
  */
 import { join, resolve } from "node:path";
-import { ringBundle } from "./ring_bundle.ts";
 import { runtimeFlags } from "../../lib/build/permissions.ts";
-import { type Address, parseAddress } from "../../lib/ring/address.ts";
 import { bundleFor } from "../../lib/cli/start/start.ts";
-import { eventually } from "../eventually.ts";
+import { type Address, parseAddress } from "../../lib/ring/address.ts";
+import { eventually } from "../support/eventually.ts";
+import { ringBundle } from "./ring_bundle.ts";
 
 /** How many characters are kept of a server's stdout, and of its stderr: the last ones. */
 const outputLengthMax = 4 * 1024 * 1024;

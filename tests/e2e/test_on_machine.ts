@@ -1,6 +1,6 @@
 /** Declares tests with real processes. */
 import { RingClient } from "../../lib/client/client.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import { Machine, type ServerProcess } from "./ring_process.ts";
 
 /** Every test needs its own loopback address. Only Linux has more than one. */

@@ -1,5 +1,5 @@
 /** The web front of a real server, and the programs that send requests to it. */
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import type { ServerProcess } from "./ring_process.ts";
 
 const reported = new Set<string>();

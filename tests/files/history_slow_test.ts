@@ -6,8 +6,8 @@ import { purgedFolder } from "../../lib/ring/file_record.ts";
 import type { LoggedCommand, PlanAnswer, PlannedStep } from "../../lib/ring/request.ts";
 import { stampLast, stampMillis } from "../../lib/ring/stamp.ts";
 import { MemoryStore, type MemoryStoreOptions } from "../../lib/storage/memory/memory_store.ts";
-import fc from "../property.ts";
 import { inline, stampAt, tombstone } from "../storage/sample.ts";
+import fc from "../support/property.ts";
 
 /** When the store was opened, in milliseconds since 1970. */
 const begin = 1_700_000_000_000;

@@ -1,7 +1,7 @@
 /** Holds the table of the model's exceptions against the manual and against the model. */
 import { assert, assertEquals } from "@std/assert";
 import { readdirSync } from "node:fs";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import { applies, exceptions } from "./exceptions.ts";
 import { RingPrivacy } from "./ring_privacy.ts";
 

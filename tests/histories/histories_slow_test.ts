@@ -1,5 +1,5 @@
 /** Plays the shortest histories that once failed, and a few random ones. `deno task histories` plays more. */
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import { assertComplete, assertHolds, assertSeedHolds } from "./assert_holds.ts";
 import { Player } from "./players.ts";
 import { readShortest } from "./shortest.ts";

@@ -1,7 +1,7 @@
 /** Plays the tour, and the first seed. `histories_slow_test.ts` and `deno task histories` play more. */
 import { assertEquals } from "@std/assert";
-import { needs } from "../permission.ts";
 import { applyMutant } from "../simulator/mutants/mutant.ts";
+import { needs } from "../support/permission.ts";
 import { assertComplete, assertHolds, assertSeedHolds } from "./assert_holds.ts";
 import { exemptions, listFeatures, listUnused } from "./features.ts";
 import { plantedBugs } from "./planted_bugs.ts";

@@ -3,8 +3,8 @@
  * `PLANTED_BUG` names, if any, and with small bounds if `SMALL_BOUNDS` is set. No file is changed.
  */
 import { registerHooks } from "node:module";
-import { patchModule } from "../planted/patch_module.ts";
 import { applyMutant } from "../simulator/mutants/mutant.ts";
+import { patchModule } from "../tools/planted_bugs/patch_module.ts";
 import { plantedBugs } from "./planted_bugs.ts";
 import { shortcuts } from "./shortcuts.ts";
 import { smallBounds, withConstants } from "./small_bounds.ts";

@@ -1,6 +1,6 @@
 /** A healthy ring sends nothing: a week with reboots, nightly backups, and laptops that sleep. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import { assertComplete, assertHolds } from "./assert_holds.ts";
 import { Player } from "./players.ts";
 import type { Script } from "./script.ts";

@@ -5,10 +5,10 @@ import { makeInvitation } from "../../lib/client/invitation.ts";
 import { connect, RingError } from "../../lib/library/library.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { replaceMethod } from "../server/double.ts";
 import { ip, Ring } from "../server/ring.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 
 const permissions = needs("net", "read", "env");
 const secret = Secret.generate();

@@ -4,7 +4,7 @@ import { assertEquals } from "@std/assert";
 import type { FirstList } from "../../lib/page/files/first_list.ts";
 import type { Folder } from "../../lib/page/files/folder.ts";
 import { fakeFile } from "../e2e/browser/fake_ring.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../support/eventually.ts";
 
 /** Answers the requests of the page, each when the test calls `give` or `refuse`. */
 class Answers {

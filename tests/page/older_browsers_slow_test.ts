@@ -1,11 +1,11 @@
 /**
- * The built page and the lab use only what Safari 16.4 has. `tests/engines/` also runs them without the later
+ * The built page and the lab use only what Safari 16.4 has. `tests/e2e/three_browsers/` also runs them without the later
  * functions.
  */
 import { assertEquals } from "@std/assert";
 import { stop, transform } from "esbuild";
 import browserFile from "../../lib/build/browser_files.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import { laterClasses, laterMembers, laterStyles, olderNames, oldestSafari } from "./later_features.ts";
 
 const scripts = [

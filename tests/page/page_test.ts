@@ -3,7 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { isPagePath, servePage } from "../../lib/web/page.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 
 async function withServer(act: (origin: string) => Promise<void>): Promise<void> {
   const server = createServer((request, response) =>

@@ -1,7 +1,7 @@
 /** The dates in JPEG files. */
 import { assert, assertEquals } from "@std/assert";
-import fc from "../property.ts";
 import { findDate } from "../../lib/page/photos/photo_dates.ts";
+import fc from "../support/property.ts";
 import { type Exif, exifSegment, segment } from "./exif.ts";
 
 const encoder = new TextEncoder();

@@ -1,5 +1,5 @@
 /** Random texts of any characters, for fast-check. */
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 
 /** Any Unicode character. Surrogates are left out, as a single one is not a character. */
 const character = fc.oneof(fc.integer({ min: 0, max: 0xd7ff }), fc.integer({ min: 0xe000, max: 0x10ffff })).map((

@@ -6,7 +6,7 @@ import { memberStatuses } from "../../lib/ring/membership/member.ts";
 import { deliveryStatuses } from "../../lib/ring/message.ts";
 import type { MemberMessage } from "../../lib/ring/message.ts";
 import type { ClientAnswer } from "../../lib/ring/request.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 import { anyText } from "./any_text.ts";
 
 function hex(digits: number): fc.Arbitrary<string> {

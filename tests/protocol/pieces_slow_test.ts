@@ -22,7 +22,7 @@ import type { Patch, Piece } from "../../lib/ring/request.ts";
 import { PieceLists } from "../../lib/server/bodies/piece_lists.ts";
 import { BytesReader } from "../../lib/storage/body.ts";
 import { sampleBytes, sha256 } from "../e2e/sample.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 
 const size = 2_000_000;
 const base = sampleBytes(size);

@@ -9,7 +9,7 @@ import {
   localAddressOf,
   parseAddress,
 } from "../../lib/ring/address.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 
 Deno.test("parseAddress() reads host and port", () => {
   const cases: readonly [string, { host: string; port: number }][] = [

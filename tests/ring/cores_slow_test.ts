@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { circleKey } from "../../lib/ring/circulation/circles.ts";
 import { hopTriesMax } from "../../lib/ring/circulation/circles.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 import { Cores } from "./cores.ts";
 import { idOf, type Name, names, putOf } from "./sample.ts";
 

@@ -8,7 +8,7 @@ import { Client } from "../../lib/simulator/client.ts";
 import { sha256 } from "../../lib/simulator/disk.ts";
 import { Trace } from "../../lib/simulator/trace.ts";
 import { World } from "../../lib/simulator/world.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 
 const folder = new URL("../../lib/ring/", import.meta.url);
 const page = new URL("DESIGN.md", folder);

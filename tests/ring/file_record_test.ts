@@ -9,7 +9,7 @@ import {
   pageRecordsMax,
   unpackBodies,
 } from "../../lib/ring/file_record.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 import { bodyOf, recordOf, stampAt, tombstoneOf } from "./sample.ts";
 
 Deno.test("hasLargeBody() is true above inlineBytesMax, and false for a tombstone", () => {

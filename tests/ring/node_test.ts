@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { InvariantError } from "../../lib/ring/assert.ts";
 import { memberStatuses } from "../../lib/ring/membership/member.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 import { envelope, inRing, type Server } from "./harness.ts";
 import { messages } from "./messages.ts";
 import { addressOf, circleOf, idOf, memberOf, type Name, nameOf, names, putOf, recordOf, stampAt } from "./sample.ts";

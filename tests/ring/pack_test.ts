@@ -2,7 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { inlineBytesMax, packedFilesMax, packType, stagingFolder } from "../../lib/ring/file_record.ts";
 import { decodePack, encodePack, type PackedFile, unpack } from "../../lib/ring/pack.ts";
 import { sha256Of } from "../../lib/storage/body.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 import { recordOf } from "./sample.ts";
 
 function packed(body: Uint8Array): PackedFile {

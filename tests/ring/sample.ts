@@ -6,7 +6,7 @@ import { type Member, type MemberId, memberStatuses } from "../../lib/ring/membe
 import type { Circle, Insert, Visit } from "../../lib/ring/message.ts";
 import type { Stamp } from "../../lib/ring/stamp.ts";
 import type { FileRequest } from "../../lib/ring/step.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 
 /** The names of the servers in the tests, in the order of the circle. */
 export const names = ["A", "B", "C", "D", "E", "F"] as const;

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { isStamp, StampClock, stampMillis, stampZero, startDelayMs } from "../../lib/ring/stamp.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 import { idOf, stampAt } from "./sample.ts";
 
 const self = idOf("A");

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { utcText } from "../../lib/ring/utc_text.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 
 /** The same text, made with `Date`. */
 function expected(millis: number): string {

@@ -1,9 +1,9 @@
 import { assert, assertEquals } from "@std/assert";
 import { every } from "../../lib/runtime/shared_timer.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { replaceMethod } from "../server/double.ts";
 import { Ring } from "../server/ring.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 
 /** Notes the intervals of all timers that run, in milliseconds, until it is disposed of. */
 function watchIntervals(): Disposable & { readonly running: Map<unknown, number> } {

@@ -2,8 +2,8 @@ import { assert } from "@std/assert";
 import { searchVisible, visibleFiles } from "../../lib/files/access/visible_files.ts";
 import { History } from "../../lib/files/history/history.ts";
 import { nextTurn } from "../../lib/runtime/turn.ts";
-import { countCalls, longestTurn } from "../longest_turn.ts";
-import { needs } from "../permission.ts";
+import { countCalls, longestTurn } from "../support/longest_turn.ts";
+import { needs } from "../support/permission.ts";
 import { FakeBackend } from "../web/fake_backend.ts";
 import { openSite } from "../web/open_site.ts";
 

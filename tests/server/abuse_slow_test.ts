@@ -1,9 +1,9 @@
 import { assertEquals } from "@std/assert";
 import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { bytesOf as textOf } from "../protocol/bytes.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { ServerChild } from "./child.ts";
 import type { Wire } from "./wire.ts";
 

@@ -1,10 +1,10 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { encodeFrame, frameBytesMax, jsonDepthMax } from "../../lib/protocol/wire/frame.ts";
 import { inlineBytesMax, nameBytesMax } from "../../lib/ring/file_record.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { bytesOf, frameOf } from "../protocol/bytes.ts";
 import { bytesOf as randomBytes } from "../storage/sample.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { Ring } from "./ring.ts";
 import type { Wire } from "./wire.ts";
 

@@ -1,10 +1,10 @@
 import { assertEquals } from "@std/assert";
 import process from "node:process";
 import { BlockedLoop } from "../../lib/server/blocked_loop.ts";
-import { attempt } from "../../lib/storage/disk/disk_error.ts";
 import { RecordTable } from "../../lib/storage/database/record_table.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
+import { attempt } from "../../lib/storage/disk/disk_error.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { replaceMethod } from "./double.ts";
 import { recordLog } from "./recorded_log.ts";
 import { Ring } from "./ring.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import type { FileRecord } from "../../lib/ring/file_record.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import { ask, type HttpAnswer } from "../web/exchange.ts";
 import { Ring } from "./ring.ts";
 

@@ -3,7 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { flagsOf } from "../../lib/cli/flags/parse_flags.ts";
 import { serverFlags } from "../../lib/cli/server/server_flags.ts";
 import { bounds } from "../../lib/status/traffic/activity.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 
 const table = new URL("../../lib/server/BOUNDS.md", import.meta.url);
 

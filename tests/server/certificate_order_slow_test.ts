@@ -5,9 +5,9 @@ import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { SiteCertificate, type SiteCertificateOptions } from "../../lib/server/sites/site_certificate.ts";
 import { FakeAuthority } from "../certificates/acme/fake_authority.ts";
 import { needsPebble, Pebble, pollMs } from "../certificates/acme/pebble.ts";
-import { eventually } from "../eventually.ts";
-import { freePort } from "../free_port.ts";
-import { testWithNet } from "../permission.ts";
+import { eventually } from "../support/eventually.ts";
+import { freePort } from "../support/free_port.ts";
+import { testWithNet } from "../support/permission.ts";
 import { FakeBackend } from "../web/fake_backend.ts";
 
 const fileName = "_ring/certificates/example.org.pem";

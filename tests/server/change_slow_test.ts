@@ -6,10 +6,10 @@ import { encodeList, recordOfListed } from "../../lib/protocol/change_list.ts";
 import { changeName, inlineBytesMax, packedFilesMax } from "../../lib/ring/file_record.ts";
 import type { ListedFile } from "../../lib/ring/request.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { putStaged } from "../storage/change_suite.ts";
 import { bytesOf, inline, recordOf } from "../storage/sample.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { Ring } from "./ring.ts";
 import { Wire } from "./wire.ts";
 

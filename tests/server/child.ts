@@ -1,6 +1,6 @@
 /** Starts `server_child.ts`: a server in its own process, so that its files and memory can be measured and limited. */
 import { heapFlags } from "../../lib/build/permissions.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../support/eventually.ts";
 import { Wire } from "./wire.ts";
 
 /** How long the process may take to stop, in milliseconds. */

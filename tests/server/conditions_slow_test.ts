@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import type { Stamp } from "../../lib/ring/stamp.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import { ask } from "../web/exchange.ts";
 import { ip, Ring } from "./ring.ts";
 

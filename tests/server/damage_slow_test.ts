@@ -3,13 +3,13 @@ import { assert, assertEquals } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import type { RunningServer } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
-import { pageBytes } from "../../lib/storage/database/schema.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { Random } from "../../lib/simulator/random.ts";
+import { pageBytes } from "../../lib/storage/database/schema.ts";
+import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { damageFile } from "../storage/damage_file.ts";
 import { bytesOf, flipBit, sha256Of } from "../storage/sample.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { replaceMethod } from "./double.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
 

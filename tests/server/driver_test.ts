@@ -1,24 +1,24 @@
 import { createHash } from "node:crypto";
 import { assert, assertEquals } from "@std/assert";
-import { Activity, Refusals } from "../../lib/status/traffic/activity.ts";
 import { encodeList } from "../../lib/protocol/change_list.ts";
 import { changeListType, changeName, emptySha256, stagingFolder } from "../../lib/ring/file_record.ts";
 import { checkIntervalDefaultMs, lateMsMax } from "../../lib/ring/membership/failure_detector.ts";
 import { collectRecordsMax } from "../../lib/ring/repair/tombstone_gc.ts";
 import type { FileRequest } from "../../lib/ring/step.ts";
+import { nextTurn } from "../../lib/runtime/turn.ts";
 import { BodyTransfers } from "../../lib/server/bodies/body_transfers.ts";
 import { Fetcher } from "../../lib/server/bodies/fetcher.ts";
 import { Driver } from "../../lib/server/driver.ts";
 import { Dialler } from "../../lib/server/peers/dialler.ts";
 import { Peers } from "../../lib/server/peers/peers.ts";
 import { batchWritesMax } from "../../lib/server/write_queue.ts";
+import { Activity, Refusals } from "../../lib/status/traffic/activity.ts";
 import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { StoreFailedError } from "../../lib/storage/store.ts";
-import { nextTurn } from "../../lib/runtime/turn.ts";
-import { eventually } from "../eventually.ts";
-import { countCalls, longestTurn } from "../longest_turn.ts";
-import { needs } from "../permission.ts";
 import { sha256Of, tombstone } from "../storage/sample.ts";
+import { eventually } from "../support/eventually.ts";
+import { countCalls, longestTurn } from "../support/longest_turn.ts";
+import { needs } from "../support/permission.ts";
 
 const body = new Uint8Array([1]);
 

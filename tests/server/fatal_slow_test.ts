@@ -4,8 +4,8 @@ import { type RunningServer, ServerError } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { type Store, StoreFailedError } from "../../lib/storage/store.ts";
-import { testWithNet } from "../permission.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";
+import { testWithNet } from "../support/permission.ts";
 import { replaceMethod } from "./double.ts";
 import { ip, Ring } from "./ring.ts";
 

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { FileVersions } from "../../lib/server/file_versions.ts";
-import { testWithNet } from "../permission.ts";
 import { recordOf } from "../storage/sample.ts";
+import { testWithNet } from "../support/permission.ts";
 import { Folder } from "../web/dav/folder.ts";
 
 const fileOf = (name: string) => ({ name, isFile: true });

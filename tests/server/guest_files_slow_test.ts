@@ -9,8 +9,8 @@ import { encodeMount, mountFileOf } from "../../lib/protocol/own_files/mount.ts"
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { eventually } from "../eventually.ts";
-import { testWithNet } from "../permission.ts";
+import { eventually } from "../support/eventually.ts";
+import { testWithNet } from "../support/permission.ts";
 import { ask, type HttpAnswer, type HttpRequest } from "../web/exchange.ts";
 import { s3Client } from "../web/s3/s3_client.ts";
 import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "../web/s3/s3_ring.ts";

@@ -1,8 +1,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { ServerChild } from "./child.ts";
 import { Ring, untilAlive } from "./ring.ts";
 

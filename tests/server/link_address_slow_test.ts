@@ -4,9 +4,9 @@ import { request } from "node:https";
 import { json } from "node:stream/consumers";
 import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
+import { testWithNet } from "../support/permission.ts";
 import { Home } from "./link_home.ts";
 import { ip, Ring } from "./ring.ts";
-import { testWithNet } from "../permission.ts";
 
 const browser = { "accept": "text/html", "user-agent": "Mozilla/5.0 Gecko" };
 

@@ -1,6 +1,6 @@
 /** Files that file managers hide, in the folder of a link. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { Home } from "./link_home.ts";
 
 const hidden = ["Trip/.trashed-1-bin.jpg", "Trip/.thumbnails/bin.jpg", "Trip/day/.bin.jpg", "Trip/day/@eaDir/bin.jpg"];

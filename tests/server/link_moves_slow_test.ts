@@ -5,7 +5,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
 import { decodeLinkNote, linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";
 import { readText } from "../../lib/sync/ring_files.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { Home } from "./link_home.ts";
 
 testWithNet("every kind of link follows its folder, and an undo and its undo take it along", async () => {

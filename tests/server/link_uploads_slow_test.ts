@@ -1,7 +1,7 @@
 /** The folder in which the upload of a guest lands. */
 import { assertEquals } from "@std/assert";
 import { LinkEnds } from "../../lib/server/access/link_ends.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { replaceMethod } from "./double.ts";
 import { Home } from "./link_home.ts";
 

@@ -6,8 +6,8 @@ import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/a
 import { linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { LinkEnds } from "../../lib/server/access/link_ends.ts";
-import { eventually } from "../eventually.ts";
-import { testWithNet } from "../permission.ts";
+import { eventually } from "../support/eventually.ts";
+import { testWithNet } from "../support/permission.ts";
 import { replaceMethod } from "./double.ts";
 import { Home } from "./link_home.ts";
 import { ip } from "./ring.ts";

@@ -4,7 +4,7 @@ import { RingClient } from "../../lib/client/client.ts";
 import { History } from "../../lib/files/history/history.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { replaceMethod } from "./double.ts";
 import { Ring } from "./ring.ts";
 

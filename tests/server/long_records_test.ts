@@ -8,9 +8,9 @@ import { visitsMax } from "../../lib/ring/message.ts";
 import { writesMax } from "../../lib/ring/replication/writes.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
-import { needs } from "../permission.ts";
 import { circle, digests, member } from "../protocol/sample.ts";
 import { inline } from "../storage/sample.ts";
+import { needs } from "../support/permission.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
 
 const count = 300;

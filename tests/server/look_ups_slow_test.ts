@@ -1,9 +1,9 @@
 /** A flood of requests for missing files does not affect others. */
 import { assertEquals } from "@std/assert";
 import { lookUpsPerSecond } from "../../lib/ring/replication/reads.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { bytesOf } from "../storage/sample.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { ask } from "../web/exchange.ts";
 import { replaceMethod } from "./double.ts";
 import { metric, refused, webPortOf } from "./metric.ts";

@@ -7,8 +7,8 @@ import type { ListedFile } from "../../lib/ring/request.ts";
 import { startServer } from "../../lib/server/server.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { Owner } from "../cli/owner.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { type Work, WorkCounter } from "./counted_work.ts";
 import { ip, Ring } from "./ring.ts";
 

@@ -7,8 +7,8 @@ import { createHash } from "node:crypto";
 import { type ConnectOptions, type Download, type PutOptions, RingClient } from "../../lib/client/client.ts";
 import { Node, type NodeOptions, pauseMsMin } from "../../lib/ring/node.ts";
 import { startServer, stopTimeoutMs } from "../../lib/server/server.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 
 Deno.test({
   name: "a program written for the released modules starts servers, and reads and writes files",

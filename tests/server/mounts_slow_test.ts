@@ -5,8 +5,8 @@ import { mountFileOf } from "../../lib/protocol/own_files/mount.ts";
 import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
 import { Driver } from "../../lib/server/driver.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { eventually } from "../eventually.ts";
-import { needs, testWithNet } from "../permission.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs, testWithNet } from "../support/permission.ts";
 import { textsIn } from "../web/s3/s3_ring.ts";
 import {
   type Answer,

@@ -1,9 +1,9 @@
 /** A server that returns with an old disk, as from a backup, does not restore deleted files. */
 import { assert, assertEquals } from "@std/assert";
 import { startServer } from "../../lib/server/server.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { bytesOf } from "../storage/sample.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
 
 const size = 3;

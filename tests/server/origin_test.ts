@@ -1,7 +1,7 @@
 /** Every server of a ring knows which client has made a write, and in which command. */
 import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { type Origin, originOf } from "../../lib/protocol/records/origin.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import { ask } from "../web/exchange.ts";
 import { ip, Ring } from "./ring.ts";
 

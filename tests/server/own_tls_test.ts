@@ -1,23 +1,23 @@
 /** A ring with a secret and no authority is encrypted, and detects a man in the middle. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { X509Certificate } from "node:crypto";
+import { makeSelfSignedCertificate } from "../../lib/certificates/certificate.ts";
+import * as der from "../../lib/certificates/der.ts";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import * as der from "../../lib/certificates/der.ts";
-import { makeSelfSignedCertificate } from "../../lib/certificates/certificate.ts";
 import { ByteDuplex, type ByteStream, ConnectionError } from "../../lib/protocol/wire/byte_stream.ts";
 import { Credentials } from "../../lib/protocol/wire/credentials.ts";
 import { HandshakeError } from "../../lib/protocol/wire/handshake.ts";
 import { formatInvitation, parseInvitation } from "../../lib/protocol/wire/invitation.ts";
-import { redeem } from "../../lib/protocol/wire/redeem.ts";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
+import { redeem } from "../../lib/protocol/wire/redeem.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { acceptTls, secure } from "../../lib/protocol/wire/tls_stream.ts";
 import { ServerError } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { needs } from "../permission.ts";
 import { bytesOf } from "../storage/sample.ts";
-import { needsOpenssl } from "../tls/authority.ts";
+import { needsOpenssl } from "../support/certificate_authority.ts";
+import { needs } from "../support/permission.ts";
 import { replaceMethod } from "./double.ts";
 import { ip, Ring } from "./ring.ts";
 import { Wire } from "./wire.ts";

@@ -11,7 +11,7 @@ import { type Acl, withFacts } from "../../lib/protocol/records/facts.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { FileRecord } from "../../lib/ring/file_record.ts";
 import type { FileAnswer, ListedFile } from "../../lib/ring/request.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { ask } from "../web/exchange.ts";
 import { clientOf, portOf, secretKey, startS3Ring } from "../web/s3/s3_ring.ts";
 import type { Ring } from "./ring.ts";

@@ -7,7 +7,7 @@ import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { ListedFile } from "../../lib/ring/request.ts";
 import type { RunningServer } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import { ask, type HttpAnswer } from "../web/exchange.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
 

@@ -1,15 +1,15 @@
 /** A ring that is private as a whole: at servers that join and return, and for keys. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
-import { configureLog } from "../../lib/runtime/log.ts";
 import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
 import { privacyLines, publishedMax } from "../../lib/protocol/own_files/privacy.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
+import { configureLog } from "../../lib/runtime/log.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { ask, type HttpRequest } from "../web/exchange.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
 

@@ -1,8 +1,8 @@
 /** A purge removes the content of a file from all servers, and never separates them. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { needs } from "../permission.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { Ring } from "./ring.ts";
 
 Deno.test({

@@ -1,6 +1,6 @@
 /** A link that has lost its folder gets another. */
 import { assertEquals } from "@std/assert";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { Home } from "./link_home.ts";
 
 for (const folder of ["Rome/", "Trip/"]) {

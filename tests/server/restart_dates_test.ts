@@ -3,8 +3,8 @@ import { assert, assertEquals } from "@std/assert";
 import { cpSync } from "node:fs";
 import { stampMillis } from "../../lib/ring/stamp.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { needs } from "../permission.ts";
 import { bytesOf } from "../storage/sample.ts";
+import { needs } from "../support/permission.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
 
 for (const isCrash of [false, true]) {

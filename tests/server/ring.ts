@@ -2,7 +2,7 @@
 import type { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../support/eventually.ts";
 import { Wire } from "./wire.ts";
 
 /** The IP address on which test servers listen. */

@@ -22,8 +22,8 @@ import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { stagingFolder } from "../../lib/ring/file_record.ts";
 import type { ListedFile } from "../../lib/ring/request.ts";
 import { sha256Of } from "../../lib/storage/body.ts";
-import { testWithNet } from "../permission.ts";
 import { memberMessages } from "../protocol/sample.ts";
+import { testWithNet } from "../support/permission.ts";
 import { Ring } from "./ring.ts";
 import { Wire } from "./wire.ts";
 

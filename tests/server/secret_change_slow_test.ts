@@ -8,8 +8,8 @@ import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { RotateRequest } from "../../lib/ring/request.ts";
 import type { RunningServer } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
 
 const permissions = needs("net", "read", "write");

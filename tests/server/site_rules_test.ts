@@ -5,7 +5,7 @@ import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { ask, type HttpRequest } from "../web/exchange.ts";
 import { clientOf, portOf, secretKey, startS3Ring } from "../web/s3/s3_ring.ts";
 

@@ -1,9 +1,9 @@
 import { assert, assertEquals } from "@std/assert";
 import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
 import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { replaceMethod } from "./double.ts";
 import { refused } from "./metric.ts";
 import { Ring } from "./ring.ts";

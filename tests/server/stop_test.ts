@@ -1,12 +1,12 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { configureLog } from "../../lib/runtime/log.ts";
 import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
+import { configureLog } from "../../lib/runtime/log.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { main } from "../../main.ts";
-import { eventually, untilRefused } from "../eventually.ts";
-import { needs } from "../permission.ts";
 import { bytesOf as textOf } from "../protocol/bytes.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";
+import { eventually, untilRefused } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { ask } from "../web/exchange.ts";
 import { replaceMethod } from "./double.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";

@@ -10,13 +10,13 @@ import {
 import type { MemberId } from "../../lib/ring/membership/member.ts";
 import type { MemberMessage } from "../../lib/ring/message.ts";
 import { packBytesMax } from "../../lib/ring/pack.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
+import { ServerError } from "../../lib/server/options.ts";
+import { startServer } from "../../lib/server/server.ts";
 import { bytesOf, recordOf, sha256Of, stampAt } from "../storage/sample.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { ip, Ring } from "./ring.ts";
 import type { Wire } from "./wire.ts";
-import { startServer } from "../../lib/server/server.ts";
-import { ServerError } from "../../lib/server/options.ts";
 
 const stranger = "5".repeat(32);
 const digest = "d".repeat(64);

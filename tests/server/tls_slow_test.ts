@@ -2,7 +2,6 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import { type Bound, Refusals } from "../../lib/status/traffic/activity.ts";
 import { Credentials } from "../../lib/protocol/wire/credentials.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
@@ -10,10 +9,11 @@ import { type RunningServer, ServerError, type ServerOptions } from "../../lib/s
 import { Dialler } from "../../lib/server/peers/dialler.ts";
 import { Peers } from "../../lib/server/peers/peers.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { eventually } from "../eventually.ts";
+import { type Bound, Refusals } from "../../lib/status/traffic/activity.ts";
 import { memberMessages } from "../protocol/sample.ts";
 import { bytesOf } from "../storage/sample.ts";
-import { Authority, needsOpenssl, unchecked } from "../tls/authority.ts";
+import { Authority, needsOpenssl, unchecked } from "../support/certificate_authority.ts";
+import { eventually } from "../support/eventually.ts";
 import { ip } from "./ring.ts";
 import { Wire } from "./wire.ts";
 

@@ -9,7 +9,7 @@ import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import type { WebOptions } from "../../lib/web/web_options.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { ip, Ring } from "./ring.ts";
 
 type Fields = Readonly<Record<string, string>>;

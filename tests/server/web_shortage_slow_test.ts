@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import { eventually, isReset } from "../eventually.ts";
-import { needs } from "../permission.ts";
+import { eventually, isReset } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { ask, HttpConnection } from "../web/exchange.ts";
 import { ServerChild } from "./child.ts";
 

@@ -5,11 +5,11 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { brotliCompressSync, constants } from "node:zlib";
-import { allow } from "../../lib/web/http/request.ts";
 import { davAllow } from "../../lib/web/dav/dav.ts";
+import { allow } from "../../lib/web/http/request.ts";
 import type { WebOptions } from "../../lib/web/web_options.ts";
-import { eventually } from "../eventually.ts";
-import { needs } from "../permission.ts";
+import { eventually } from "../support/eventually.ts";
+import { needs } from "../support/permission.ts";
 import { ask, type HttpAnswer, type HttpRequest } from "../web/exchange.ts";
 import { Ring } from "./ring.ts";
 

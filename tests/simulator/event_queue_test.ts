@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { EventQueue } from "../../lib/simulator/event_queue.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 
 Deno.test("EventQueue returns events in the order of their times, and then of scheduling", () => {
   fc.assert(fc.property(fc.array(fc.nat({ max: 20 }), { maxLength: 200 }), (times) => {

@@ -1,10 +1,10 @@
 /** The list as the page merges it, against the ring's own core. */
 import { assertEquals } from "@std/assert";
-import { mergeLists, shortNames } from "../../lib/status/members.ts";
 import { hideAddress } from "../../lib/ring/address.ts";
 import { type Member, memberStatuses } from "../../lib/ring/membership/member.ts";
 import { mergeMember } from "../../lib/ring/membership/member.ts";
-import fc from "../property.ts";
+import { mergeLists, shortNames } from "../../lib/status/members.ts";
+import fc from "../support/property.ts";
 
 /** Three servers on a circle: 4043, 4044, 4045. */
 const circle: readonly Member[] = ["00", "40", "80"].map((position, index) => ({

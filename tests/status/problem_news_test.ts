@@ -2,8 +2,8 @@
 import { assertEquals } from "@std/assert";
 import { problemKinds } from "../../lib/ring/health_answer.ts";
 import { ProblemNews, type Told } from "../../lib/status/news.ts";
-import { readPage } from "../manual_pages.ts";
-import { needs } from "../permission.ts";
+import { readPage } from "../support/manual_pages.ts";
+import { needs } from "../support/permission.ts";
 import { type Difference, healthWith } from "./seen_servers.ts";
 
 type Ring = Readonly<Record<string, Difference>>;

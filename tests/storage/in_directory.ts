@@ -4,7 +4,7 @@ import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { StoreOpenError } from "../../lib/storage/store.ts";
 import type { VersionOptions } from "../../lib/storage/versions/version_rules.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 
 /** Defines a test that gets an empty directory. The directory is removed after the test. */
 export function testInDirectory(

@@ -1,11 +1,11 @@
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { chunkBytesMax, sha256Of } from "../../lib/storage/body.ts";
-import { BodyFiles, readBytesMax } from "../../lib/storage/differences/body_files.ts";
 import { flushBytes, Flusher } from "../../lib/storage/bodies/file_writer.ts";
 import { gatheringMax } from "../../lib/storage/bodies/large_bodies.ts";
-import { needs } from "../permission.ts";
+import { chunkBytesMax, sha256Of } from "../../lib/storage/body.ts";
+import { BodyFiles, readBytesMax } from "../../lib/storage/differences/body_files.ts";
+import { needs } from "../support/permission.ts";
 import { testInDirectory } from "./in_directory.ts";
 
 /** A file that can be written, but whose sync fails. */

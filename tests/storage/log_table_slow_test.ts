@@ -1,8 +1,8 @@
 /** The log of a store on disk: what it holds, its limits, and how much of it an undo reads. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
-import { History } from "../../lib/files/history/history.ts";
 import { ImpliedCommands } from "../../lib/files/client_changes.ts";
+import { History } from "../../lib/files/history/history.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { encodeMore } from "../../lib/protocol/records/origin.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
@@ -15,7 +15,7 @@ import {
   type VersionOptions,
   versionsMax,
 } from "../../lib/storage/versions/version_rules.ts";
-import { countCalls } from "../longest_turn.ts";
+import { countCalls } from "../support/longest_turn.ts";
 import { changeOf } from "./change_suite.ts";
 import { testInDirectory } from "./in_directory.ts";
 import { bytesOf, inline, tombstone } from "./sample.ts";

@@ -3,8 +3,8 @@ import { extraBytesMax, nextExtraBytes, restMs, stepBytes } from "../../lib/stor
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import type { DiskStoreOptions } from "../../lib/storage/disk/store_parts.ts";
 import { reserveBytes } from "../../lib/storage/space/disk_space.ts";
-import { eventually } from "../eventually.ts";
-import { TestClock } from "../test_clock.ts";
+import { eventually } from "../support/eventually.ts";
+import { TestClock } from "../support/test_clock.ts";
 import { testInDirectory } from "./in_directory.ts";
 import { addFiles, assertHasAll, copyAsAfterCrash, fillLongLog } from "./long_logs.ts";
 import { SmallDisk } from "./small_disk.ts";

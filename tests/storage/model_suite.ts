@@ -4,7 +4,7 @@ import { bucketCount, bucketDigits, type FileRecord } from "../../lib/ring/file_
 import type { Stamp } from "../../lib/ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../lib/ring/step.ts";
 import type { ScanOptions, Store, StoreSummary } from "../../lib/storage/store.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 import { alterDigests, bucketOfName, compareHashes } from "./bucket_suite.ts";
 import { bytesOf, inline, recordOf, sha256Of, stampAt, tombstone } from "./sample.ts";
 

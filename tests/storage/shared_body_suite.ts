@@ -6,7 +6,7 @@ import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { keptBody } from "../../lib/storage/store_rules.ts";
 import { keepMsDefault, stagedMs, versionsMax } from "../../lib/storage/versions/version_rules.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 import { changeOf, putStaged } from "./change_suite.ts";
 import { bytesOf, inline, recordOf, sha256Of, tombstone, upload } from "./sample.ts";
 import type { SuiteOptions } from "./store_suite.ts";

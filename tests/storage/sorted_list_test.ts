@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { SortedList } from "../../lib/storage/sorted_list.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 
 const compare = (a: number, b: number) => a - b;
 

@@ -10,7 +10,7 @@ import {
   RecordTotals,
   type WriteContext,
 } from "../../lib/storage/store_rules.ts";
-import fc from "../property.ts";
+import fc from "../support/property.ts";
 import { bytesOf, inline, recordOf, stampAt, tombstone } from "./sample.ts";
 
 const body = bytesOf(9);

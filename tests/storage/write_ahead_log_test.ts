@@ -1,9 +1,9 @@
 import { assert, assertEquals } from "@std/assert";
-import { loggedBytesMax } from "../../lib/storage/space/batch_writer.ts";
-import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { openDatabase } from "../../lib/storage/database/schema.ts";
 import { SyncPace } from "../../lib/storage/database/write_ahead_log.ts";
-import { needs } from "../permission.ts";
+import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
+import { loggedBytesMax } from "../../lib/storage/space/batch_writer.ts";
+import { needs } from "../support/permission.ts";
 import { bytesOf, inline } from "./sample.ts";
 
 Deno.test("SyncPace waits for few writes on a disk that has been quick", () => {

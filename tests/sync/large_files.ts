@@ -8,9 +8,9 @@ import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { bytesOf } from "../../lib/sync/ring_files.ts";
 import { Owner } from "../cli/owner.ts";
 import { sampleBytes, sha256 } from "../e2e/sample.ts";
-import { needs } from "../permission.ts";
 import { Ring, type RingOptions } from "../server/ring.ts";
-import { TempDirectory } from "../temp_directory.ts";
+import { needs } from "../support/permission.ts";
+import { TempDirectory } from "../support/temp_directory.ts";
 import { Line } from "./line.ts";
 
 /** A file that is just large enough to travel in pieces. */

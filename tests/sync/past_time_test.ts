@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { formatAgo, formatTime, parsePastTime } from "../../lib/sync/past_time.ts";
-import { needs } from "../permission.ts";
-import fc from "../property.ts";
+import { needs } from "../support/permission.ts";
+import fc from "../support/property.ts";
 
 /** A Sunday. */
 const now = new Date(2026, 11, 20, 16, 5, 30).getTime();

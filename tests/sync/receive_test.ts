@@ -9,7 +9,7 @@ import { writeAll } from "../../lib/sync/folder/read_file.ts";
 import { CollectingContext } from "../cli/owner.ts";
 import { type Script, withServer } from "../client/fake_server.ts";
 import { fileAnswer, hashOf } from "../client/scripted_client.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 
 const permissions = needs("net", "read", "write");
 

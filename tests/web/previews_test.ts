@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { contentTypeOf } from "../../lib/protocol/records/content_type.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { purgedFolder } from "../../lib/ring/file_record.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import type { HttpRequest } from "./exchange.ts";
 import type { OpenSite } from "./open_site.ts";
 import { openSite } from "./open_site.ts";

@@ -9,8 +9,8 @@ import { withFacts } from "../../lib/protocol/records/facts.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { emptySha256 } from "../../lib/ring/file_record.ts";
 import type { WebOptions } from "../../lib/web/web_options.ts";
-import { eventually } from "../eventually.ts";
-import { testWithNet } from "../permission.ts";
+import { eventually } from "../support/eventually.ts";
+import { testWithNet } from "../support/permission.ts";
 import { encodeRequest, type HttpRequest } from "./exchange.ts";
 import { type OpenSite, openSite } from "./open_site.ts";
 

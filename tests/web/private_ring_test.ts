@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { privateRingName } from "../../lib/protocol/own_files/privacy.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { openSite } from "./open_site.ts";
 
 const secretText = Secret.generate();

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { sha256Of } from "../../lib/storage/body.ts";
 import { programOf } from "../../lib/web/http/request.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { type OpenSite, openSite } from "./open_site.ts";
 
 const headers = { "Accept": "application/vnd.x.restic.rest.v2" };

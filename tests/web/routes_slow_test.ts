@@ -6,7 +6,7 @@ import { assertEquals } from "@std/assert";
 import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { WebOptions } from "../../lib/web/web_options.ts";
-import { needs } from "../permission.ts";
+import { needs } from "../support/permission.ts";
 import { type OpenSite, openSite } from "./open_site.ts";
 
 const methods = ["GET", "HEAD", "OPTIONS", "POST", "PUT"];

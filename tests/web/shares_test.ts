@@ -7,7 +7,7 @@ import { linesOfPrivacy } from "../../lib/protocol/own_files/privacy.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { emptySha256 } from "../../lib/ring/file_record.ts";
 import { stampLast } from "../../lib/ring/stamp.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { openSite } from "./open_site.ts";
 
 const secretText = Secret.generate();

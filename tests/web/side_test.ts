@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { attemptsMax } from "../../lib/web/auth/authorization.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import type { HttpAnswer } from "./exchange.ts";
 import { type OpenSite, openSite } from "./open_site.ts";
 import { signedRequest } from "./s3/s3_client.ts";

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { MountError } from "../../lib/files/backend.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { davAllow } from "../../lib/web/dav/dav.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { encodeRequest } from "./exchange.ts";
 import { openSite } from "./open_site.ts";
 

@@ -7,12 +7,12 @@ import { hash } from "node:crypto";
 import { Key } from "../../lib/files/access/key.ts";
 import { keyFiles } from "../../lib/files/access/key_files.ts";
 import { visibleFiles } from "../../lib/files/access/visible_files.ts";
-import { openUploadsMax, partsMax, sweepUploads } from "../../lib/files/uploads/resumable.ts";
 import { makeUploadId } from "../../lib/files/uploads/parts.ts";
+import { openUploadsMax, partsMax, sweepUploads } from "../../lib/files/uploads/resumable.ts";
 import { createKey, keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
 import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
-import { testWithNet } from "../permission.ts";
+import { testWithNet } from "../support/permission.ts";
 import { FakeBackend } from "./fake_backend.ts";
 import { openSite } from "./open_site.ts";
 

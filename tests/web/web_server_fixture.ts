@@ -1,10 +1,10 @@
 /** A web server for tests, and handlers for it. */
-import type { Admission } from "../../lib/status/traffic/admission.ts";
 import { Traffic } from "../../lib/status/traffic/activity.ts";
+import type { Admission } from "../../lib/status/traffic/admission.ts";
 import type { Handler } from "../../lib/web/http/reply.ts";
 import { readBody } from "../../lib/web/http/request.ts";
 import { type WebListenOptions, WebServer } from "../../lib/web/http/web_server.ts";
-import { Authority } from "../tls/authority.ts";
+import { Authority } from "../support/certificate_authority.ts";
 import { HttpConnection } from "./exchange.ts";
 
 /** How a fixture listens. */

@@ -5,9 +5,9 @@ import { orderCertificate } from "../../../lib/certificates/acme/order.ts";
 import { fetchRenewalInfo } from "../../../lib/certificates/acme/renewal_info.ts";
 import { deriveKey, renewalIdOf } from "../../../lib/certificates/certificate.ts";
 import { pemBlocks } from "../../../lib/protocol/wire/credentials.ts";
-import { freePort } from "../../free_port.ts";
-import { testWithNet } from "../../permission.ts";
-import { Authority, needsOpenssl } from "../../tls/authority.ts";
+import { Authority, needsOpenssl } from "../../support/certificate_authority.ts";
+import { freePort } from "../../support/free_port.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { type FakeAnswer, FakeAuthority } from "./fake_authority.ts";
 import { needsPebble, Pebble, pollMs } from "./pebble.ts";
 

@@ -2,10 +2,10 @@
  * Pebble, the test server of Let's Encrypt, on a loopback address. This certificate authority rejects some nonces at
  * random. Its DNS server returns the same address for every host name.
  */
-import { freePort } from "../../free_port.ts";
 import { needsProgram } from "../../e2e/web_front.ts";
-import { eventually } from "../../eventually.ts";
-import { Authority, needsOpenssl } from "../../tls/authority.ts";
+import { Authority, needsOpenssl } from "../../support/certificate_authority.ts";
+import { eventually } from "../../support/eventually.ts";
+import { freePort } from "../../support/free_port.ts";
 
 /** Ignores tests that order certificates, unless OpenSSL and Pebble are available. */
 export const needsPebble: { ignore: boolean } = { ignore: needsOpenssl.ignore || needsProgram("pebble").ignore };

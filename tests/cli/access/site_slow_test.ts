@@ -1,10 +1,10 @@
 /** `ring site` at a server. `tests/sync/access/site_plan_test.ts` has the cases of its plan. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { RingClient } from "../../../lib/client/client.ts";
 import { endSite, setSite } from "../../../lib/cli/access/site.ts";
+import { RingClient } from "../../../lib/client/client.ts";
 import { listMarkers } from "../../../lib/sync/deploy/spared_files.ts";
 import { main } from "../../../main.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";

@@ -2,7 +2,7 @@
 import { assert } from "@std/assert";
 import { encodeReference } from "../../../lib/protocol/records/name.ts";
 import { readText } from "../../../lib/sync/ring_files.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { ask, type HttpAnswer } from "../../web/exchange.ts";
 import type { Owner } from "../owner.ts";
 

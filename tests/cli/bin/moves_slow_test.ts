@@ -1,7 +1,7 @@
 /** A moved file keeps its past. */
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 import { askPage, bin, contents, moveOverDav, put } from "./household.ts";
 

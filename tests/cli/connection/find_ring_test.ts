@@ -1,12 +1,12 @@
 import { assert, assertEquals } from "@std/assert";
 import { findRing, type FoundRing, type KnownRings, type Target } from "../../../lib/cli/connection/find_ring.ts";
-import { type JoinedRing, JoinedRings } from "../../../lib/library/joined_rings.ts";
 import { readServiceSettings, saveFlags, saveSettings } from "../../../lib/cli/server/server_folder.ts";
+import { type JoinedRing, JoinedRings } from "../../../lib/library/joined_rings.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { RingSecrets } from "../../../lib/server/ring_secrets.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
-import { needs } from "../../permission.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
+import { needs } from "../../support/permission.ts";
 
 const [kept, last, earlier] = ["kept", "last", "earlier"].map((name) => `the-secret-of-${name}`);
 const loopback = ["127.0.1.1:4043", "127.0.0.1:4043"];

@@ -7,9 +7,9 @@ import { restoreFiles } from "../../../lib/cli/history/restore.ts";
 import { RingClient } from "../../../lib/client/client.ts";
 import { ChangedError } from "../../../lib/client/ring_error.ts";
 import { compareAndChange } from "../../../lib/sync/send/compare_again.ts";
-import { eventually } from "../../eventually.ts";
-import { testWithNet } from "../../permission.ts";
 import { Ring } from "../../server/ring.ts";
+import { eventually } from "../../support/eventually.ts";
+import { testWithNet } from "../../support/permission.ts";
 
 /** A command that stops after its first requests, in which it lists the files. */
 class PausedContext extends CommandContext {

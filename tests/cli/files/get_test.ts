@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { expandNames } from "../../../lib/cli/files/list.ts";
 import { answering } from "../../client/fake_server.ts";
 import { withClient } from "../../client/scripted_client.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 
 testWithNet("single files of a private folder are noted as private, too", async () => {
   const script = answering(({ prefix }) => ({

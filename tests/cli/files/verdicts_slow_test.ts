@@ -2,8 +2,8 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { hash } from "node:crypto";
 import { judge } from "../../../lib/sync/send/judge.ts";
-import { eventually } from "../../eventually.ts";
 import { atPage, fill, statusesOf, withSite } from "../../server/access/site_ring.ts";
+import { eventually } from "../../support/eventually.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
 

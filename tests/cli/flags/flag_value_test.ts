@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { UsageError } from "../../../lib/cli/errors.ts";
 import { FlagValue, formatDurationFlag, parseByteCount, parseDuration } from "../../../lib/cli/flags/flag_value.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 
 const cases: [string, number | undefined][] = [
   ["500ms", 500],

@@ -1,8 +1,8 @@
 /** `ring purge` names the mirrors that keep a copy. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { purge } from "../../../lib/cli/history/purge.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 import { asideTexts } from "../../sync/mirror/folder_texts.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 

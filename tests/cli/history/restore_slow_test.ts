@@ -1,7 +1,7 @@
 /** `ring restore --at` beside mirrors and lost versions, and what a large deletion says. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
-import { eventually } from "../../eventually.ts";
 import { replaceMethod } from "../../server/double.ts";
+import { eventually } from "../../support/eventually.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
 

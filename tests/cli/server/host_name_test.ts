@@ -1,7 +1,7 @@
 /** The name of a server without `--name`. */
 import { assertEquals } from "@std/assert";
 import { hostNameAt } from "../../../lib/cli/server/host_name.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 Deno.test({
   name: "a server that others can reach has the name of its host, without the domain",

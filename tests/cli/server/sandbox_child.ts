@@ -4,7 +4,7 @@
  */
 import { main } from "../../../main.ts";
 import { assertGranted, type Attempts, makeAttempts } from "../../build/attempts.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 
 const port = Number(Deno.args[0]);
 const origin = `http://127.0.0.1:${port}`;

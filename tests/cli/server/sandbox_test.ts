@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { runtimeFlags } from "../../../lib/build/permissions.ts";
-import { freePort } from "../../free_port.ts";
-import { needs } from "../../permission.ts";
+import { freePort } from "../../support/free_port.ts";
+import { needs } from "../../support/permission.ts";
 
 const child = fileURLToPath(new URL("./sandbox_child.ts", import.meta.url));
 

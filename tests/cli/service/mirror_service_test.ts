@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import { UsageError } from "../../../lib/cli/errors.ts";
 import { mirrorUnit } from "../../../lib/cli/service/mirror_service.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 const place = { program: "/usr/bin/ring", folder: "/home/ada", os: "linux" } as const;
 

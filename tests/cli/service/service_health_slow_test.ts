@@ -3,14 +3,14 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { folderOf, saveSettings } from "../../../lib/cli/server/server_folder.ts";
 import { printServiceHealth } from "../../../lib/cli/service/service_health.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import type { AuthorityOptions } from "../../../lib/server/sites/site_certificate.ts";
 import { startServer } from "../../../lib/server/server.ts";
+import type { AuthorityOptions } from "../../../lib/server/sites/site_certificate.ts";
 import { FakeAuthority } from "../../certificates/acme/fake_authority.ts";
 import { needsPebble, Pebble, pollMs } from "../../certificates/acme/pebble.ts";
-import { freePort } from "../../free_port.ts";
-import { needs } from "../../permission.ts";
 import { FakeWebhook } from "../../server/fake_webhook.ts";
-import { TempDirectory } from "../../temp_directory.ts";
+import { freePort } from "../../support/free_port.ts";
+import { needs } from "../../support/permission.ts";
+import { TempDirectory } from "../../support/temp_directory.ts";
 
 const ip = "127.0.0.1";
 const needed = needs("read", "write", "net");

@@ -1,13 +1,13 @@
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { parseServerCommand } from "../../../lib/cli/server/server_flags.ts";
+import { assertNoDataLeft } from "../../../lib/cli/server/service_data.ts";
 import { mergeSettings } from "../../../lib/cli/service/install_service.ts";
 import { privatePartOf, serviceUnit } from "../../../lib/cli/service/service.ts";
-import { assertNoDataLeft } from "../../../lib/cli/server/service_data.ts";
 import { childElements, readXml, textIn } from "../../../lib/protocol/xml.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { LocalError } from "../../../lib/sync/local_error.ts";
-import { needs } from "../../permission.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
+import { needs } from "../../support/permission.ts";
 
 const place = { program: "/usr/bin/env", folder: "/home/ada/my ring" };
 

@@ -1,11 +1,11 @@
 /** Which hosts each command may reach. `tests/e2e/build/` shows that Deno enforces it. */
 import { assertEquals, assertThrows } from "@std/assert";
-import { JoinedRings } from "../../../lib/library/joined_rings.ts";
 import { folderOf, saveSettings, serviceFolderOf } from "../../../lib/cli/server/server_folder.ts";
-import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { HostListError, privateHosts } from "../../../lib/cli/start/hosts.ts";
 import { type BuiltReach, type Reach, reachOf } from "../../../lib/cli/start/reach.ts";
-import { needs } from "../../permission.ts";
+import { JoinedRings } from "../../../lib/library/joined_rings.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { needs } from "../../support/permission.ts";
 
 /** Variables by their names, and files by their paths. */
 type Machine = Readonly<Record<string, string>>;

@@ -11,7 +11,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { resolve } from "node:path";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { Machine, ServerProcess } from "../ring_process.ts";
 import { pageOrigin } from "../web_front.ts";
 import { launchBrowser } from "./browser.ts";

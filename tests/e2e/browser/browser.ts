@@ -1,6 +1,6 @@
 /** A real browser, for tests of the page: Chromium as Debian packages it. */
 import type { Browser, BrowserType } from "playwright-core";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 /** The path of Chromium in Debian's package. */
 const executablePath = "/usr/bin/chromium";

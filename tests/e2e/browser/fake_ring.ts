@@ -6,13 +6,13 @@ import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
-import { healthOf, type SeenServer } from "../../../lib/status/health.ts";
 import type { Health } from "../../../lib/ring/health_answer.ts";
 import { isLive, type Member, type MemberStatus } from "../../../lib/ring/membership/member.ts";
 import type { StatusAnswer } from "../../../lib/ring/request.ts";
+import { healthOf, type SeenServer } from "../../../lib/status/health.ts";
 import type { RingEvent } from "../../../lib/status/traffic/activity.ts";
-import { eventually } from "../../eventually.ts";
 import { isPagePath, servePage } from "../../../lib/web/page.ts";
+import { eventually } from "../../support/eventually.ts";
 
 /** The record of a fake file. */
 export type FakeFile = FileRecord & { readonly modified: number };

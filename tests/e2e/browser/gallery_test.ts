@@ -1,7 +1,7 @@
 /** An album as its guests and its owner see it: days, tiles with two files, the viewer, and what is shared. */
 import { assert, assertEquals } from "@std/assert";
-import { eventually } from "../../eventually.ts";
 import { film, jpeg } from "../../files/photos/samples.ts";
+import { eventually } from "../../support/eventually.ts";
 import { chosenFile, startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { openAsOwner } from "./owner_page.ts";

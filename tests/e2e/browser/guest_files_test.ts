@@ -3,7 +3,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { createKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";
 import { portOf, secretKey, startS3Ring } from "../../web/s3/s3_ring.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";

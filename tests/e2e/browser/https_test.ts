@@ -2,9 +2,9 @@
  * The page over HTTPS: it receives events from every server, without mixed content or violations of its
  * Content-Security-Policy.
  */
+import { Authority, needsOpenssl } from "../../support/certificate_authority.ts";
 import { Machine } from "../ring_process.ts";
 import { webOrigin } from "../web_front.ts";
-import { Authority, needsOpenssl } from "../../tls/authority.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { drop } from "./drop.ts";
 import { waitForEquality } from "./scene.ts";

@@ -46,7 +46,7 @@ if (import.meta.main) {
     if (name === "lab_review") await watched.waitForText("#review-summary", "Solved");
     // Waits for animations to end.
     await watched.page.waitForTimeout(1500);
-    const output = new URL(`${name}.png`, import.meta.url);
+    const output = new URL(`../../../docs/pictures/${name}.png`, import.meta.url);
     await watched.page.screenshot({ path: output.pathname });
   }
   await browser.close();

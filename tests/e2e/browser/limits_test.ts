@@ -1,6 +1,6 @@
 /** The page with many files, in a hidden tab, and at an address that belongs to no server of the ring. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { FakeRing } from "./fake_ring.ts";
 import { withScene } from "./scene.ts";

@@ -2,8 +2,8 @@
  * The look of albums: a guest's first paint, covers, and the owner's album with its history. One server has them all.
  */
 import { assert, assertEquals } from "@std/assert";
-import { eventually } from "../../eventually.ts";
 import { film, jpeg } from "../../files/photos/samples.ts";
+import { eventually } from "../../support/eventually.ts";
 import { phone, startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { openAsOwner, showChange } from "./owner_page.ts";

@@ -1,7 +1,7 @@
 /** The page of a ring's owner, with the steps that tests of readers repeat. */
 import type { Browser, Page } from "playwright-core";
 import { lastPart, parentOf } from "../../../lib/page/files/names.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import type { startAlbum } from "./album.ts";
 import { WatchedPage } from "./watched_page.ts";
 

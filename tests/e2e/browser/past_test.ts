@@ -1,6 +1,6 @@
 /** An earlier state of a folder, viewed and restored on the page. */
 import { assertEquals } from "@std/assert";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { needsBrowser } from "./browser.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
 

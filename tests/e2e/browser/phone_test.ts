@@ -1,7 +1,7 @@
 /** The page on a phone: on its home screen, in its share menu, and with a very large folder of photos. */
 import { assert, assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { Machine } from "../ring_process.ts";
 import { webOrigin } from "../web_front.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";

@@ -1,8 +1,8 @@
 /** Photos and films: tiles in the list, and one after the other in full size. */
 import { assertEquals } from "@std/assert";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
-import { eventually } from "../../eventually.ts";
 import { jpeg, png } from "../../files/photos/samples.ts";
+import { eventually } from "../../support/eventually.ts";
 import { Machine } from "../ring_process.ts";
 import { webOrigin } from "../web_front.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";

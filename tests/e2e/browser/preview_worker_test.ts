@@ -1,6 +1,6 @@
 /** The preview of a site with a service worker, in a real browser. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { Authority, needsOpenssl } from "../../tls/authority.ts";
+import { Authority, needsOpenssl } from "../../support/certificate_authority.ts";
 import { Machine } from "../ring_process.ts";
 import { launchBrowser, needsBrowser } from "./browser.ts";
 

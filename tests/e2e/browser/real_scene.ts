@@ -1,8 +1,8 @@
 /** A scene with real servers: a ring of three, and its page in a browser. */
 import type { Browser } from "playwright-core";
+import { eventually } from "../../support/eventually.ts";
 import { Machine, type ServerProcess } from "../ring_process.ts";
 import { webOrigin } from "../web_front.ts";
-import { eventually } from "../../eventually.ts";
 import { openBrowser } from "./browser.ts";
 import { waitForEquality } from "./scene.ts";
 import { WatchedPage } from "./watched_page.ts";

@@ -1,5 +1,5 @@
 /**
- * `deno task screenshot`: makes `tests/e2e/browser/page.png`, the picture in the README. It shows a real ring of three
+ * `deno task screenshot`: makes `docs/pictures/page.png`, the picture in the README. It shows a real ring of three
  * servers with albums, while a file is on its way round.
  */
 import type { Browser } from "playwright-core";
@@ -10,7 +10,7 @@ import { launchBrowser, needsBrowser } from "./browser.ts";
 import { paintLandscape } from "./landscapes.ts";
 import { WatchedPage } from "./watched_page.ts";
 
-const output = new URL("page.png", import.meta.url);
+const output = new URL("../../../docs/pictures/page.png", import.meta.url);
 
 /** The computer that uploads each album, its month, and its number of photos. */
 const albums = [

@@ -4,9 +4,9 @@
  */
 import { assertEquals } from "@std/assert";
 import type { Response } from "playwright-core";
-import { runCommand } from "../../chaos/command.ts";
-import { eventually } from "../../eventually.ts";
-import { needsOwnNetwork, OwnNetwork } from "../../own_network.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needsOwnNetwork, OwnNetwork } from "../../support/own_network.ts";
+import { runCommand } from "../../tools/chaos/command.ts";
 import { type Machine, ringCommand } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { needsProgram } from "../web_front.ts";

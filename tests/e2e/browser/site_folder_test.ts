@@ -1,6 +1,6 @@
 /** The page of a ring with a site folder. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { drop } from "./drop.ts";

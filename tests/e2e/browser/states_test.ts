@@ -1,6 +1,6 @@
 /** The page in states that are rare in a real ring, simulated by a fake ring. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { drop } from "./drop.ts";
 import { fakeFile, FakeRing } from "./fake_ring.ts";

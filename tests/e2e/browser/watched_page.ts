@@ -4,7 +4,7 @@
  */
 import { assertEquals } from "@std/assert";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 
 /**
  * The deadline for everything on the page, in milliseconds. It is long, because browsers slow down first on a busy

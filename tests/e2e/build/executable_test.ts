@@ -9,8 +9,8 @@ import { buildSelfExtracting } from "../../../lib/build/executable.ts";
 import { compiledFlags, isolationFlags, runtimeFlags } from "../../../lib/build/permissions.ts";
 import { bundleStart, type ProgramFiles, writeProgramFiles } from "../../../lib/build/program_files.ts";
 import { bundleProgram } from "../../../lib/build/run_deno.ts";
-import { needs } from "../../permission.ts";
-import { TempDirectory } from "../../temp_directory.ts";
+import { needs } from "../../support/permission.ts";
+import { TempDirectory } from "../../support/temp_directory.ts";
 import { ringBundle } from "../ring_bundle.ts";
 import { isInstalled } from "../web_front.ts";
 

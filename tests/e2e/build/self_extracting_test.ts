@@ -8,9 +8,9 @@ import { writeSelfExtracting } from "../../../lib/build/executable.ts";
 import { commonFlags } from "../../../lib/build/permissions.ts";
 import type { ProgramFiles } from "../../../lib/build/program_files.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
-import { TempDirectory } from "../../temp_directory.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
+import { TempDirectory } from "../../support/temp_directory.ts";
 
 const needed: { ignore: boolean } = Deno.build.os === "windows"
   ? { ignore: true }

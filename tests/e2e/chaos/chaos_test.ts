@@ -3,8 +3,8 @@
  * faults.
  */
 import { assertEquals } from "@std/assert";
-import { needs } from "../../permission.ts";
-import { runChaos } from "../../chaos/chaos.ts";
+import { needs } from "../../support/permission.ts";
+import { runChaos } from "../../tools/chaos/chaos.ts";
 
 const lastsMs = 15_000;
 

@@ -1,8 +1,8 @@
 /** Checks that the simulated faults of networks and clocks have an effect, if this machine supports them. */
 import { assertEquals } from "@std/assert";
-import { needs } from "../../permission.ts";
-import { type Network, openNetwork } from "../../chaos/network.ts";
-import { canSetClocks, WallClock } from "../../chaos/wall_clock.ts";
+import { needs } from "../../support/permission.ts";
+import { type Network, openNetwork } from "../../tools/chaos/network.ts";
+import { canSetClocks, WallClock } from "../../tools/chaos/wall_clock.ts";
 
 /** How long a connection may take, in seconds. */
 const connectSecondsMax = 1;

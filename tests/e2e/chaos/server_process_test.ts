@@ -1,10 +1,10 @@
 /** Checks that the chaos test reports servers that crash or log internal errors. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
-import { DataDisk } from "../../chaos/data_disk.ts";
-import { ServerProcess } from "../../chaos/server_process.ts";
-import { TempDirectory } from "../../temp_directory.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
+import { TempDirectory } from "../../support/temp_directory.ts";
+import { DataDisk } from "../../tools/chaos/data_disk.ts";
+import { ServerProcess } from "../../tools/chaos/server_process.ts";
 
 const permissions = needs("run", "net", "read", "write", "env");
 

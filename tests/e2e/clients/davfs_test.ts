@@ -1,9 +1,9 @@
 /** davfs2 mounts a ring as a folder of this machine. */
 import { assertEquals } from "@std/assert";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
-import { needsProgram, webOrigin } from "../web_front.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 import { testOnMachine } from "../test_on_machine.ts";
+import { needsProgram, webOrigin } from "../web_front.ts";
 import { makeFiles, runProgram } from "./program.ts";
 
 const canMount = Deno.build.os === "linux" && !needs("run", "sys").ignore && Deno.uid() === 0 && hasFuse();

@@ -1,9 +1,9 @@
 /** rclone syncs a folder to a ring, and a ring to a folder. */
 import { assertEquals } from "@std/assert";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { Nginx } from "../nginx.ts";
-import { needsProgram, webOrigin } from "../web_front.ts";
 import { testOnMachine } from "../test_on_machine.ts";
+import { needsProgram, webOrigin } from "../web_front.ts";
 import { makeFiles, putText, runProgram } from "./program.ts";
 
 for (const vendor of ["other", "owncloud"]) {

@@ -1,7 +1,7 @@
 /** Types the recipes of the manual in one ring, with the real programs, and then looks at the ring as a stranger. */
 import { assert, assertEquals } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { readPage } from "../../manual_pages.ts";
+import { readPage } from "../../support/manual_pages.ts";
 import { type Machine, ringCommand, type ServerProcess, waitForRing, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { needsProgram, pageOrigin, webOrigin } from "../web_front.ts";

@@ -7,15 +7,15 @@
  * `RING_CRASH_SEED=2` other operations.
  */
 import { assert, assertEquals } from "@std/assert";
-import { keptBody } from "../../../lib/storage/store_rules.ts";
+import { type FileRecord, inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import type { DiskStore } from "../../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
-import { type FileRecord, inlineBytesMax } from "../../../lib/ring/file_record.ts";
-import { needs } from "../../permission.ts";
-import { CrashDisk, type Loss } from "./crash_disk.ts";
-import { type Contents, contentsAfter, nothing, operationsOf, randomOf, versions } from "./crash_trace.ts";
+import { keptBody } from "../../../lib/storage/store_rules.ts";
 import { inline } from "../../storage/sample.ts";
 import { canTrace, readCalls, straceArguments, type SystemCall } from "../../storage/system_calls.ts";
+import { needs } from "../../support/permission.ts";
+import { CrashDisk, type Loss } from "./crash_disk.ts";
+import { type Contents, contentsAfter, nothing, operationsOf, randomOf, versions } from "./crash_trace.ts";
 
 /** The number of points in the sample. */
 const pointsSampled = 60;

@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { StoreOpenError } from "../../../lib/storage/store.ts";
-import { needs } from "../../permission.ts";
-import { batchAt } from "./crash_batch.ts";
 import { readAll, stampAt } from "../../storage/sample.ts";
+import { needs } from "../../support/permission.ts";
+import { batchAt } from "./crash_batch.ts";
 
 const batchesMin = 40;
 

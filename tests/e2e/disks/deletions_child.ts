@@ -7,7 +7,7 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import { randomBytes } from "node:crypto";
 import { startServer } from "../../../lib/server/server.ts";
 import type { Store } from "../../../lib/storage/store.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 
 const [directory = ""] = Deno.args;
 const ip = "127.0.0.1";

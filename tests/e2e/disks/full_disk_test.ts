@@ -1,6 +1,6 @@
 import { assert } from "@std/assert";
-import { needs } from "../../permission.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
+import { needs } from "../../support/permission.ts";
 
 /** A small file system, which is mounted in a separate namespace while the child runs. */
 interface SmallDisk {

@@ -6,7 +6,7 @@ import { makeLibraryFiles } from "../../../lib/build/library.ts";
 import { connect } from "../../../lib/library/library.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { Random } from "../../../lib/simulator/random.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { type Machine, type ServerProcess, waitForOneRing } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { needsProgram } from "../web_front.ts";

@@ -5,10 +5,10 @@
  * lines with `…` and one of the others has changed, it gets the whole output: shorten that again.
  */
 import { assert, assertEquals } from "@std/assert";
-import { eventually } from "../../eventually.ts";
-import { manualPages, readPage, root } from "../../manual_pages.ts";
-import { needsOwnNetwork } from "../../own_network.ts";
-import { needs } from "../../permission.ts";
+import { eventually } from "../../support/eventually.ts";
+import { manualPages, readPage, root } from "../../support/manual_pages.ts";
+import { needsOwnNetwork } from "../../support/own_network.ts";
+import { needs } from "../../support/permission.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { needsProgram } from "../web_front.ts";
 import { Reader } from "./reader.ts";
@@ -101,7 +101,7 @@ const scenes: Readonly<Record<string, Scene>> = {
   "guides/replace-server.md": {
     start: ringWith(site, "ring sync site/"),
     before: [[/status/, async (reader) => {
-      // `tests/service/` types the command for the service.
+      // `tests/e2e/systemd/` types the command for the service.
       await reader.run(`ring server --join ${await reader.run("ring invite --quiet")}`);
       await reader.until("ring status", /on all 3 servers/);
     }], [

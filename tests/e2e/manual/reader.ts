@@ -1,8 +1,8 @@
 /** A reader of the manual, with a laptop and machines for servers, in a network that has the manual's addresses. */
 import { assert } from "@std/assert";
 import { dirname } from "node:path";
-import { eventually } from "../../eventually.ts";
-import { OwnNetwork } from "../../own_network.ts";
+import { eventually } from "../../support/eventually.ts";
+import { OwnNetwork } from "../../support/own_network.ts";
 import { type Machine, ringCommand, sendSignal, withCodeCache } from "../ring_process.ts";
 
 /** The machines, in the order in which they get a server. */

@@ -1,6 +1,6 @@
 /** A mirror loses nothing if it is killed, sleeps, has a wrong clock, or its servers fail. */
 import { assert, assertEquals } from "@std/assert";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { deleteFile, getText, listNames, putText } from "../direct_client.ts";
 import { shareRing } from "../test_on_machine.ts";
 import { needsProgram } from "../web_front.ts";

@@ -2,7 +2,7 @@
 import { assert } from "@std/assert";
 import { dirname, relative } from "node:path";
 import { RingClient } from "../../../lib/client/client.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { type Machine, ringCommand, sendSignal, type ServerProcess, withCodeCache } from "../ring_process.ts";
 
 /** The content of each file; `undefined` deletes it. */

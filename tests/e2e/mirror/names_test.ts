@@ -1,6 +1,6 @@
 /** `ring mirror` sends only the files that it should, and writes only where it may. */
 import { assert, assertEquals } from "@std/assert";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { getText, listNames, putText } from "../direct_client.ts";
 import type { Machine, ServerProcess } from "../ring_process.ts";
 import { shareRing, testOnMachine } from "../test_on_machine.ts";

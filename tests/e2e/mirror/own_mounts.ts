@@ -1,7 +1,7 @@
 /**
  * File systems that only the processes of one test see. They are unmounted when the test ends, even if it is killed.
  */
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 import { Machine } from "../ring_process.ts";
 import { needsProgram } from "../web_front.ts";
 

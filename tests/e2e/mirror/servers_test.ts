@@ -1,7 +1,7 @@
 /** A mirror goes on when servers die, lag, or are restored from a backup. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { getText } from "../direct_client.ts";
-import { programIn, unpackProgram } from "../released/release.ts";
+import { programIn, unpackProgram } from "../older_releases/release.ts";
 import { waitForRing } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { MirroredFolder, versionsOf } from "./mirrored_folder.ts";

@@ -1,7 +1,7 @@
 /** The files of a ring as a preview shows them: as if its change were already published. */
 import { assertEquals } from "@std/assert";
 import { previewedFiles } from "../../../lib/files/access/previewed_files.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 
 const names = ["a", "a/b", "a/c", "b", "b/a", "c", "é", "z"];

@@ -7,7 +7,7 @@ import { removeGps } from "../../../lib/files/photos/gps.ts";
 import { withoutGps } from "../../../lib/protocol/exif.ts";
 import { BytesReader } from "../../../lib/storage/body.ts";
 import { segment } from "../../page/exif.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 import { box, film, filmWithTrack, heic, join, jpeg, png, taken, track, webp } from "./samples.ts";
 
 const samples = {

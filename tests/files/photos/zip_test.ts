@@ -4,8 +4,8 @@ import { Buffer } from "node:buffer";
 import { existsSync } from "node:fs";
 import { crc32 } from "node:zlib";
 import { Zip, type ZipContents, type ZipEntry } from "../../../lib/files/photos/zip.ts";
-import { needs } from "../../permission.ts";
-import fc from "../../property.ts";
+import { needs } from "../../support/permission.ts";
+import fc from "../../support/property.ts";
 
 /** Each file has its size as every byte. */
 const contents: ZipContents<ZipEntry> = {

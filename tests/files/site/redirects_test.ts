@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { Redirects } from "../../../lib/files/site/redirects.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { openSite } from "../../web/open_site.ts";
 
 Deno.test("the first rule of _redirects for a path decides", () => {

@@ -4,7 +4,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { decodeRules } from "../../../lib/files/site/path_table.ts";
 import { headersProblem, SiteHeaders } from "../../../lib/files/site/site_headers.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { openSite, openSiteAsOwner } from "../../web/open_site.ts";
 
 Deno.test("a path gets the fields of all its rules in _headers; the longest path decides", () => {

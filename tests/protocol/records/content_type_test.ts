@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { contentTypeLengthMax } from "../../../lib/protocol/field.ts";
 import { contentTypeOf, storedContentType } from "../../../lib/protocol/records/content_type.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 
 const html = "text/html; charset=utf-8";
 const script = "text/javascript; charset=utf-8";

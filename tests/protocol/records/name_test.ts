@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { nameError, quoteText } from "../../../lib/protocol/records/name.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 
 Deno.test("nameError() accepts valid names", () => {
   const names = [

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { commandId, commandTime } from "../../../lib/protocol/records/command_id.ts";
 import { encodeMore, originOf, shortenWhat, whatBytesMax } from "../../../lib/protocol/records/origin.ts";
 import { moreBytesMax } from "../../../lib/ring/file_record.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 import { anyText } from "../any_text.ts";
 
 const encoder = new TextEncoder();

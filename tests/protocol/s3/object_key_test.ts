@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
-import fc from "../../property.ts";
 import { nameError } from "../../../lib/protocol/records/name.ts";
 import { keyOfName, nameOfKey, objectToIndex } from "../../../lib/protocol/s3/object_key.ts";
+import fc from "../../support/property.ts";
 import { anyText } from "../any_text.ts";
 
 /** Texts with many special characters. */

@@ -3,7 +3,7 @@ import { ConnectionError } from "../../../lib/protocol/wire/connection.ts";
 import { encodeFrame } from "../../../lib/protocol/wire/frame.ts";
 import { ProtocolError } from "../../../lib/protocol/wire/protocol_error.ts";
 import { InvariantError } from "../../../lib/ring/assert.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { bytesOf, frameOf } from "../bytes.ts";
 import { collect, connect, inChunks, receiving } from "./connection_fixture.ts";
 

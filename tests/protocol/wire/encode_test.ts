@@ -15,7 +15,7 @@ import { inlineBytesMax, nameBytesMax, pageRecordsMax } from "../../../lib/ring/
 import { membersMax } from "../../../lib/ring/membership/member.ts";
 import { type Forward, visitsMax } from "../../../lib/ring/message.ts";
 import { writesMax } from "../../../lib/ring/replication/writes.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 import { clientAnswer, memberMessage } from "../arbitrary.ts";
 import { bytesOf } from "../bytes.ts";
 import { throughTheWire } from "../round_trip.ts";

@@ -3,7 +3,7 @@ import { encodeFrame, frameBytesMax, FrameDecoder, jsonDepthMax } from "../../..
 import type { FrameEvent } from "../../../lib/protocol/wire/frame.ts";
 import { ProtocolError } from "../../../lib/protocol/wire/protocol_error.ts";
 import { InvariantError } from "../../../lib/ring/assert.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 import { anyText } from "../any_text.ts";
 import { bytesOf, eventsOf, frameOf, joinData } from "../bytes.ts";
 

@@ -7,7 +7,7 @@ import {
   parseInvitation,
 } from "../../../lib/protocol/wire/invitation.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 
 const secret = new Secret("a-secret-of-these-tests");
 const end = 1_800_000_000;

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { connectTcp } from "../../../lib/protocol/wire/opening.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 
 testWithNet("connectTcp() leaves no connection open if the signal aborts while it opens", async () => {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { Utf8Check } from "../../../lib/protocol/records/content_type.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 
 const encoder = new TextEncoder();
 

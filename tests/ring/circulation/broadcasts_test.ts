@@ -1,7 +1,4 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { Circles, hopTimeoutMs } from "../../../lib/ring/circulation/circles.ts";
-import type { MemberId } from "../../../lib/ring/membership/member.ts";
-import { type Circle, type Command, type DeliveryStatus, deliveryStatuses } from "../../../lib/ring/message.ts";
 import {
   type Broadcast,
   type BroadcastEnd,
@@ -11,7 +8,10 @@ import {
   resendMs,
   resendMsMax,
 } from "../../../lib/ring/circulation/broadcasts.ts";
-import fc from "../../property.ts";
+import { Circles, hopTimeoutMs } from "../../../lib/ring/circulation/circles.ts";
+import type { MemberId } from "../../../lib/ring/membership/member.ts";
+import { type Circle, type Command, type DeliveryStatus, deliveryStatuses } from "../../../lib/ring/message.ts";
+import fc from "../../support/property.ts";
 import { envelope, last } from "../harness.ts";
 import { PartHarness, partsFrom } from "../part_harness.ts";
 import { bodyOf, idOf, memberOf, type Name, nameOf, path, recordOf, stampAt, visitsOf } from "../sample.ts";

@@ -1,10 +1,10 @@
 import { assertEquals } from "@std/assert";
 import { circleKey, hopTimeoutMs, hopTriesMax, receivedCirclesMax } from "../../../lib/ring/circulation/circles.ts";
 import { type Visit, visitsMax } from "../../../lib/ring/message.ts";
-import fc from "../../property.ts";
-import { CirclesHarness, payload } from "./circles_harness.ts";
+import fc from "../../support/property.ts";
 import { envelope } from "../harness.ts";
 import { addressOf, circleOf, idOf, memberOf, type Name, nameOf, path, visitsOf } from "../sample.ts";
+import { CirclesHarness, payload } from "./circles_harness.ts";
 
 const { body } = payload;
 

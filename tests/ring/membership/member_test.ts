@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { compareMember, compareText, isLive, type Member, mergeMember } from "../../../lib/ring/membership/member.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 import { arbitraryMember, memberOf } from "../sample.ts";
 
 const oneMember = () => arbitraryMember().map((member) => ({ ...member, id: "a".repeat(32) }));

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { isLive, type Member, Membership, membersMax } from "../../../lib/ring/membership/member.ts";
 import { Peers } from "../../../lib/ring/membership/peer.ts";
 import { firstPosition, positionBetween } from "../../../lib/ring/membership/position.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 import { partsFrom } from "../part_harness.ts";
 import { arbitraryMember, idOf, idOfNumber, memberOf, type Name, nameOf, sha256 } from "../sample.ts";
 

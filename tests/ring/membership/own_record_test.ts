@@ -3,7 +3,7 @@ import { checkIntervalDefaultMs } from "../../../lib/ring/membership/failure_det
 import { denialsMax, type Member, memberStatuses } from "../../../lib/ring/membership/member.ts";
 import type { Update } from "../../../lib/ring/message.ts";
 import { stampZero } from "../../../lib/ring/stamp.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 import { envelope, inRing, last, returning, type Server } from "../harness.ts";
 import { addressOf, circleOf, idOf, memberOf, type Name, nameOf, names, path, visitsOf } from "../sample.ts";
 

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertNotEquals, assertThrows } from "@std/assert";
 import { InvariantError } from "../../../lib/ring/assert.ts";
 import { firstPosition, positionBetween, positionDigitsMax } from "../../../lib/ring/membership/position.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 import { idOf, idOfNumber, sha256 } from "../sample.ts";
 
 const id = idOf("A");

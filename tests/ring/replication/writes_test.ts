@@ -1,11 +1,11 @@
 import { assert, assertEquals } from "@std/assert";
+import { resendMs } from "../../../lib/ring/circulation/broadcasts.ts";
 import { hopTimeoutMs } from "../../../lib/ring/circulation/circles.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { requestsMax } from "../../../lib/ring/node.ts";
-import { resendMs } from "../../../lib/ring/circulation/broadcasts.ts";
 import { writeTimeoutMs } from "../../../lib/ring/replication/writes.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 import { envelope, epochMs, inRing, last, Server } from "../harness.ts";
 import {
   addressOf,

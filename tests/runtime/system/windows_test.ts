@@ -8,7 +8,7 @@ import { windowsCandidates } from "../../../lib/runtime/system/processes.ts";
 import { findUnusable, taskXml } from "../../../lib/runtime/system/task_scheduler.ts";
 import { linux } from "../../../lib/runtime/system/unix.ts";
 import { windows, withoutReserved } from "../../../lib/runtime/system/windows.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 const variablesOf = (values: Readonly<Record<string, string>>) => (name: string) => values[name];
 

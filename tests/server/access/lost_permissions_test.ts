@@ -7,7 +7,7 @@ import { privacyLines, privateRingName } from "../../../lib/protocol/own_files/p
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { RunningServer } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 import { ip, Ring } from "../ring.ts";
 
 const secret = new Secret(Secret.generate());

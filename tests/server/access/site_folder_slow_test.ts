@@ -1,14 +1,14 @@
 /** A ring with a site folder: visitors read that folder, and nothing else. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { describePublic } from "../../../lib/cli/access/links.ts";
 import { setSite } from "../../../lib/cli/access/site.ts";
+import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { linesOfPrivacy } from "../../../lib/protocol/own_files/privacy.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { Owner, testAsOwner } from "../../cli/owner.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 
 import type { HttpRequest } from "../../web/exchange.ts";
 import { ip, Ring, untilAlive } from "../ring.ts";

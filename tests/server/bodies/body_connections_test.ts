@@ -1,13 +1,13 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
-import { Refusals } from "../../../lib/status/traffic/activity.ts";
 import { StalledError } from "../../../lib/protocol/wire/connection.ts";
 import { stallMs } from "../../../lib/protocol/wire/stall.ts";
 import { BodyConnections } from "../../../lib/server/bodies/body_connections.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
+import { Refusals } from "../../../lib/status/traffic/activity.ts";
 import { bytesOf, sha256Of } from "../../storage/sample.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 import { replaceMethod } from "../double.ts";
 import { FakeSource, type SourceConnection } from "../fake_source.ts";
 

@@ -1,13 +1,13 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { Refusals } from "../../../lib/status/traffic/activity.ts";
 import type { Member } from "../../../lib/ring/membership/member.ts";
 import { BodyTransfers } from "../../../lib/server/bodies/body_transfers.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
+import { Refusals } from "../../../lib/status/traffic/activity.ts";
 import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
 import { bytesOf, sha256Of } from "../../storage/sample.ts";
-import { TestClock } from "../../test_clock.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
+import { TestClock } from "../../support/test_clock.ts";
 import { type Behaviour, FakeSource } from "../fake_source.ts";
 
 const net = needs("net");

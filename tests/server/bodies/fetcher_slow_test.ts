@@ -1,5 +1,4 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { Refusals } from "../../../lib/status/traffic/activity.ts";
 import { FrameConnection } from "../../../lib/protocol/wire/connection.ts";
 import { encodeAnswer, encodeMessage } from "../../../lib/protocol/wire/messages.ts";
 import { type FileRecord, inlineBytesMax } from "../../../lib/ring/file_record.ts";
@@ -8,11 +7,12 @@ import { BodyTransfers } from "../../../lib/server/bodies/body_transfers.ts";
 import { type Fetched, Fetcher } from "../../../lib/server/bodies/fetcher.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
 import { peerIdleMs } from "../../../lib/server/peers/peers.ts";
+import { Refusals } from "../../../lib/status/traffic/activity.ts";
 import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
 import { memberMessages } from "../../protocol/sample.ts";
 import { bytesOf, sha256Of, stampAt } from "../../storage/sample.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 import { replaceMethod } from "../double.ts";
 import { FakeSource, fetchAnswer, type SourceConnection } from "../fake_source.ts";
 

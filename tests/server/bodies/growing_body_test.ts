@@ -3,8 +3,8 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { GrowingBody } from "../../../lib/server/bodies/growing_body.ts";
 import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { BodyDamagedError, StoreFullError } from "../../../lib/storage/store.ts";
-import fc from "../../property.ts";
 import { bytesOf, sha256Of } from "../../storage/sample.ts";
+import fc from "../../support/property.ts";
 import { replaceMethod } from "../double.ts";
 
 const whole = bytesOf(1000);

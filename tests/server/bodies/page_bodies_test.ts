@@ -9,9 +9,9 @@ import { Fetcher } from "../../../lib/server/bodies/fetcher.ts";
 import { ArrivedBodies, PageBodies } from "../../../lib/server/bodies/page_bodies.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
-import { needs } from "../../permission.ts";
 import { bucketOfName } from "../../storage/bucket_suite.ts";
 import { bytesOf, inline, recordOf, tombstone } from "../../storage/sample.ts";
+import { needs } from "../../support/permission.ts";
 import { replaceMethod } from "../double.ts";
 import { ip, Ring, untilAlive } from "../ring.ts";
 

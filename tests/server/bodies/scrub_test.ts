@@ -4,9 +4,9 @@ import { LostBodies } from "../../../lib/server/bodies/lost_bodies.ts";
 import { Scrub } from "../../../lib/server/bodies/scrub.ts";
 import { StoreFailedError, StoreFullError } from "../../../lib/storage/store.ts";
 import type { ScanOptions, ScrubResult } from "../../../lib/storage/store.ts";
-import { eventually } from "../../eventually.ts";
 import { testInDirectory, visit } from "../../storage/in_directory.ts";
 import { bytesOf, inline, recordOf } from "../../storage/sample.ts";
+import { eventually } from "../../support/eventually.ts";
 
 /** An interval so long that no pass begins during a test, in milliseconds. */
 const never = 1_000_000_000;

@@ -5,8 +5,8 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
-import { needs, testWithNet } from "../../permission.ts";
 import { bytesOf, inline, tombstone } from "../../storage/sample.ts";
+import { needs, testWithNet } from "../../support/permission.ts";
 import { Folder } from "../../web/dav/folder.ts";
 import { Ring } from "../ring.ts";
 

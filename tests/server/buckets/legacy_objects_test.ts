@@ -6,8 +6,8 @@ import { legacyNameOf } from "../../../lib/protocol/s3/object_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { stampMillis } from "../../../lib/ring/stamp.ts";
 import { ServerBackend } from "../../../lib/server/backend.ts";
-import { eventually } from "../../eventually.ts";
-import { testWithNet } from "../../permission.ts";
+import { eventually } from "../../support/eventually.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { clientOf, secretKey, startS3Ring, textsIn } from "../../web/s3/s3_ring.ts";
 import { replaceMethod } from "../double.ts";
 

@@ -4,7 +4,7 @@ import { ByteCache } from "../../../lib/files/byte_cache.ts";
 import { MountedFolder } from "../../../lib/server/buckets/mounted_folder.ts";
 import { UploadSlots } from "../../../lib/server/buckets/upload_slots.ts";
 import { errorXml, type MockAnswer, type MockStore, startMockStore } from "../../storage/bucket/mock_store.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 
 const habits = { checksConditions: true, listsInOrder: true, hasFlatKeys: true };
 

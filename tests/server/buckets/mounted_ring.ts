@@ -6,7 +6,7 @@ import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { StoreHabits } from "../../../lib/ring/request.ts";
 import type { RunningStore, StoreName } from "../../storage/bucket/real_stores.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 import { s3Client } from "../../web/s3/s3_client.ts";
 import { clientOf, portOf, secretKey, startS3Ring } from "../../web/s3/s3_ring.ts";
 import { Ring } from "../ring.ts";

@@ -2,13 +2,13 @@
  * Mounted folders in stores that differ from Amazon S3: in their mocks, or with `deno task stores` in the real ones.
  */
 import { assertEquals, assertMatch } from "@std/assert";
-import { Bucket } from "../../../lib/storage/bucket/bucket.ts";
 import type { StoreHabits } from "../../../lib/ring/request.ts";
 import { listKeys } from "../../../lib/server/buckets/key_order.ts";
 import { Random } from "../../../lib/simulator/random.ts";
+import { Bucket } from "../../../lib/storage/bucket/bucket.ts";
 import { type StoreName, storeNames } from "../../storage/bucket/real_stores.ts";
 import { startSampleStore, type StoreHabits as MockHabits } from "../../storage/bucket/sample_store.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { textsIn } from "../../web/s3/s3_ring.ts";
 import { type Mounted, realStore, s3In, s3Of, type TestStore, withMount } from "./mounted_ring.ts";
 

@@ -8,8 +8,8 @@ import { type RunningServer, ServerError, type ServerOptions } from "../../../li
 import { startServer } from "../../../lib/server/server.ts";
 import { askDomains } from "../../../lib/sync/access/no_site_folder/site_survey.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
-import { eventually } from "../../eventually.ts";
-import { freePort } from "../../free_port.ts";
+import { eventually } from "../../support/eventually.ts";
+import { freePort } from "../../support/free_port.ts";
 import { replaceMethod } from "../double.ts";
 import { FakeWebhook } from "../fake_webhook.ts";
 import { ip, untilAlive } from "../ring.ts";

@@ -6,8 +6,8 @@ import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { type Address, parseAddress } from "../../../lib/ring/address.ts";
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
-import { eventually } from "../../eventually.ts";
-import { freePort } from "../../free_port.ts";
+import { eventually } from "../../support/eventually.ts";
+import { freePort } from "../../support/free_port.ts";
 import { ip } from "../ring.ts";
 
 export const secret = new Secret(Secret.generate());

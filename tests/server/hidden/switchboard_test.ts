@@ -12,7 +12,7 @@ import {
 import { hideAddress } from "../../../lib/ring/address.ts";
 import type { Member } from "../../../lib/ring/membership/member.ts";
 import { linesMax, pipesMax, Switchboard } from "../../../lib/server/hidden/switchboard.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { ip, Ring } from "../ring.ts";
 import { Wire } from "../wire.ts";
 import { ask, Homes, secret, timeoutMs } from "./homes.ts";

@@ -13,8 +13,8 @@ import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import type { MirrorReport } from "../../../lib/ring/request.ts";
 import { readText } from "../../../lib/sync/ring_files.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 import { FakeWebhook } from "../fake_webhook.ts";
 import { Ring } from "../ring.ts";
 

@@ -1,13 +1,13 @@
 /** News of a ring: only one server sends each message, and only once. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { configureLog } from "../../../lib/runtime/log.ts";
 import type { ListedMember } from "../../../lib/ring/request.ts";
+import { configureLog } from "../../../lib/runtime/log.ts";
 import { Jobs } from "../../../lib/server/jobs.ts";
 import { Notifier } from "../../../lib/server/news/notifier.ts";
-import { eventually } from "../../eventually.ts";
-import { freePort } from "../../free_port.ts";
-import { needs, testWithNet } from "../../permission.ts";
 import { healthWith } from "../../status/seen_servers.ts";
+import { eventually } from "../../support/eventually.ts";
+import { freePort } from "../../support/free_port.ts";
+import { needs, testWithNet } from "../../support/permission.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 import { ServerChild } from "../child.ts";
 import { FakeWebhook } from "../fake_webhook.ts";

@@ -1,9 +1,9 @@
 /** Message formats of webhooks. Nothing arrives anywhere. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { formatFor, type Message, postMessage } from "../../../lib/server/news/webhook.ts";
-import { freePort } from "../../free_port.ts";
-import { testWithNet } from "../../permission.ts";
-import { Authority, needsOpenssl } from "../../tls/authority.ts";
+import { Authority, needsOpenssl } from "../../support/certificate_authority.ts";
+import { freePort } from "../../support/free_port.ts";
+import { testWithNet } from "../../support/permission.ts";
 
 const message: Message = {
   states: [{

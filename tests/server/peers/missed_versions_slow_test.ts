@@ -6,11 +6,11 @@ import { MissedVersions } from "../../../lib/server/peers/missed_versions.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { randomId } from "../../../lib/storage/store.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
 import { memberOf } from "../../ring/sample.ts";
 import { bytesOf, inline, sha256Of } from "../../storage/sample.ts";
-import { TestClock } from "../../test_clock.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
+import { TestClock } from "../../support/test_clock.ts";
 import { ip, Ring, untilAlive } from "../ring.ts";
 
 const large = 100_000;

@@ -1,15 +1,15 @@
 import { assertEquals } from "@std/assert";
-import { Refusals } from "../../../lib/status/traffic/activity.ts";
 import { FrameConnection } from "../../../lib/protocol/wire/connection.ts";
 import { encodeFrame } from "../../../lib/protocol/wire/frame.ts";
 import { decodeIncoming, encodeMessage } from "../../../lib/protocol/wire/messages.ts";
 import type { MemberMessage } from "../../../lib/ring/message.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
 import { connectingBytesMax, Peers } from "../../../lib/server/peers/peers.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
+import { Refusals } from "../../../lib/status/traffic/activity.ts";
 import { memberMessages } from "../../protocol/sample.ts";
-import { TestClock } from "../../test_clock.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
+import { TestClock } from "../../support/test_clock.ts";
 import { replaceMethod } from "../double.ts";
 import { ip } from "../ring.ts";
 

@@ -6,8 +6,8 @@ import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { isServerName } from "../../../lib/protocol/wire/server_name.ts";
 import type { RunningServer } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
-import { eventually } from "../../eventually.ts";
-import { testWithNet } from "../../permission.ts";
+import { eventually } from "../../support/eventually.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { ip } from "../ring.ts";
 
 const secretText = Secret.generate();

@@ -9,9 +9,9 @@ import { standInsOf } from "../../../lib/protocol/wire/stand_ins.ts";
 import { stampMillis } from "../../../lib/ring/stamp.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { main } from "../../../main.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
 import { bytesOf } from "../../storage/sample.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 import { ip, Ring, untilAlive } from "../ring.ts";
 
 const permissions = needs("net", "read", "write", "env");

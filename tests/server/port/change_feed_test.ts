@@ -2,12 +2,12 @@
 import { assertEquals } from "@std/assert";
 import { randomBytes } from "node:crypto";
 import { RingClient } from "../../../lib/client/client.ts";
-import { Activity } from "../../../lib/status/traffic/activity.ts";
 import { clientSecretIn, encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { WatchAnswer } from "../../../lib/ring/request.ts";
 import { ChangeFeed } from "../../../lib/server/port/change_feed.ts";
-import { testWithNet } from "../../permission.ts";
+import { Activity } from "../../../lib/status/traffic/activity.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { Ring } from "../ring.ts";
 
 const timeoutMs = 20_000;

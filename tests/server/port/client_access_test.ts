@@ -9,8 +9,8 @@ import { RingError } from "../../../lib/client/ring_error.ts";
 import { clientSecretIn, encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ListedFile } from "../../../lib/ring/request.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 import { Ring } from "../ring.ts";
 
 const secret = new Secret(Secret.generate());

@@ -6,9 +6,9 @@ import { ServerError } from "../../../lib/server/options.ts";
 import { listen } from "../../../lib/server/port/ring_port.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
-import { needsOneAddress, withOneAddress } from "../../one_address.ts";
-import { needs } from "../../permission.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
+import { needsOneAddress, withOneAddress } from "../../support/one_address.ts";
+import { needs } from "../../support/permission.ts";
 import { ip, Ring } from "../ring.ts";
 
 /** A loopback address that no other test uses; only Linux has all of 127.0.0.0/8. */

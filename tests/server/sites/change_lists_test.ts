@@ -6,7 +6,7 @@ import { FileVersions } from "../../../lib/server/file_versions.ts";
 import { ChangeLists } from "../../../lib/server/sites/change_lists.ts";
 import { BytesReader, sha256Of } from "../../../lib/storage/body.ts";
 import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
-import { countCalls, longestTurn } from "../../longest_turn.ts";
+import { countCalls, longestTurn } from "../../support/longest_turn.ts";
 
 Deno.test("a change is written without another look at files that were compared", async () => {
   const store = new MemoryStore();

@@ -4,7 +4,7 @@ import { RingClient } from "../../../lib/client/client.ts";
 import { ChangedError } from "../../../lib/client/ring_error.ts";
 import type { Deploy, ListedFile, Replaceable } from "../../../lib/ring/request.ts";
 import { addDeploy, decodeDeploys, foldersMax } from "../../../lib/server/sites/deploys.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 import { Ring } from "../ring.ts";
 
 const timeoutMs = 20_000;

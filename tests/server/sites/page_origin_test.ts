@@ -8,7 +8,7 @@ import { makeLoginReference, startSession } from "../../../lib/protocol/wire/tok
 import type { ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { loginsPerUserMax } from "../../../lib/web/auth/logins.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { ask, type HttpAnswer, type HttpRequest } from "../../web/exchange.ts";
 
 const ip = "127.0.0.1";

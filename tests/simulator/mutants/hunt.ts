@@ -3,7 +3,7 @@
  * seeds. Prints the failure as one line of JSON, or nothing.
  */
 import { optionsOf } from "../../../lib/simulator/seed_kinds.ts";
-import { patchModule } from "../../planted/patch_module.ts";
+import { patchModule } from "../../tools/planted_bugs/patch_module.ts";
 import { applyMutant } from "./mutant.ts";
 import { mutants } from "./mutants.ts";
 

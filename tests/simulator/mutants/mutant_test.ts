@@ -1,5 +1,5 @@
 import { assertEquals, assertNotEquals, assertThrows } from "@std/assert";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 import { applyMutant, type Mutant } from "./mutant.ts";
 import { mutants } from "./mutants.ts";
 

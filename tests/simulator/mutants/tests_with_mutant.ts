@@ -2,7 +2,7 @@
  * A module for `deno test` that plants a mutant, and then loads a test file. Arguments: the mutant's name, and that
  * file.
  */
-import { patchModule } from "../../planted/patch_module.ts";
+import { patchModule } from "../../tools/planted_bugs/patch_module.ts";
 import { applyMutant } from "./mutant.ts";
 import { mutants } from "./mutants.ts";
 

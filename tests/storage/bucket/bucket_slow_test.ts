@@ -1,11 +1,11 @@
 /** The client for buckets, against the S3 door of a ring. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
+import { fieldValueOf } from "../../../lib/protocol/s3/aws_signature.ts";
 import { Bucket } from "../../../lib/storage/bucket/bucket.ts";
 import { BucketError } from "../../../lib/storage/bucket/bucket_error.ts";
 import type { BucketLimits } from "../../../lib/storage/bucket/bucket_types.ts";
-import { fieldValueOf } from "../../../lib/protocol/s3/aws_signature.ts";
-import { testWithNet } from "../../permission.ts";
 import type { Ring } from "../../server/ring.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { portOf, secretKey, startS3Ring } from "../../web/s3/s3_ring.ts";
 import { clientOf } from "../../web/s3/s3_ring.ts";
 

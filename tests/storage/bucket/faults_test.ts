@@ -3,8 +3,8 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { hash } from "node:crypto";
 import { BucketError } from "../../../lib/storage/bucket/bucket_error.ts";
 import { endpointIn } from "../../../lib/storage/bucket/store_client.ts";
-import { testWithNet } from "../../permission.ts";
-import { TestClock } from "../../test_clock.ts";
+import { testWithNet } from "../../support/permission.ts";
+import { TestClock } from "../../support/test_clock.ts";
 import { errorXml, type MockAnswer, patience, startMockStore } from "./mock_store.ts";
 
 const emptyList = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>";

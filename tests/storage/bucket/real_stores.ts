@@ -3,7 +3,7 @@
  * The programs `garage`, `weed` and `minio` have to be on the PATH.
  */
 import { randomBytes, randomInt } from "node:crypto";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { s3Client } from "../../web/s3/s3_client.ts";
 
 /** A store that runs, with the key of its bucket. */

@@ -5,7 +5,7 @@ import {
   ResponseError,
   ResponseReader,
 } from "../../../lib/storage/bucket/response_reader.ts";
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 
 /** A connection on which these bytes arrive, so many at a time, before it ends. */
 function sourceOf(text: string, steps: readonly number[] = []): ByteSource {

@@ -2,8 +2,8 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { BucketError } from "../../../lib/storage/bucket/bucket_error.ts";
 import { idleConnectionsMax, type StoreAnswer, StoreConnection } from "../../../lib/storage/bucket/store_connection.ts";
-import { eventually } from "../../eventually.ts";
-import { testWithNet } from "../../permission.ts";
+import { eventually } from "../../support/eventually.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { patience as longPatience } from "./mock_store.ts";
 
 const request = { method: "GET", target: "/films/a", headers: { host: "store" } };

@@ -3,7 +3,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { Bucket } from "../../../lib/storage/bucket/bucket.ts";
 import { BucketError } from "../../../lib/storage/bucket/bucket_error.ts";
 import type { Credentials } from "../../../lib/storage/bucket/bucket_types.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { patience } from "./mock_store.ts";
 import { startSampleStore, type StoreHabits } from "./sample_store.ts";
 

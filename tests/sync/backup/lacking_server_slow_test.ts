@@ -1,8 +1,8 @@
 /** Backups from a server that lacks files. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { cpSync } from "node:fs";
-import { RingClient } from "../../../lib/client/client.ts";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
+import { RingClient } from "../../../lib/client/client.ts";
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { makeBackup } from "../../../lib/sync/backup/backup.ts";
@@ -10,9 +10,9 @@ import { readBackupList } from "../../../lib/sync/backup/backup_list.ts";
 import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
 import { exists } from "../../../lib/sync/folder/write_file.ts";
 import { Owner, testAsOwner } from "../../cli/owner.ts";
-import { eventually } from "../../eventually.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ip, Ring, untilAlive } from "../../server/ring.ts";
+import { eventually } from "../../support/eventually.ts";
 
 /** Servers with data in the owner's folder. The commands go to the one that was started last. */
 class Servers implements AsyncDisposable {

@@ -1,11 +1,11 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { system } from "../../../lib/runtime/system/system.ts";
 import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 import { FolderWatcher } from "../../../lib/sync/folder/folder_watcher.ts";
 import { singleWatchesMax } from "../../../lib/sync/folder/watched_tree.ts";
-import { system } from "../../../lib/runtime/system/system.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
 import { replaceMethod } from "../../server/double.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 
 const onDisk = needs("read", "write");
 

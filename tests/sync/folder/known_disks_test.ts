@@ -2,8 +2,8 @@
 import { assertThrows } from "@std/assert";
 import { assertDiskMounted } from "../../../lib/sync/folder/known_disks.ts";
 import { LocalError } from "../../../lib/sync/local_error.ts";
-import { needs } from "../../permission.ts";
 import { replaceMethod } from "../../server/double.ts";
+import { needs } from "../../support/permission.ts";
 
 Deno.test("a folder is refused while its disk is not mounted", needs("read", "write"), () => {
   using stack = new DisposableStack();

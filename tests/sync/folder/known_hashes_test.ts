@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { KnownHashes } from "../../../lib/sync/folder/known_hashes.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 const permissions = needs("read", "write");
 

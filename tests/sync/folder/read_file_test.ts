@@ -4,8 +4,8 @@ import { assertNoKey, parseSecret, readSecret } from "../../../lib/cli/connectio
 import { decodeText, hashFile, openFile, readTextFile, textBytesMax } from "../../../lib/sync/folder/read_file.ts";
 import { LocalError } from "../../../lib/sync/local_error.ts";
 import { sampleBytes } from "../../e2e/sample.ts";
-import { needs } from "../../permission.ts";
-import { TempDirectory } from "../../temp_directory.ts";
+import { needs } from "../../support/permission.ts";
+import { TempDirectory } from "../../support/temp_directory.ts";
 
 const secret = "0123456789-abcdef";
 

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { findLocalFiles } from "../../../lib/sync/folder/local_files.ts";
 import { findIgnoredLines } from "../../../lib/sync/folder/site_rule_files.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 Deno.test({
   name: "findIgnoredLines() names the lines of _headers and _redirects that servers ignore",

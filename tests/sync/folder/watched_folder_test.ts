@@ -2,7 +2,7 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { systemClock } from "../../../lib/runtime/clock.ts";
 import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 import { WatchedFolder } from "../../../lib/sync/folder/watched_folder.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 const onDisk = needs("read", "write");
 

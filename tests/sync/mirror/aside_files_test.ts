@@ -4,8 +4,8 @@ import { systemClock } from "../../../lib/runtime/clock.ts";
 import { readableNames } from "../../../lib/runtime/system/files.ts";
 import { AsideFiles } from "../../../lib/sync/mirror/aside_files.ts";
 import { factsOf } from "../../../lib/sync/mirror/local_tree.ts";
-import { needs } from "../../permission.ts";
-import { TempDirectory } from "../../temp_directory.ts";
+import { needs } from "../../support/permission.ts";
+import { TempDirectory } from "../../support/temp_directory.ts";
 import { asideTexts } from "./folder_texts.ts";
 
 /** The copies of a mirror whose disk has 1,000 bytes: it is short with less than 10 free ones. */

@@ -4,7 +4,7 @@ import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 
 /** All files and folders in a local folder, without hidden ones. */
 function treeOf(path: string, prefix = ""): string[] {

@@ -2,9 +2,9 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { systemClock } from "../../../lib/runtime/clock.ts";
 import { FolderWriter, makeOwnFolder, prepareDisk } from "../../../lib/sync/mirror/folder_writer.ts";
 import { LocalTree } from "../../../lib/sync/mirror/local_tree.ts";
-import { TempDirectory } from "../../temp_directory.ts";
-import { needs } from "../../permission.ts";
 import { replaceMethod } from "../../server/double.ts";
+import { needs } from "../../support/permission.ts";
+import { TempDirectory } from "../../support/temp_directory.ts";
 import { asideTexts } from "./folder_texts.ts";
 
 Deno.test({

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { LocalTree } from "../../../lib/sync/mirror/local_tree.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 const onDisk = needs("read", "write");
 

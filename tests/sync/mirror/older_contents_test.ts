@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { decodeMirrorList, emptyMirrorList, encodeMirrorList } from "../../../lib/protocol/own_files/mirror_list.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 

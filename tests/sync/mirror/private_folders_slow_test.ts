@@ -1,8 +1,8 @@
 /** A private folder in a public mirror stays private, however it is renamed. */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { listPrivateFolders } from "../../../lib/sync/public_places.ts";
-import { eventually } from "../../eventually.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { eventually } from "../../support/eventually.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
 function rename(owner: Owner, from: string, to: string): void {

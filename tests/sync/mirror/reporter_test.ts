@@ -1,7 +1,7 @@
 /** A mirror tells the ring how it is doing. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 
 function untilStatus(owner: Owner, text: RegExp): Promise<string> {
   return eventually(async () => {

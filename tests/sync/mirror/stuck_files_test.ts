@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { systemClock } from "../../../lib/runtime/clock.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 
 async function untilStatus(owner: Owner, text: RegExp): Promise<void> {
   await eventually(async () => text.test((await owner.run("status")).output), { what: `${text}` });

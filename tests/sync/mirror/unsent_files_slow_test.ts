@@ -1,7 +1,7 @@
 /** A new line in `.ringignore` over files that the ring lacks is reported. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
 /** Mirrors a film, and then ignores its folder together with a new one. */

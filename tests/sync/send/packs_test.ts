@@ -6,7 +6,7 @@ import { packedBytesMax, packedFilesMax } from "../../../lib/ring/file_record.ts
 import { sha256Of } from "../../../lib/storage/body.ts";
 import { bytesAfter, bytesAtFirst, putPacks } from "../../../lib/sync/send/packs.ts";
 import type { Upload } from "../../../lib/sync/send/step.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 /** Uploads files with these sizes. `refuse` returns why the server refuses a pack. */
 async function putAll(

@@ -2,7 +2,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { dirname, relative } from "node:path";
 import { findProgram } from "../../../lib/teaching/grade/find_program.ts";
 import { languages, SetupError } from "../../../lib/teaching/grade/languages.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 /** The program in a folder with these files, or the error. A star marks an executable, and a plus a main function. */
 function programAmong(files: string): string {

@@ -1,12 +1,12 @@
 /** Bugs that a link plants without their names. */
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { action } from "../../../lib/teaching/lab/action.ts";
+import { bugHunts } from "../../../lib/teaching/lab/bug_hunts.ts";
 import { findBug, huntedBugs } from "../../../lib/teaching/lab/bugs.ts";
 import { freshRing, LinkError, readLink, writeLink } from "../../../lib/teaching/lab/experiment.ts";
-import { bugHunts } from "../../../lib/teaching/lab/bug_hunts.ts";
 import { answerIn } from "../../../lib/teaching/lab/lesson.ts";
 import { Run } from "../../../lib/teaching/lab/run.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 import { readTeachersPage } from "./manual.ts";
 import { play, stepsOf } from "./solutions.ts";
 

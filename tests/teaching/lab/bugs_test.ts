@@ -4,7 +4,7 @@ import { bugs } from "../../../lib/teaching/lab/bugs.ts";
 import { freshRing } from "../../../lib/teaching/lab/experiment.ts";
 import { promiseOf, promises } from "../../../lib/teaching/lab/promises.ts";
 import { Run } from "../../../lib/teaching/lab/run.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 const simulator = new URL("../../../lib/simulator/", import.meta.url);
 

@@ -1,7 +1,7 @@
 /** Links to moments of the lab. */
 import { assertEquals, assertThrows } from "@std/assert";
-import { bugs } from "../../../lib/teaching/lab/bugs.ts";
 import { actionTypes, itemLengthMax } from "../../../lib/teaching/lab/action.ts";
+import { bugs } from "../../../lib/teaching/lab/bugs.ts";
 import {
   actionsMax,
   type Experiment,
@@ -11,8 +11,8 @@ import {
   timeMsMax,
   writeLink,
 } from "../../../lib/teaching/lab/experiment.ts";
-import fc from "../../property.ts";
 import { anyText } from "../../protocol/any_text.ts";
+import fc from "../../support/property.ts";
 
 const time = fc.nat(timeMsMax);
 const actions = fc.array(

@@ -5,8 +5,8 @@ import { freshRing, writeLink } from "../../../lib/teaching/lab/experiment.ts";
 import { goalSentences } from "../../../lib/teaching/lab/goals.ts";
 import { item, type Lesson } from "../../../lib/teaching/lab/lesson.ts";
 import { decodeLessons, LessonFileError } from "../../../lib/teaching/lab/lesson_file.ts";
-import { needs } from "../../permission.ts";
-import fc from "../../property.ts";
+import { needs } from "../../support/permission.ts";
+import fc from "../../support/property.ts";
 import { readExampleLessons, readTeachersPage } from "./manual.ts";
 import { play, type Steps } from "./solutions.ts";
 

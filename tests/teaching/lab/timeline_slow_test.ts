@@ -1,12 +1,12 @@
 /** The timeline of the lab: going back and forward again leads to the same state. */
 import { assert, assertEquals } from "@std/assert";
-import fc from "../../property.ts";
-import { linkTo } from "../../simulator/main.ts";
-import { bugs } from "../../../lib/teaching/lab/bugs.ts";
-import { action } from "../../../lib/teaching/lab/action.ts";
-import { type Experiment, freshRing, readLink, writeLink } from "../../../lib/teaching/lab/experiment.ts";
 import { simulate } from "../../../lib/simulator/simulation.ts";
+import { action } from "../../../lib/teaching/lab/action.ts";
+import { bugs } from "../../../lib/teaching/lab/bugs.ts";
+import { type Experiment, freshRing, readLink, writeLink } from "../../../lib/teaching/lab/experiment.ts";
 import { Timeline } from "../../../lib/teaching/lab/timeline.ts";
+import { linkTo } from "../../simulator/main.ts";
+import fc from "../../support/property.ts";
 
 /** The state at the current time of a timeline, for comparison. */
 function stateOf({ run, now }: Timeline) {

@@ -1,7 +1,7 @@
 /** Handing in: the link with a student's work, and its review. */
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { LinkError, writeLink } from "../../../lib/teaching/lab/experiment.ts";
 import { bugHunts } from "../../../lib/teaching/lab/bug_hunts.ts";
+import { LinkError, writeLink } from "../../../lib/teaching/lab/experiment.ts";
 import { lessons } from "../../../lib/teaching/lab/lessons.ts";
 import { reviewLesson } from "../../../lib/teaching/lab/review.ts";
 import {
@@ -12,8 +12,8 @@ import {
   type Work,
   writeWorkLink,
 } from "../../../lib/teaching/lab/work.ts";
-import fc from "../../property.ts";
 import { anyText } from "../../protocol/any_text.ts";
+import fc from "../../support/property.ts";
 import { play, solutions } from "./solutions.ts";
 
 /** The work of a student who has solved every lesson. */

@@ -1,6 +1,6 @@
 /** Access to the page of the ring, and to everything else under `/_ring/`. `access_table.ts` explains the tables. */
 import { assertEquals } from "@std/assert";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 import { checkTable, everybody, type Row, secretText } from "./access_table.ts";
 
 const now = new Date().toISOString();

@@ -4,7 +4,7 @@ import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { parseInvitation } from "../../../lib/protocol/wire/invitation.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { formatLogCursor } from "../../../lib/storage/versions/version_rules.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { firstPutMillis } from "../fake_backend.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 

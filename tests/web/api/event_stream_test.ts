@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { RingEvent } from "../../../lib/status/traffic/activity.ts";
 import { listenersMax } from "../../../lib/web/api/event_stream.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
 import { Client } from "../../server/crowd.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 import { encodeRequest, HttpConnection } from "../exchange.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 

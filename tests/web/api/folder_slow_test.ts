@@ -1,6 +1,6 @@
 /** Folders and searches, as the page asks for them. */
 import { assert, assertEquals } from "@std/assert";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 import { openSite } from "../open_site.ts";
 
 /** The names of the entries in a reply, with the number of files of each folder. */

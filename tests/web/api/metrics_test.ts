@@ -1,8 +1,8 @@
 /** Reads metrics as strictly as Prometheus does. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { testWithNet } from "../../permission.ts";
 import { problemKinds } from "../../../lib/ring/health_answer.ts";
 import type { MemberMessage } from "../../../lib/ring/message.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { openSite } from "../open_site.ts";
 
 /** The metrics that a server must have, and their types. */

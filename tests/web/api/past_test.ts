@@ -2,7 +2,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { stampLast } from "../../../lib/ring/stamp.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { firstPutMillis } from "../fake_backend.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 

@@ -4,7 +4,7 @@ import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { makeLoginUrl } from "../../../lib/protocol/wire/token.ts";
 import { allAttemptsMax, Attempts, attemptsMax, attemptsMs } from "../../../lib/web/auth/authorization.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 import { s3Client } from "../s3/s3_client.ts";
 

@@ -2,8 +2,8 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { isOwnFile } from "../../../lib/protocol/records/name.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
-import { testWithNet } from "../../permission.ts";
-import fc from "../../property.ts";
+import { testWithNet } from "../../support/permission.ts";
+import fc from "../../support/property.ts";
 import type { FakeBackend } from "../fake_backend.ts";
 import { openSite } from "../open_site.ts";
 

@@ -1,6 +1,6 @@
 /** COPY, MOVE and DELETE of folders, each of which is one change. */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { ask } from "../exchange.ts";
 import { openSite } from "../open_site.ts";
 import { clientOf, portOf, secretKey, startS3Ring } from "../s3/s3_ring.ts";

@@ -3,9 +3,9 @@ import type { PlacedLock } from "../../../lib/files/lock_file.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { Locks, parseIf, sharedLocksMax, tokensIn } from "../../../lib/web/dav/locks.ts";
 import { Resources } from "../../../lib/web/dav/resources.ts";
-import { needs, testWithNet } from "../../permission.ts";
-import fc from "../../property.ts";
 import { Ring } from "../../server/ring.ts";
+import { needs, testWithNet } from "../../support/permission.ts";
+import fc from "../../support/property.ts";
 import { FakeBackend } from "../fake_backend.ts";
 import { Folder } from "./folder.ts";
 

@@ -1,6 +1,6 @@
 /** The requests that Windows Explorer sends. */
 import { assert, assertEquals } from "@std/assert";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { Folder } from "./folder.ts";
 
 const lockInfo = `<?xml version="1.0" encoding="utf-8" ?><D:lockinfo xmlns:D="DAV:">` +

@@ -1,6 +1,6 @@
 /** Compares the addresses of pages with those of Cloudflare Pages. `record_cloudflare_answers.ts` makes the table. */
 import { assertEquals } from "@std/assert";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import type { HttpConnection } from "../exchange.ts";
 import { openSite } from "../open_site.ts";
 import { sites } from "./cloudflare_answers.ts";

@@ -13,7 +13,7 @@ import {
   type Task,
 } from "../../../lib/web/files/content_coding.ts";
 import { type Coding, isCompressible } from "../../../lib/web/files/representation.ts";
-import { eventually } from "../../eventually.ts";
+import { eventually } from "../../support/eventually.ts";
 
 Deno.test("acceptedCodings() puts the preferred coding first", () => {
   const cases = [

@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { brotliDecompressSync } from "node:zlib";
 import { sha256Of } from "../../../lib/storage/body.ts";
 import { testAsOwner } from "../../cli/owner.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import type { HttpRequest } from "../exchange.ts";
 import { openSite } from "../open_site.ts";
 

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { testWithNet } from "../../permission.ts";
 import { listFolder } from "../../../lib/web/files/listing.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { FakeBackend } from "../fake_backend.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 

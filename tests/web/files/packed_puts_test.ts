@@ -1,6 +1,6 @@
 /** Many small files in one request. `../access/page_slow_test.ts` shows who may send it. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 
 function send(site: OpenSite, list: unknown, contents: string) {

@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { formatContentRange, parseRange, partsMax } from "../../../lib/web/files/ranges.ts";
-import { testWithNet } from "../../permission.ts";
-import fc from "../../property.ts";
+import { testWithNet } from "../../support/permission.ts";
+import fc from "../../support/property.ts";
 import { openSite } from "../open_site.ts";
 
 /** Parts as texts: `2-5` has bytes 2 to 5. */

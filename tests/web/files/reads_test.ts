@@ -5,7 +5,7 @@ import { sha256Of } from "../../../lib/storage/body.ts";
 import { opensPage } from "../../../lib/web/files/reads.ts";
 import { encodeName } from "../../../lib/web/http/request.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import type { HttpAnswer, HttpRequest } from "../exchange.ts";
 import { openSite, openSiteAsOwner } from "../open_site.ts";
 

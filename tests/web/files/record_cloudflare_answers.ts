@@ -6,7 +6,7 @@
  * `clean_urls_slow_test.ts` compares this server with the table. So the tests do not need Cloudflare's package, which
  * installs a whole runtime. It is `@cloudflare/pages-shared`, the code with which Cloudflare itself answers.
  */
-import fc from "../../property.ts";
+import fc from "../../support/property.ts";
 
 const version = "0.13.189";
 const { generateHandler } = await import(`npm:@cloudflare/pages-shared@${version}/dist/asset-server/handler.js`);

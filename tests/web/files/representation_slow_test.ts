@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { brotliCompressSync, brotliDecompressSync, gunzipSync, gzipSync } from "node:zlib";
-import { eventually } from "../../eventually.ts";
-import { testWithNet } from "../../permission.ts";
+import { eventually } from "../../support/eventually.ts";
+import { testWithNet } from "../../support/permission.ts";
 import type { HttpAnswer } from "../exchange.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 

@@ -2,9 +2,9 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { gzipSync } from "node:zlib";
 import { setTimeout as delay } from "node:timers/promises";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { eventually } from "../../eventually.ts";
-import { needs, testWithNet } from "../../permission.ts";
 import { bytesOf, sha256Of } from "../../storage/sample.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs, testWithNet } from "../../support/permission.ts";
 import { encodeRequest, type HttpRequest } from "../exchange.ts";
 import { openSite } from "../open_site.ts";
 

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { AccessLog } from "../../../lib/web/http/access_log.ts";
-import { needs } from "../../permission.ts";
+import { needs } from "../../support/permission.ts";
 
 Deno.test({
   name: "the access log has a line for each request, which no client can break",

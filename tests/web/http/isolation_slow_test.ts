@@ -6,9 +6,9 @@
 import { assertEquals } from "@std/assert";
 import type { Handler } from "../../../lib/web/http/reply.ts";
 import { readText } from "../../../lib/web/http/request.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
-import { needsOpenssl } from "../../tls/authority.ts";
+import { needsOpenssl } from "../../support/certificate_authority.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 import type { HttpConnection } from "../exchange.ts";
 import { Fixture, type FixtureOptions } from "../web_server_fixture.ts";
 

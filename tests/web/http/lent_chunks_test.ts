@@ -5,8 +5,8 @@ import type { DiskStore } from "../../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import type { Handler } from "../../../lib/web/http/reply.ts";
 import { put } from "../../storage/differences/large_versions.ts";
-import { TempDirectory } from "../../temp_directory.ts";
-import { needsOpenssl } from "../../tls/authority.ts";
+import { needsOpenssl } from "../../support/certificate_authority.ts";
+import { TempDirectory } from "../../support/temp_directory.ts";
 import { encodeRequest } from "../exchange.ts";
 import { Fixture } from "../web_server_fixture.ts";
 

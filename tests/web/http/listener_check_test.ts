@@ -4,8 +4,8 @@ import type { Server } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import { connectTcp } from "../../../lib/protocol/wire/opening.ts";
 import { ListenerCheck } from "../../../lib/web/http/listener_check.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
 
 const hostname = "127.0.0.1";
 

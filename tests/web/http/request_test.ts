@@ -1,8 +1,8 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { nameError } from "../../../lib/protocol/records/name.ts";
 import { encodeName, parseTarget } from "../../../lib/web/http/request.ts";
-import fc from "../../property.ts";
 import { anyText } from "../../protocol/any_text.ts";
+import fc from "../../support/property.ts";
 
 Deno.test("parseTarget() distinguishes files, folders, the ring and the server", () => {
   const targets = [

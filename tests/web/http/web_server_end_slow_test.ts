@@ -1,12 +1,12 @@
 import { connect, Server } from "node:net";
 import { assert, assertEquals } from "@std/assert";
-import { Admission, connectionsDefault } from "../../../lib/status/traffic/admission.ts";
 import { stepBytes } from "../../../lib/protocol/wire/stall.ts";
-import { eventually, untilRefused } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
+import { Admission, connectionsDefault } from "../../../lib/status/traffic/admission.ts";
 import { replaceMethod } from "../../server/double.ts";
-import { TestClock } from "../../test_clock.ts";
-import { needsOpenssl } from "../../tls/authority.ts";
+import { needsOpenssl } from "../../support/certificate_authority.ts";
+import { eventually, untilRefused } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
+import { TestClock } from "../../support/test_clock.ts";
 import { encodeRequest, HttpConnection } from "../exchange.ts";
 import { echo, echoAfter, Fixture } from "../web_server_fixture.ts";
 

@@ -2,10 +2,10 @@ import { connect } from "node:net";
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import { discardSilenceMs } from "../../../lib/web/http/discard.ts";
-import { eventually } from "../../eventually.ts";
-import { needs } from "../../permission.ts";
-import { TestClock } from "../../test_clock.ts";
-import { needsOpenssl } from "../../tls/authority.ts";
+import { needsOpenssl } from "../../support/certificate_authority.ts";
+import { eventually } from "../../support/eventually.ts";
+import { needs } from "../../support/permission.ts";
+import { TestClock } from "../../support/test_clock.ts";
 import { encodeRequest } from "../exchange.ts";
 import { echo, echoAfter, Fixture } from "../web_server_fixture.ts";
 

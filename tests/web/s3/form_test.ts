@@ -5,7 +5,7 @@ import { encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_file
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { checkPolicy } from "../../../lib/web/s3/form.ts";
 import { type S3Code, S3Error } from "../../../lib/web/s3/s3_error.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { ask, HttpConnection } from "../exchange.ts";
 import { openSite } from "../open_site.ts";
 import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "./s3_ring.ts";

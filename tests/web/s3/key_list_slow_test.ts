@@ -1,7 +1,7 @@
 /** Lists of keys, compared with those of a simple implementation. */
 import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import type { HttpAnswer } from "../exchange.ts";
 import { clientOf, startS3Ring, textsIn } from "./s3_ring.ts";
 

@@ -4,8 +4,8 @@ import { RingClient } from "../../../lib/client/client.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { indexNameOf, legacyNameOf } from "../../../lib/protocol/s3/object_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { testWithNet } from "../../permission.ts";
 import type { Ring } from "../../server/ring.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { ask } from "../exchange.ts";
 import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "./s3_ring.ts";
 

@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { createHash, createHmac } from "node:crypto";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { ask } from "../exchange.ts";
 import { openSite } from "../open_site.ts";
 import { s3Client, signedFieldsV2, signedLink } from "./s3_client.ts";

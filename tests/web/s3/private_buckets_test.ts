@@ -1,7 +1,7 @@
 /** Buckets that only clients with the secret may read, over HTTP and WebDAV, too. */
 import { assertEquals } from "@std/assert";
-import { testWithNet } from "../../permission.ts";
 import type { Ring } from "../../server/ring.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { ask } from "../exchange.ts";
 import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "./s3_ring.ts";
 

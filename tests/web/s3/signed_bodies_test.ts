@@ -1,7 +1,7 @@
 /** A request changes nothing if its body is not the one that was signed. */
 import { assertEquals } from "@std/assert";
 import { createHash } from "node:crypto";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { ask } from "../exchange.ts";
 import { type S3Call, signedRequest } from "./s3_client.ts";
 import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "./s3_ring.ts";

@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { createHash } from "node:crypto";
 import { ResourceError } from "../../../lib/files/backend.ts";
 import { spaced } from "../../../lib/web/s3/upload_messages.ts";
-import { testWithNet } from "../../permission.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { ask } from "../exchange.ts";
 import { clientOf, portOf, startS3Ring, textsIn } from "./s3_ring.ts";
 

@@ -1,7 +1,7 @@
 /** Older versions of objects. */
 import { assertEquals } from "@std/assert";
-import { countCalls } from "../../longest_turn.ts";
-import { testWithNet } from "../../permission.ts";
+import { countCalls } from "../../support/longest_turn.ts";
+import { testWithNet } from "../../support/permission.ts";
 import { openSite } from "../open_site.ts";
 import { clientOf, startS3Ring, textsIn } from "./s3_ring.ts";
 

@@ -1,0 +1,51 @@
+/** The keys of computers beside the last release that has none. */
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { eventually } from "../../support/eventually.ts";
+import { waitForRing } from "../ring_process.ts";
+import { testReleases } from "./release.ts";
+
+testReleases(
+  "a released program uses a computer's key, and a released server makes join keep the secret",
+  async (machine, then) => {
+    const run = (user: string, args: readonly string[], options = {}) =>
+      machine.run([...args, "--timeout", "60s"], { ...options, env: { XDG_CONFIG_HOME: machine.path(user) } });
+    const type = async (...command: Parameters<typeof run>) => {
+      const { code, stdout, stderr } = await run(...command);
+      assertEquals(code, 0, stderr);
+      return stdout + stderr;
+    };
+    const invite = async (user: string, flags: readonly string[] = []) =>
+      (await run(user, ["invite", ...flags])).stdout.trim();
+    await Deno.writeTextFile(machine.path("secret"), Secret.generate(), { mode: 0o600 });
+    await Deno.writeTextFile(machine.path("a.txt"), "text");
+    const secret = ["--secret-file", "secret"];
+    const now = await machine.startServer([...secret, "--data", "now"]);
+    const invitation = await invite("owner", [...now.clientFlags, ...secret]);
+    for (const user of ["ada", "ben"]) await type(user, ["join", invitation, "--name", user]);
+    await type("ada", ["put", "a.txt"], then);
+
+    const old = await machine.startServer(["--port", "4044", "--data", "old", "--join", await invite("ada")], then);
+    await waitForRing([now, old]);
+    await eventually(async () => /^old .*:4044\S* refuses these computers/m.test(await type("ada", ["status"])));
+    assertStringIncludes((await run("ada", ["list", ...old.clientFlags])).stderr, "ring 0.10.0 or older");
+    const [file] = Deno.readDirSync(machine.path("ada/ring")).filter(({ name }) => name.endsWith(".json"));
+    assert(file !== undefined);
+    const path = machine.path("ada/ring", file.name);
+    await Deno.writeTextFile(
+      path,
+      JSON.stringify({ ...JSON.parse(await Deno.readTextFile(path)), addresses: [old.address, now.address] }),
+    );
+    assertStringIncludes(await type("ada", ["move", "a.txt", "b.txt"]), "b.txt");
+    await eventually(async () => (await type("ada", ["status"])).includes("All is well"));
+
+    for (const line of [invitation, await invite("owner", [...old.clientFlags, ...secret])]) {
+      assertMatch(await type("ben", ["join", line]), /the ring's secret is saved.*runs ring 0\.10\.0 or older/s);
+    }
+    assertMatch(
+      await type("ada", ["forget", "ben"]),
+      /ben once had the secret.*cannot tell.*runs ring 0\.10\.0 or older/s,
+    );
+  },
+  { only: ["bc8057f2"] },
+);

@@ -1,0 +1,39 @@
+/** A server of 31be1fd9 does not say whether it has everything, so today's status never calls it complete. */
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import type { Health } from "../../../lib/ring/health_answer.ts";
+import { eventually } from "../../support/eventually.ts";
+import { type ServerProcess, waitForRing } from "../ring_process.ts";
+import { putOverWeb } from "../web_front.ts";
+import { fetchStatus, waitForSameFiles } from "./asking.ts";
+import { testReleases } from "./release.ts";
+
+testReleases("a released server is shown as unknown, and its client shows today's server", async (machine, then) => {
+  const old = await machine.startServer([], then);
+  const now = await machine.startServer(["--prev-port", "4043"]);
+  await waitForRing([old, now]);
+  await putOverWeb(old, "a.txt", new TextEncoder().encode("text"));
+  await waitForSameFiles([old, now]);
+  const [{ id: oldId }, { id: nowId }] = [await fetchStatus(old), await fetchStatus(now)];
+  const status = (server: ServerProcess, ...flags: readonly string[]) =>
+    machine.run(["status", ...flags, ...server.clientFlags]);
+  const healthAt = async (server: ServerProcess): Promise<Health> =>
+    JSON.parse((await status(server, "--json")).stdout).health;
+  const holdingIn = ({ servers }: Health, id: string) => servers.find((server) => server.id === id)?.has;
+  await eventually(async () => holdingIn(await healthAt(now), nowId) === "everything");
+
+  for (const server of [now, old]) {
+    const health = await healthAt(server);
+    assertEquals(holdingIn(health, oldId), "unknown");
+    assertEquals(new Set(health.problems.map(({ kind }) => kind)), new Set(["unknown"]));
+    const { code, stdout } = await status(server);
+    assertEquals(code, 0);
+    assertStringIncludes(stdout, "unknown");
+    assertEquals(stdout.includes("All is well"), false, stdout);
+    assertEquals((await status(server, "--check")).code, 1);
+  }
+
+  const { code, stdout, stderr } = await machine.run(["status", ...now.clientFlags], then);
+  assertEquals([code, stderr], [0, ""]);
+  for (const { address } of [old, now]) assertMatch(stdout, new RegExp(`^${address} +alive `, "m"));
+  assertMatch(stdout, /^files +1 file, 4 B$/m);
+}, { only: ["31be1fd9"] });

@@ -1,0 +1,65 @@
+/** The alarms of a ring at home: a backup without its disk, flags that a service loses, and a machine without power. */
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { readPage } from "../../support/manual_pages.ts";
+import type { DebianMachine } from "./machines.ts";
+
+/** The address of the laptop that is away. */
+const webhookUrl = "http://203.0.113.20:8000/";
+
+/** Starts a webhook on that laptop. It appends the text of each message to the file `messages`. */
+export async function startWebhook(away: DebianMachine): Promise<void> {
+  const program = `Deno.serve(async (request) => {
+    Deno.writeTextFileSync("messages", (await request.json()).text + "\\n", { append: true });
+    return new Response();
+  });`;
+  await away.put(Deno.execPath(), "/opt/deno");
+  await away.type(`echo '${program}' >hook.js && sudo systemd-run --uid=ada --same-dir /opt/deno run -A hook.js`);
+  await away.until("ss -ltn | grep -q :8000");
+}
+
+/** Adds a server with the command of docs/guides/replace-server.md. */
+export async function joinByGuide(machine: DebianMachine, invitation: string): Promise<void> {
+  const [command = ""] = /^sudo ring service .*/m.exec(readPage("docs/guides/replace-server.md")) ?? [];
+  const output = await machine.type(command.replace("INVITATION", invitation).replace(/https:\S+/, webhookUrl));
+  assertStringIncludes(output, "the webhook has accepted the test message");
+  assertStringIncludes(output, "flags that this one lacks: --domain");
+}
+
+/** Cuts the power of the machine at home, and waits for the message of the server that has joined by the guide. */
+export async function cutPower({ home, away }: Record<"home" | "away", DebianMachine>): Promise<void> {
+  // An earlier absence has to be over: a problem is sent only once.
+  await away.until(
+    "! tac messages | sed '/^home .* is back/,$d' | grep -E '^home .* (does not answer|was stopped)'",
+    110,
+  );
+  await away.type(": >messages");
+  await home.cutPower();
+  try {
+    await away.until("grep '^home .* does not answer' messages", 110);
+  } finally {
+    await home.boot();
+  }
+}
+
+/** Removes `--keep-versions` from the settings: behind the back of the command, and then with it. */
+export async function loseFlag(machine: DebianMachine): Promise<void> {
+  await machine.type(`sudo ring service --install --keep-versions 365d &&
+    sudo sed -i /RING_KEEP_VERSIONS/d /etc/ring.env && sudo systemctl stop ring`);
+  assertStringIncludes((await machine.tryTyping("sudo ring status")).output, "journalctl -u ring");
+  assertMatch(await machine.type("sudo systemctl start ring && sudo ring status"), /without its --keep-versions/);
+  const output = await machine.type("sudo ring service --install");
+  assert(output.includes("no longer has --keep-versions 365d") && !output.includes("without its"), output);
+}
+
+/** Lets the first night of a backup lack its disk: one in /etc/fstab, and one that was mounted by hand. */
+export async function backUpWithoutDisk(machine: DebianMachine): Promise<void> {
+  const install = (disk: string) => `sudo ring service backup /mnt/${disk}/ring --install`;
+  const night = "! sudo systemctl start ring-backup";
+  await machine.type(`sudo mkdir /mnt/usb /mnt/stick &&
+    echo 'none /mnt/usb tmpfs noauto,size=wrong' | sudo tee -a /etc/fstab && ${install("usb")} && ${night}`);
+  await machine.until("sudo ring status | grep '/mnt/usb/ring: never complete; failed .*its disk cannot be mounted'");
+  await machine.type(`sudo mount -t tmpfs none /mnt/stick && ${install("stick")} && sudo umount /mnt/stick &&
+    ${night} && sudo systemctl start ring-backup-unmounted`);
+  assertMatch(await machine.type("sudo ring status"), /stick\/ring: never complete; failed .*which is not mounted/);
+  assertEquals(await machine.type("sudo find /mnt/usb /mnt/stick -mindepth 1"), "");
+}

@@ -1,0 +1,384 @@
+/**
+ * `deno task test:engines`: the main ways through the page and the lab in Chromium, Firefox and WebKit, with real
+ * clicks.
+ *
+ * The task runs this in a network of its own. The server has an address there that is no secure context, like a server
+ * at home. If `SCREENSHOTS` names a folder, it gets pictures of the owner's and the guest's page at three widths.
+ */
+import { assertEquals } from "@std/assert";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { eventually } from "../../support/eventually.ts";
+import { launchBrowser } from "../browser/browser.ts";
+import { takePhoto } from "../browser/camera.ts";
+import { Machine } from "../ring_process.ts";
+import { pageOrigin } from "../web_front.ts";
+import { type Driver, openChromium, openFirefox, openWebKit, type Point } from "./drivers.ts";
+
+const ip = "10.71.0.1";
+const withinMs = 60_000;
+
+Deno.test({
+  name: "the page and the lab",
+  sanitizeOps: false,
+  sanitizeResources: false,
+  async fn(test) {
+    await execute("ip", "link", "set", "lo", "up");
+    await execute("ip", "address", "add", `${ip}/32`, "dev", "lo");
+    await using machine = await Machine.create();
+    const secret = Secret.generate();
+    await Deno.writeTextFile(machine.path("secret"), secret, { mode: 0o600 });
+    const { files, late } = await makeFiles(machine);
+    for (const [name, open] of Object.entries({ Chromium: openChromium, Firefox: openFirefox, WebKit: openWebKit })) {
+      if (Deno.args.length > 0 && !Deno.args.includes(name)) continue;
+      await test.step(`in ${name}`, async () => {
+        await using stack = new AsyncDisposableStack();
+        const clock = machine.path(`${name}.clock`);
+        const flags = ["--secret-file", "secret", "--data", `${name}.data`];
+        const server = await machine.startServer(flags, { ip, env: await withClock(clock) });
+        stack.defer(async () => void await server.stop("SIGTERM"));
+        const origin = pageOrigin(server);
+        const openTab = async (home: string) => {
+          await Deno.mkdir(`${home}/Downloads`, { recursive: true });
+          const tab = new Tab(await open({ home, stack }), name);
+          await tab.driver.resize(1200, 800);
+          return tab;
+        };
+        const [tab, home] = [await openTab(machine.path(name)), machine.path(`${name}.guest`)];
+        const link = await walkAsOwner(tab, { origin, secret, files });
+        const guest = await openTab(home);
+        const addresses = await walkAsGuest(guest, { link, files, home });
+        await openForwarded(tab, addresses);
+        await renameAlbum(tab, { origin, guest, photo: late });
+        await endLogin(tab, { origin, secret, photo: late });
+        await Deno.writeTextFile(clock, "+8d");
+        await openBookmark(guest, addresses.album);
+        await takeFirstLesson(tab, origin);
+      });
+    }
+  },
+});
+
+/** The environment of a server whose clock is ahead by the time in a file, such as `+8d`. */
+async function withClock(path: string): Promise<Record<string, string>> {
+  await Deno.writeTextFile(path, "+0");
+  const library = await execute("faketime", "-m", "-f", "+0", "printenv", "LD_PRELOAD");
+  const settings = { FAKETIME_TIMESTAMP_FILE: path, FAKETIME_CACHE_DURATION: "1", FAKETIME_DONT_FAKE_MONOTONIC: "1" };
+  return { LD_PRELOAD: library.trim(), ...settings };
+}
+
+/**
+ * Six photos, a film and a side file; and one more photo for the guest. The `late` photo is for uploads that are held.
+ */
+async function makeFiles(machine: Machine): Promise<{ files: string[]; late: string }> {
+  await using browser = await launchBrowser();
+  const camera = await browser.newPage();
+  const photos = [1, 2, 3, 4, 5, 6, 7].map((number) => machine.path(`IMG_${number}.jpg`));
+  for (const [index, path] of photos.entries()) await Deno.writeFile(path, await takePhoto(camera, index, 1600));
+  const [film, side] = [machine.path("MOV_1.mp4"), machine.path("IMG_1.jpg.json")];
+  await execute("ffmpeg", "-f", "lavfi", "-i", "testsrc=duration=2:size=320x240", "-pix_fmt", "yuv420p", film);
+  await Deno.writeTextFile(side, "{}");
+  const late = machine.path("IMG_8.jpg");
+  await Deno.writeFile(late, await takePhoto(camera, 7, 1600));
+  return { files: [film, side, ...photos], late };
+}
+
+/** Logs in, adds files, deletes one and undoes that, and shares the folder. Returns the link. */
+async function walkAsOwner(
+  tab: Tab,
+  { origin, secret, files }: { origin: string; secret: string; files: readonly string[] },
+): Promise<string> {
+  await tab.open(`${origin}/_ring/#/files/Summer%20in%20${tab.engine}/`);
+  assertEquals(await tab.value("isSecureContext"), false);
+  await tab.waitUntil(`all("body.shut-out").length && !/server/i.test(document.body.innerText)`);
+  await tab.shoot("visitor");
+  await tab.logIn(secret);
+  await tab.waitUntil(`all("body.owner").length && text("#files").includes("This folder is empty")`);
+  await tab.add(files.slice(0, -1));
+  await tab.waitUntil(`all("tbody img").filter((tile) => tile.naturalWidth > 0).length === 7`);
+  await tab.click("tr[data-name$='IMG_2.jpg'] input");
+  await tab.click("#selection-delete");
+  await tab.waitUntil(`all("tbody tr").length === 7 && text("#toast").includes("eleted")`);
+  await tab.click("#toast-action");
+  await tab.waitUntil(`all("tbody tr").length === 8`);
+  await tab.shoot("owner");
+  await tab.click("#share");
+  await tab.click("#sharing-from");
+  await tab.driver.type("Anna");
+  // The list of a `select` is a window of the system.
+  await tab.value(`all(".sharing select")[0].value = "album"`);
+  await tab.value(`all(".sharing")[0].dispatchEvent(new Event("change"))`);
+  await tab.click(".sharing .primary");
+  await tab.waitFor("dialog[open] img.code");
+  await tab.assertNoError();
+  return `${await tab.value(`text("dialog[open] .line code")`)}`;
+}
+
+/** The addresses that a guest can pass on. */
+interface Addresses {
+  readonly album: string;
+  readonly photo: string;
+}
+
+/** Looks at the album, adds a photo, and downloads all. */
+async function walkAsGuest(
+  tab: Tab,
+  { link, files, home }: { link: string; files: readonly string[]; home: string },
+): Promise<Addresses> {
+  await tab.open(link);
+  await tab.waitUntil(`text("#album").includes("From Anna · 14 July 2024 · 6\u00a0photos, 1\u00a0film")`);
+  await tab.waitUntil(`all("tbody img, .cover img").filter((tile) => tile.naturalWidth > 0).length === 8`);
+  assertEquals(await tab.value("document.body.innerText.match(/logged in|server|private|all files|json/gi)"), null);
+  assertEquals(await tab.value(`all("input[type=checkbox]").some((box) => box.offsetWidth > 0)`), false);
+  assertEquals(await tab.value(misplacedTiles(await (await fetch(link)).text())), 0);
+  await tab.shoot("guest");
+  await tab.click("tr[data-name$='IMG_1.jpg'] a");
+  await tab.click("#viewer-after");
+  const isShown = (source: string) =>
+    `all(".frame img").every((photo) => photo.naturalWidth > 1000 && ${source}.test(photo.src)) && all(".frame").length`;
+  await tab.waitUntil(isShown("/picture.*IMG_2/"));
+  await tab.click(".frame", 2);
+  await tab.waitUntil(isShown("/IMG_2.jpg.content/"));
+  await tab.assertNoError();
+  const address = `${await tab.value("location.href")}`;
+  await tab.driver.go("about:blank");
+  await tab.open(address);
+  await tab.waitUntil(isShown("/IMG_2/"));
+  await tab.click("#viewer-send");
+  await tab.waitFor("dialog.sending code");
+  const photo = `${await tab.value(`text("dialog.sending code")`)}`;
+  await tab.click("dialog.sending .buttons button");
+  await tab.click("#viewer-close");
+  await tab.add(files.slice(-1));
+  await tab.waitUntil(`text("#album").includes("7\u00a0photos")`);
+  await tab.click("#download-all");
+  const archive = `${home}/Downloads/Summer in ${tab.engine}.zip`;
+  const hasAll = () => execute("unzip", "-t", archive).then((said) => said.match(/ OK$/gm)?.length === 8, () => false);
+  await eventually(hasAll, { what: "the archive", withinMs });
+  await tab.assertNoError();
+  return { album: `${await tab.value("location.href")}`, photo };
+}
+
+/** An expression that shows the empty tiles of a link's HTML again, and counts the real tiles that are elsewhere. */
+function misplacedTiles(html: string): string {
+  const [opening] = /<div id="opening".*?(?=<table)/.exec(html) ?? [];
+  return `(() => {
+    const placesOf = (selector) => all(selector).map((tile) => tile.getBoundingClientRect());
+    const real = placesOf(".tiles tbody tr");
+    all(".tiles")[0].insertAdjacentHTML("beforebegin", ${JSON.stringify(opening)});
+    const empty = placesOf("#opening i");
+    all("#opening")[0].remove();
+    return real.filter(({ x, y }, index) => Math.hypot(x - empty[index].x, y - empty[index].y) > 1).length;
+  })()`;
+}
+
+/** Opens the addresses of a guest in another browser, which has never had the link. */
+async function openForwarded(tab: Tab, { album, photo }: Addresses): Promise<void> {
+  await tab.open(photo);
+  await tab.waitUntil(
+    `all(".frame img").some((photo) => photo.naturalWidth > 1000) && all("tr[data-name]").length === 1`,
+  );
+  await tab.shoot("photo");
+  await tab.open(album);
+  await tab.waitUntil(`text("#album").includes("7\u00a0photos") && all("body.guest").length`);
+  await tab.assertNoError();
+}
+
+/**
+ * Corrects the name of the album, as the owner, who is still logged in. The page and the upload of the guest follow.
+ */
+async function renameAlbum(
+  tab: Tab,
+  { origin, guest, photo }: { origin: string; guest: Tab; photo: string },
+): Promise<void> {
+  await tab.open(`${origin}/_ring/#/files/Summer%20in%20${tab.engine}/`);
+  // The tools move when the files and the state of the ring have come.
+  await tab.waitUntil(`all(".owner tr[data-name]").length === 9 && text("#lately").includes("guest added")`);
+  const release = await guest.holdUpload(photo);
+  await tab.click("#rename-folder");
+  await tab.waitUntil(`document.activeElement.matches("dialog[open] input")`);
+  await tab.value("document.activeElement.select()");
+  await tab.driver.type("Rome");
+  await tab.click("dialog[open] .primary");
+  await tab.waitUntil(`text("#toast").includes('now opens "Rome/"')`);
+  await tab.assertNoError();
+  await guest.waitUntil(`text("#album").includes("Rome")`);
+  await release();
+  await guest.waitUntil(`text("#album").includes("8\u00a0photos") && all("tr[data-name='Rome/IMG_8.jpg']").length`);
+  // A reload would have removed the list of errors.
+  await guest.assertNoError();
+}
+
+/**
+ * Ends the login during an upload, in the browser that has opened the link, too. The upload waits for the next login.
+ */
+async function endLogin(
+  tab: Tab,
+  { origin, secret, photo }: { origin: string; secret: string; photo: string },
+): Promise<void> {
+  const ask = async (path: string, method = "GET") =>
+    await (await fetch(`${origin}/_ring/${path}`, { method, headers: { authorization: `Bearer ${secret}` } })).json();
+  await tab.open(`${origin}/_ring/#/files/Documents/`);
+  await tab.waitUntil(`text("#files").includes("This folder is empty")`);
+  const release = await tab.holdUpload(photo);
+  for (const { id } of (await ask("logins.json")).logins) await ask(`end-login?id=${id}`, "POST");
+  await tab.waitUntil(`document.body.innerText.includes("Your login has ended") && all("#who[hidden]").length`);
+  await release();
+  await tab.waitUntil(`text("#uploads-note").includes("log in again")`);
+  await tab.shoot("ended");
+  await tab.logIn(secret);
+  await tab.waitFor(".owner tr[data-name='Documents/IMG_8.jpg']");
+  const names = (await ask("files.json?search=IMG_8")).files.map(({ name }: { name: string }) => name);
+  assertEquals(names, ["Documents/IMG_8.jpg", "Rome/IMG_8.jpg"]);
+  await tab.assertNoError();
+}
+
+/** Opens a bookmark, which has the former name of the album, when the session in the cookie is over. */
+async function openBookmark(tab: Tab, bookmark: string): Promise<void> {
+  await tab.driver.go("about:blank");
+  const isLater = async () => {
+    const { headers } = await fetch(new URL("health", bookmark), { method: "HEAD" });
+    return Date.parse(`${headers.get("date")}`) > Date.now() + 7.9 * 86_400_000;
+  };
+  await eventually(isLater, { what: "the clock of the server", withinMs });
+  await tab.open(bookmark);
+  await tab.waitUntil(`document.title === "Rome" && text("#album").includes("8\u00a0photos")`);
+  await tab.waitUntil(`all("tbody img").filter((tile) => tile.naturalWidth > 0).length >= 7`);
+  await tab.assertNoError();
+}
+
+async function takeFirstLesson(tab: Tab, origin: string): Promise<void> {
+  await tab.open(`${origin}/_ring/lab/`);
+  await tab.click("#question button");
+  await tab.click("[data-key=put]");
+  await tab.waitUntil(`text("#journal").includes("done, 4 copies")`);
+  await tab.click(".server[aria-label^='D '] .disc");
+  await tab.waitUntil(`!text("[data-key=get]").includes("at A")`);
+  await tab.click("[data-key=get]");
+  await tab.waitUntil(`text("#journal").includes("answers the read of index.html: done")`);
+  await tab.click("#choices button:nth-child(3)");
+  await tab.waitUntil(`text("#done").includes("That was lesson 1")`);
+  await tab.assertNoError();
+}
+
+/** The steps of a user. Expressions can call `all(selector)` and `text(selector)`. */
+class Tab {
+  constructor(readonly driver: Driver, readonly engine: string) {}
+
+  /** Opens a page, waits until its script has started, and collects its errors from then on. */
+  async open(url: string): Promise<void> {
+    await this.driver.go(url);
+    await this.waitUntil(`all("#too-old").length === 0 && all("#theme").length`);
+    await this.value(`{
+      window.errors = [];
+      addEventListener("error", ({ message }) => errors.push(message));
+      addEventListener("unhandledrejection", ({ reason }) => errors.push(String(reason)));
+      addEventListener("securitypolicyviolation", ({ blockedURI }) => errors.push(blockedURI));
+      // Under its driver, WebKit closes the dialog for files at once.
+      addEventListener("cancel", ({ target }) => window.hasOpenedDialog ||= target.type === "file", true);
+    }`);
+  }
+
+  async value(expression: string): Promise<unknown> {
+    const all = "(selector) => [...document.querySelectorAll(selector)]";
+    const text = `(selector) => document.querySelector(selector)?.textContent ?? ""`;
+    const result = `((all, text) => ${expression})(${all}, ${text})`;
+    return JSON.parse(await this.driver.run(`JSON.stringify(${result} ?? null)`));
+  }
+
+  async waitUntil(expression: string): Promise<void> {
+    try {
+      // A page that is being replaced cannot run scripts.
+      await eventually(() => this.value(expression).then(Boolean, () => false), { what: expression, withinMs });
+    } catch (cause) {
+      const state = await this.value("[location.href, window.errors, document.body.innerText.slice(-600)]");
+      throw new Error(`The page has ${JSON.stringify(state)}`, { cause });
+    }
+  }
+
+  waitFor(selector: string): Promise<void> {
+    return this.waitUntil(`all("${selector}").length`);
+  }
+
+  /** Clicks the middle of an element. Aims again if that has moved away while a slow driver moved the mouse. */
+  async click(selector: string, times = 1): Promise<void> {
+    for (let tries = 0; tries < 3; tries++) {
+      await this.driver.click(await this.#aimAt(selector), times);
+      if (!await this.value("window.hasMissed").catch(() => false)) return;
+    }
+    throw new Error(`Three clicks have missed ${selector}`);
+  }
+
+  /** Returns the middle of an element, as soon as that rests on the screen and nothing covers it. */
+  async #aimAt(selector: string): Promise<Point> {
+    const middle = `{
+      const [target] = all("${selector}");
+      target.scrollIntoView({ block: "nearest", behavior: "instant" });
+      const { left, top, width, height } = target.getBoundingClientRect();
+      const [x, y] = [Math.round(left + width / 2), Math.round(top + height / 2)];
+      const isFree = target instanceof SVGElement || target.contains(document.elementFromPoint(x, y));
+      const isResting = window.middle?.x === x && window.middle.y === y;
+      window.middle = { x, y };
+      return isFree && isResting && !target.closest(".pill")?.getAnimations().length;
+    }`;
+    await this.waitUntil(middle);
+    return await this.value(`{
+      window.hasMissed = false;
+      addEventListener("click", (event) => {
+        window.hasMissed = !event.target.closest("${selector}") && !(all("${selector}")[0] instanceof SVGElement);
+        if (hasMissed) event.stopPropagation(), event.preventDefault();
+      }, { capture: true, once: true });
+      return middle;
+    }`) as Point;
+  }
+
+  /** Adds files. The click has to open the dialog, in which no driver can choose. */
+  async add(paths: readonly string[]): Promise<void> {
+    await this.value("window.hasOpenedDialog = false");
+    await this.click("#choose-files");
+    await this.waitUntil("hasOpenedDialog");
+    await this.driver.choose("#choose-files-input", paths);
+    await this.waitUntil(`text("#toast").includes("${paths.length} file") && all("#uploads[hidden], .guest").length`);
+  }
+
+  async logIn(secret: string): Promise<void> {
+    await this.click("#log-in");
+    await this.click("#login-secret");
+    await this.driver.type(secret);
+    await this.click("#login-form .primary");
+  }
+
+  /** Begins an upload, and holds its bytes back, as a slow line would. Returns the function that lets them go. */
+  async holdUpload(path: string): Promise<() => Promise<unknown>> {
+    await this.value(`{
+      const { prototype, prototype: { send } } = XMLHttpRequest;
+      prototype.send = function (body) {
+        if (!body) return send.call(this);
+        prototype.send = send;
+        window.release = () => send.call(this, body);
+      };
+    }`);
+    await this.driver.choose("#choose-files-input", [path]);
+    await this.waitUntil(`"release" in window`);
+    return () => this.value("release()");
+  }
+
+  async assertNoError(): Promise<void> {
+    assertEquals(await this.value("errors"), []);
+  }
+
+  async shoot(name: string): Promise<void> {
+    const folder = Deno.env.get("SCREENSHOTS");
+    for (const width of folder === undefined ? [] : [390, 1440, 1200]) {
+      await this.driver.resize(width, 800);
+      await this.waitUntil(`innerWidth === ${width} && all("tbody img").every((tile) => tile.naturalWidth > 0)`);
+      await Deno.writeFile(`${folder}/${name}-${width}-${this.engine}.png`, await this.driver.screenshot());
+    }
+  }
+}
+
+/** Runs a program, and returns its output. */
+async function execute(program: string, ...args: string[]): Promise<string> {
+  const { success, stdout, stderr } = await new Deno.Command(program, { args }).output();
+  if (!success) throw new Error(`${program}: ${new TextDecoder().decode(stderr)}`);
+  return new TextDecoder().decode(stdout);
+}

@@ -1,0 +1,47 @@
+/** Caddy's `file_server` with files of a directory, defaults otherwise, without HTTPS. */
+import type { Machine } from "../../../e2e/ring_process.ts";
+import { freePort } from "../../../support/free_port.ts";
+import { PeerProcess } from "./peer_process.ts";
+
+/** The options of Caddy. */
+export interface CaddyOptions {
+  readonly root: string;
+  /** The maximum number of threads that run Go code at the same time. By default the number of cores. */
+  readonly processors?: number;
+}
+
+/** Serves the files in `root`, and returns the URL and the process, which the caller has to dispose of. */
+export async function startCaddy(
+  machine: Machine,
+  { root, processors }: CaddyOptions,
+): Promise<{ readonly url: string; readonly process: PeerProcess }> {
+  const port = freePort(machine.ip);
+  const directory = machine.path(`caddy-${port}`);
+  await Deno.mkdir(directory);
+  await Deno.writeTextFile(`${directory}/Caddyfile`, configuration(machine.ip, { port, root }));
+  const limit = processors === undefined ? {} : { GOMAXPROCS: `${processors}` };
+  const process = await PeerProcess.listening("caddy", {
+    cwd: directory,
+    args: ["run", "--config", "Caddyfile", "--adapter", "caddyfile"],
+    // Caddy saves certificates and its last configuration in the home folder, so it gets a temporary one.
+    env: { HOME: directory, XDG_CONFIG_HOME: directory, XDG_DATA_HOME: directory, ...limit },
+    ip: machine.ip,
+    port,
+  });
+  return { url: `http://${machine.ip}:${port}/`, process };
+}
+
+/** The configuration of Caddy. By default Caddy writes no access log. */
+function configuration(ip: string, { port, root }: { readonly port: number; readonly root: string }): string {
+  return `
+{
+  admin off
+  auto_https off
+}
+http://${ip}:${port} {
+  bind ${ip}
+  root * ${root}
+  file_server
+}
+`;
+}
