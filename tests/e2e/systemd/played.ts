@@ -266,9 +266,9 @@ Deno.test("a service of a824f753 is upgraded, and gets the new units", async (t)
   });
 
   await t.step("Ctrl-C brings the old program back", async () => {
-    await script("/opt/hangs", '[ $1 != server ] || exec sleep 1000; exec /opt/new "$@"');
-    const { output } = await machine.tryTyping(`sudo ring upgrade /opt/hangs &
-      until pgrep -fx 'sleep 1000'; do sleep 0.2; done; sudo pkill -INT -f '[s]tart.js upgrade'; wait $!`);
+    await script("/opt/hangs", '[ $1 != server ] || { echo hanging; exec sleep 1000; }; exec /opt/new "$@"');
+    const { output } = await machine.tryTyping(`sudo sh -c 'echo $$ >pid; exec ring upgrade /opt/hangs' &
+      until sudo journalctl -u ring | grep hanging; do sleep 0.2; done; sudo kill -INT $(cat pid); wait $!`);
     assertStringIncludes(output, "was interrupted, and the old program runs again");
     await hasFile();
     assertMatch(await machine.type("sudo ring upgrade /opt/new"), /^ready$/m);
