@@ -5,7 +5,7 @@ import { listPrivate } from "../../lib/cli/access/private.ts";
 import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { replaceMethod } from "../server/double.ts";
 import { fillFolder } from "./many_files.ts";
-import { type Owner, testAsOwner } from "./owner.ts";
+import { type Owner, testAsOwner, testWithoutSite } from "./owner.ts";
 
 /** Saves files of the site. They are too many to ask for their readers one by one. */
 function saveSite(owner: Owner, round: string): void {
@@ -69,21 +69,25 @@ async function countAll(owner: Owner, round: string): Promise<ReadonlyMap<string
   return counts;
 }
 
-for (const [kind, web] of [["with", { site: "www/" }], ["without", {}]] as const) {
-  testAsOwner(`no command reads more beside ten times the files, in a ring ${kind} a site folder`, async (owner) => {
-    if (kind === "without") await owner.mark("Documents/");
-    await fillFolder(owner, "Documents/1/", { count: 900 });
-    // The first round creates the files that the others replace.
-    await countAll(owner, "first");
-    const few = await countAll(owner, "second");
-    await fillFolder(owner, "Documents/2/", { count: 8100 });
-    const many = await countAll(owner, "third");
-    const grown = [...many].filter(([name, count]) => count > (few.get(name) ?? 0) + 600);
-    assertEquals(grown.map(([name, count]) => `${name}: ${few.get(name)}, and then ${count}`), []);
-  }, { web, onDisk: true, server: { scrubIntervalMs: 3_600_000 } });
+for (const [kind, test] of [["with", testAsOwner], ["without", testWithoutSite]] as const) {
+  test(
+    `no command reads more beside ten times the files, in a ring ${kind} a site folder`,
+    async (owner) => {
+      if (kind === "without") await owner.mark("Documents/");
+      await fillFolder(owner, "Documents/1/", { count: 900 });
+      // The first round creates the files that the others replace.
+      await countAll(owner, "first");
+      const few = await countAll(owner, "second");
+      await fillFolder(owner, "Documents/2/", { count: 8100 });
+      const many = await countAll(owner, "third");
+      const grown = [...many].filter(([name, count]) => count > (few.get(name) ?? 0) + 600);
+      assertEquals(grown.map(([name, count]) => `${name}: ${few.get(name)}, and then ${count}`), []);
+    },
+    { onDisk: true, server: { scrubIntervalMs: 3_600_000 } },
+  );
 }
 
-testAsOwner("the first list of what is private gets only the marked records from the database", async (owner) => {
+testWithoutSite("the first list of what is private gets only the marked records from the database", async (owner) => {
   await fillFolder(owner, "Documents/", { count: 2500 });
   await owner.set("private Documents/999.txt");
   // This waits until the last change is in the table.

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { commands } from "../../lib/cli/commands.ts";
 import { complete, listLevel } from "../../lib/cli/completion/completion.ts";
-import { testAsOwner } from "./owner.ts";
+import { testWithoutSite } from "./owner.ts";
 
 for (
   const [line, expected] of [
@@ -35,7 +35,7 @@ for (
   });
 }
 
-testAsOwner("completion offers one level of folders at a time", async (owner) => {
+testWithoutSite("completion offers one level of folders at a time", async (owner) => {
   const many = Array.from({ length: 1100 }, (_, index) => [`site/css/${index}`, ""]);
   owner.save({ ...Object.fromEntries(many), "site/cv.pdf": "", "site/d/e/f": "" });
   await owner.run("sync ~/site/");

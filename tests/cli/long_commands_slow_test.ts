@@ -9,7 +9,7 @@ import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import type { Progress, ProgressTotals } from "../../lib/sync/report.ts";
 import { replaceMethod } from "../server/double.ts";
 import { fillFolder } from "./many_files.ts";
-import { type Owner, testAsOwner } from "./owner.ts";
+import { type Owner, testWithoutSite } from "./owner.ts";
 
 /** A progress bar, as far as it has come. */
 interface Bar extends ProgressTotals {
@@ -35,7 +35,7 @@ function collectBars({ isTerminal }: { readonly isTerminal: boolean }): Disposab
   return { bars, [Symbol.dispose]: () => replaced.dispose() };
 }
 
-testAsOwner("a backup shows how far it is with getting the files, and with saving them", async (owner) => {
+testWithoutSite("a backup shows how far it is with getting the files, and with saving them", async (owner) => {
   await fillFolder(owner, "a/", { count: 100 });
   using shown = collectBars({ isTerminal: true });
   await owner.run("backup ~/copy");
@@ -45,21 +45,24 @@ testAsOwner("a backup shows how far it is with getting the files, and with savin
 });
 
 for (const isTerminal of [true, false]) {
-  testAsOwner(`a large undo ${isTerminal ? "shows its progress" : "asks nothing more for a script"}`, async (owner) => {
-    await fillFolder(owner, "a/", { count: 600 });
-    await owner.run("delete a/ --yes");
-    using shown = collectBars({ isTerminal });
-    await owner.run("undo");
-    assertEquals((await owner.names()).length, 600);
-    const [plan, undo] = ["plan", "undo"].map((name) => shown.bars.find(({ label }) => label === name));
-    if (!isTerminal) return assertEquals([plan, owner.context().showsProgress], [undefined, false]);
-    assertEquals(plan?.totalFiles, 600);
-    assert(plan !== undefined && plan.files > 300 && plan.isCleared);
-    assert(undo?.expectedMs !== undefined && undo.expectedMs > 0 && undo.isCleared);
-  });
+  testWithoutSite(
+    `a large undo ${isTerminal ? "shows its progress" : "asks nothing more for a script"}`,
+    async (owner) => {
+      await fillFolder(owner, "a/", { count: 600 });
+      await owner.run("delete a/ --yes");
+      using shown = collectBars({ isTerminal });
+      await owner.run("undo");
+      assertEquals((await owner.names()).length, 600);
+      const [plan, undo] = ["plan", "undo"].map((name) => shown.bars.find(({ label }) => label === name));
+      if (!isTerminal) return assertEquals([plan, owner.context().showsProgress], [undefined, false]);
+      assertEquals(plan?.totalFiles, 600);
+      assert(plan !== undefined && plan.files > 300 && plan.isCleared);
+      assert(undo?.expectedMs !== undefined && undo.expectedMs > 0 && undo.isCleared);
+    },
+  );
 }
 
-testAsOwner("a server says how many files it has verified, until it has finished", async (owner) => {
+testWithoutSite("a server says how many files it has verified, until it has finished", async (owner) => {
   await fillFolder(owner, "a/", { count: 200 });
   const status = () => owner.context().ask((client) => client.status());
   const seen: unknown[] = [];
@@ -75,7 +78,7 @@ testAsOwner("a server says how many files it has verified, until it has finished
   assertEquals((await status()).verified, undefined);
 });
 
-testAsOwner("verify shows the slowest server that is still checking, and nothing for older ones", async (owner) => {
+testWithoutSite("verify shows the slowest server that is still checking, and nothing for older ones", async (owner) => {
   const status = { ...await owner.context().ask((client) => client.status()), files: 100, bytes: 1000 };
   using shown = collectBars({ isTerminal: true });
   using progress = new VerifyProgress(owner.context());
@@ -134,7 +137,7 @@ async function putFiles(owner: Owner): Promise<Record<string, string>> {
 }
 
 for (const [what, expected, prepare] of ways) {
-  testAsOwner(`a backup asks for small files together, and is complete if ${what}`, async (owner) => {
+  testWithoutSite(`a backup asks for small files together, and is complete if ${what}`, async (owner) => {
     const texts = await putFiles(owner);
     let gets = 0;
     using _get = replaceMethod(RingClient.prototype, "get", (get) =>

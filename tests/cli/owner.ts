@@ -190,16 +190,32 @@ export class Owner {
   }
 }
 
-/** Defines a test that gets the owner of a new ring. */
-export function testAsOwner(
+/** The body of a test. */
+type OwnerTest = (owner: Owner) => Promise<void>;
+
+/** The options for the ring of a test. */
+interface OwnerOptions {
+  readonly hasSecret?: boolean;
+  readonly onDisk?: boolean;
+  readonly web?: Partial<ServerOptions["web"]>;
+  readonly server?: Partial<ServerOptions>;
+}
+
+/** Defines a test that gets the owner of a new ring. It has the site folder `www/`, as the manual recommends. */
+export function testAsOwner(name: string, body: OwnerTest, options: Omit<OwnerOptions, "hasSecret"> = {}): void {
+  defineTest(name, body, { ...options, web: { site: "www/", ...options.web } });
+}
+
+/** The same without a site folder: files are public unless they are marked. */
+export function testWithoutSite(name: string, body: OwnerTest, options: OwnerOptions = {}): void {
+  assertEquals(options.web?.site, undefined);
+  defineTest(name, body, options);
+}
+
+function defineTest(
   name: string,
-  body: (owner: Owner) => Promise<void>,
-  { hasSecret = true, onDisk = false, web = {}, server = {} }: {
-    readonly hasSecret?: boolean;
-    readonly onDisk?: boolean;
-    readonly web?: Partial<ServerOptions["web"]>;
-    readonly server?: Partial<ServerOptions>;
-  } = {},
+  body: OwnerTest,
+  { hasSecret = true, onDisk = false, web = {}, server = {} }: OwnerOptions,
 ): void {
   Deno.test(name, needs("net", "read", "write", "env"), async () => {
     using stack = new DisposableStack();

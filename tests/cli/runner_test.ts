@@ -6,7 +6,7 @@ import { connectionFlags } from "../../lib/cli/flags/common_flags.ts";
 import { flagsOf } from "../../lib/cli/flags/parse_flags.ts";
 import { main } from "../../main.ts";
 import { needs } from "../support/permission.ts";
-import { type Owner, testAsOwner } from "./owner.ts";
+import { type Owner, testWithoutSite } from "./owner.ts";
 
 /** Runs a command, and returns what it has printed. */
 async function run(line: string): Promise<{ code: number; stdout: string; stderr: string }> {
@@ -109,7 +109,7 @@ const failures: readonly (readonly [string, number, string])[] = [
   ["key remove ada", 3, "There is no key ada"],
 ];
 
-testAsOwner("a command that fails at a ring has the exit code of its error", async (owner) => {
+testWithoutSite("a command that fails at a ring has the exit code of its error", async (owner) => {
   for (const [line, expected, message] of failures) {
     const { code, stderr } = await runAt(owner, line);
     assertEquals(code, expected, line);
@@ -149,7 +149,7 @@ Deno.test("each command reads --tls-ca", needs("read", "env", "write", "sys"), a
   }
 });
 
-testAsOwner("with --json, a command prints one object, which has its warnings as notes", async (owner) => {
+testWithoutSite("with --json, a command prints one object, which has its warnings as notes", async (owner) => {
   owner.save({ "a/x.txt": "x", "a/.env": "PASSWORD=1" });
   const notes: string[] = [];
   for (const [line, expected] of results) {
@@ -163,7 +163,7 @@ testAsOwner("with --json, a command prints one object, which has its warnings as
   assertStringIncludes(notes[0] ?? "", ".env");
 });
 
-testAsOwner("with --quiet, a command prints only what the user has asked for", async (owner) => {
+testWithoutSite("with --quiet, a command prints only what the user has asked for", async (owner) => {
   owner.save({ "a.txt": "a" });
   for (const line of ["put ~/a.txt", "private b/", "status"]) {
     assertEquals((await runAt(owner, `${line} --quiet`)).stdout, "", line);

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { type RateClock, RateLimit } from "../../lib/client/rate_limit.ts";
 import type { ByteStream } from "../../lib/protocol/wire/byte_stream.ts";
-import { testAsOwner } from "../cli/owner.ts";
+import { testWithoutSite } from "../cli/owner.ts";
 
 /** A line without a limit. */
 const endless: ByteStream = {
@@ -63,7 +63,7 @@ Deno.test("connections share the rate evenly, and each direction has all of it",
   assertEquals(await transferAll(["read", "read", "write"]), [20, 20, 10]);
 });
 
-testAsOwner("--limit-rate slows down an upload and a download", async (owner) => {
+testWithoutSite("--limit-rate slows down an upload and a download", async (owner) => {
   const text = "x".repeat(100_000);
   owner.save({ "large.txt": text });
   for (const line of ["put ~/large.txt", "get large.txt -o ~/copy.txt"]) {

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Remote } from "../../lib/client/remote.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import { uploadsMax } from "../../lib/client/upload_limit.ts";
-import { testAsOwner } from "../cli/owner.ts";
+import { testWithoutSite } from "../cli/owner.ts";
 import { replaceMethod } from "../server/double.ts";
 import { Ring } from "../server/ring.ts";
 import { testWithNet } from "../support/permission.ts";
@@ -13,7 +13,7 @@ function remoteOf(ring: Ring): Remote {
   return new Remote({ addresses: [ring.server().address], readOptions });
 }
 
-testAsOwner("the requests of a sync of two files share their connections", async (owner) => {
+testWithoutSite("the requests of a sync of two files share their connections", async (owner) => {
   owner.save({ "site/a.css": "a", "site/b.css": "b" });
   using wire = new Wire();
   await owner.run("sync ~/site/");

@@ -3,7 +3,7 @@
  */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { setAcl } from "../../lib/cli/access/private.ts";
-import { type Owner, testAsOwner } from "../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../cli/owner.ts";
 import { s3Client } from "./s3/s3_client.ts";
 
 const key = `keys/${"a".repeat(64)}`;
@@ -24,7 +24,7 @@ async function initRestic(owner: Owner, folder: string): Promise<void> {
   }
 }
 
-testAsOwner("a new repository of restic is private, also beside a site", async (owner) => {
+testWithoutSite("a new repository of restic is private, also beside a site", async (owner) => {
   owner.save({ "site/index.html": "", "site/www/a.html": "" });
   await owner.run("sync ~/site/");
   for (const folder of ["backups/", "www/", ""]) await initRestic(owner, folder);
@@ -40,7 +40,7 @@ testAsOwner("a new repository of restic is private, also beside a site", async (
   });
 });
 
-testAsOwner("a new state of Terraform is private, under any name", async (owner) => {
+testWithoutSite("a new state of Terraform is private, under any name", async (owner) => {
   const requests = [
     { method: "POST", target: "/a.tfstate", headers: json, body: "{}" },
     { method: "POST", target: "/b/locked?ID=1", headers: json, body: "{}" },
@@ -57,7 +57,7 @@ testAsOwner("a new state of Terraform is private, under any name", async (owner)
   });
 });
 
-testAsOwner("existing data of programs stays public, and ring status warns", async (owner) => {
+testWithoutSite("existing data of programs stays public, and ring status warns", async (owner) => {
   owner.save({ "old/a.tfstate": "{}", [`old/backups/${key}`]: "key", "old/backups/config": "" });
   await owner.run("put ~/old/ --all");
   await owner.send({ method: "POST", target: "/a.tfstate?ID=1", headers: json, body: state });
@@ -70,12 +70,12 @@ testAsOwner("existing data of programs stays public, and ring status warns", asy
   assertEquals((await owner.run("status")).json.exposed, undefined);
 });
 
-testAsOwner("without a secret, Terraform can read its state again", async (owner) => {
+testWithoutSite("without a secret, Terraform can read its state again", async (owner) => {
   await owner.send({ method: "POST", target: "/a.tfstate", headers: json, body: state });
   assertEquals(await owner.send({ target: "/a.tfstate" }), 200);
 }, { hasSecret: false });
 
-testAsOwner("CreateBucket does not pass off a public folder as a private bucket", async (owner) => {
+testWithoutSite("CreateBucket does not pass off a public folder as a private bucket", async (owner) => {
   await owner.send({ method: "PUT", target: "/www/a.html", body: "a" });
   const s3 = s3Of(owner);
   const { status, text } = await s3({ method: "PUT", target: "/www" });

@@ -15,7 +15,7 @@ import { ip, Ring, untilAlive } from "../../server/ring.ts";
 import { Wire } from "../../server/wire.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";
-import { type Owner, testAsOwner } from "../owner.ts";
+import { type Owner, testWithoutSite } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
 import { Browser, invitationOf, Laptop } from "./laptop.ts";
 
@@ -64,7 +64,7 @@ async function listed(owner: Owner): Promise<readonly string[]> {
     [];
 }
 
-testAsOwner("a second computer of a name gets a number, and a key can have that name, too", async (owner) => {
+testWithoutSite("a second computer of a name gets a number, and a key can have that name, too", async (owner) => {
   const first = await Laptop.join(owner, "laptop");
   assertStringIncludes(
     await new Laptop(owner, "ben").type(`join ${invitationOf(owner)} --name laptop`),
@@ -76,7 +76,7 @@ testAsOwner("a second computer of a name gets a number, and a key can have that 
   assertStringIncludes(await first.type("key list"), "There are no keys");
 });
 
-testAsOwner("joining again replaces the secret of an earlier release, and then the key", async (owner) => {
+testWithoutSite("joining again replaces the secret of an earlier release, and then the key", async (owner) => {
   const [laptop, { secret }, { address }] = [new Laptop(owner, "ada"), owner, owner.ring.server()];
   assert(secret !== undefined);
   laptop.rings.write({ addresses: [`${ip}:1`], secret, joinedAt: 1 });
@@ -91,7 +91,7 @@ testAsOwner("joining again replaces the secret of an earlier release, and then t
   await assertRejects(() => laptop.type("list"), Error, "ring join");
 });
 
-testAsOwner("a join with a copied key says how both machines get keys of their own", async (owner) => {
+testWithoutSite("a join with a copied key says how both machines get keys of their own", async (owner) => {
   const [old, copy] = [await Laptop.join(owner, "old"), new Laptop(owner, "copy")];
   copy.rings.write(old.joined);
   assertStringIncludes(await copy.type(`join ${invitationOf(owner)} --name new`), "`ring join --forget` there");
@@ -101,7 +101,7 @@ testAsOwner("a join with a copied key says how both machines get keys of their o
   assertEquals(await listed(owner), ["new", "spare"]);
 });
 
-testAsOwner("a join keeps the file of another ring that has a server at the same address", async (owner) => {
+testWithoutSite("a join keeps the file of another ring that has a server at the same address", async (owner) => {
   const [laptop, secret] = [new Laptop(owner, "ada"), Secret.generate()];
   laptop.rings.write({ addresses: [owner.ring.server().address], secret: new Secret(secret), joinedAt: 1 });
   await laptop.type(`join ${invitationOf(owner)}`);
@@ -109,19 +109,19 @@ testAsOwner("a join keeps the file of another ring that has a server at the same
   assertStringIncludes(laptop.saved, secret);
 });
 
-testAsOwner("a ring that refuses writes gives a joining computer the secret, with a warning", async (owner) => {
+testWithoutSite("a ring that refuses writes gives a joining computer the secret, with a warning", async (owner) => {
   const laptop = new Laptop(owner, "ada");
   assertMatch(await laptop.type(`join ${invitationOf(owner)}`), /no key of its own.*2 copies are asked for/);
   assert(owner.secret?.is((await redeem(await laptop.invite())).reveal()));
 }, { server: { minCopies: 2 } });
 
-testAsOwner("a computer joins a full ring, invites to it, and is forgotten there", async (owner) => {
+testWithoutSite("a computer joins a full ring, invites to it, and is forgotten there", async (owner) => {
   await (await Laptop.join(owner, "laptop")).invite();
   await forget(owner, "laptop");
   assertEquals(await listed(owner), []);
 }, { server: { bytesMax: 1 } });
 
-testAsOwner("a computer runs the owner's commands, also with --ip and in the library", async (owner) => {
+testWithoutSite("a computer runs the owner's commands, also with --ip and in the library", async (owner) => {
   const laptop = await Laptop.join(owner, "laptop");
   owner.save({ "site/index.html": "Hello", "a.txt": "a" });
   const at = `--ip ${ip} --port ${owner.ring.server().address.split(":")[1]}`;
@@ -144,58 +144,64 @@ testAsOwner("a computer runs the owner's commands, also with --ip and in the lib
   await owner.ring.server().finished;
 });
 
-testAsOwner("forget ends the connections, logins, codes, invitations and backups of one computer", async (owner) => {
-  const [lost, other] = [await Laptop.join(owner, "lost"), await Laptop.join(owner, "other")];
-  const [browser, otherBrowser] = [await lost.logIn(), await other.logIn()];
-  const phone = await Browser.open(await browser.pass());
-  const code = await phone.pass();
-  const invitations = [await lost.invite(), JSON.parse((await phone.send("POST _ring/invite")).text).invitation];
-  const otherInvitation = await other.invite();
-  const { password } = JSON.parse(await lost.type("key add ben --read / --json"));
-  await owner.send({ method: "PUT", target: "/a.txt", body: "a" });
-  await lost.type("backup ~/lost");
-  await other.type("backup ~/other");
-  using wire = await Wire.connect(owner.ring.server().address, lost.joined.secret);
+testWithoutSite(
+  "forget ends the connections, logins, codes, invitations and backups of one computer",
+  async (owner) => {
+    const [lost, other] = [await Laptop.join(owner, "lost"), await Laptop.join(owner, "other")];
+    const [browser, otherBrowser] = [await lost.logIn(), await other.logIn()];
+    const phone = await Browser.open(await browser.pass());
+    const code = await phone.pass();
+    const invitations = [await lost.invite(), JSON.parse((await phone.send("POST _ring/invite")).text).invitation];
+    const otherInvitation = await other.invite();
+    const { password } = JSON.parse(await lost.type("key add ben --read / --json"));
+    await owner.send({ method: "PUT", target: "/a.txt", body: "a" });
+    await lost.type("backup ~/lost");
+    await other.type("backup ~/other");
+    using wire = await Wire.connect(owner.ring.server().address, lost.joined.secret);
 
-  await other.type("forget lost");
-  assertEquals(await wire.receive(), undefined);
-  await owner.run("gc");
-  await assertRejects(() => other.type("undo"), Error, 'the last command is "forget lost"');
-  await assertRejects(() => lost.type("list"), Error, "ring join");
-  for (const invitation of invitations) await assertRejects(() => redeem(invitation), Error, "has ended");
-  for (const one of [browser, phone, await Browser.open(code)]) {
-    assertEquals((await one.send("GET _ring/log.json")).status, 401);
-  }
-  assertEquals(JSON.parse((await otherBrowser.send("GET _ring/logins.json")).text).logins.length, 1);
-  assertEquals((await other.type("status")).match(/(?<=^backup .*\/)\w+(?=: )/gm), ["other"]);
-  await Laptop.join(owner, "new", otherInvitation);
-  assertEquals(await listed(owner), ["new", "other"]);
-  owner.logIn(password);
-  assertEquals(await owner.names(), ["a.txt"]);
-});
+    await other.type("forget lost");
+    assertEquals(await wire.receive(), undefined);
+    await owner.run("gc");
+    await assertRejects(() => other.type("undo"), Error, 'the last command is "forget lost"');
+    await assertRejects(() => lost.type("list"), Error, "ring join");
+    for (const invitation of invitations) await assertRejects(() => redeem(invitation), Error, "has ended");
+    for (const one of [browser, phone, await Browser.open(code)]) {
+      assertEquals((await one.send("GET _ring/log.json")).status, 401);
+    }
+    assertEquals(JSON.parse((await otherBrowser.send("GET _ring/logins.json")).text).logins.length, 1);
+    assertEquals((await other.type("status")).match(/(?<=^backup .*\/)\w+(?=: )/gm), ["other"]);
+    await Laptop.join(owner, "new", otherInvitation);
+    assertEquals(await listed(owner), ["new", "other"]);
+    owner.logIn(password);
+    assertEquals(await owner.names(), ["a.txt"]);
+  },
+);
 
-testAsOwner("forget is enough only without a valid invitation, and lists what the computer has made", async (owner) => {
-  const lost = await Laptop.join(owner, "lost");
-  await lost.type("key add ben --read docs/");
-  await owner.send({ method: "POST", target: "/_ring/share?folder=a/&kind=add&name=oma&days=1" });
-  await owner.addKey({ name: "mine", read: [""], write: [] });
-  const browser = await lost.logIn();
-  await browser.send("POST _ring/extend?name=oma");
-  await browser.send("POST _ring/share?folder=b/&kind=add&name=opa");
-  await Laptop.join(owner, "second", await lost.invite());
-  assertMatch(await forget(owner, "lost"), /secret change.*\n.*invitation with which lost has joined is still valid/);
-  await backdate(lost);
-  assertEquals((await forget(owner, "lost")).replaceAll(/ on [\d :-]+ UTC/g, "").split("\n").slice(1, -1), [
-    "That is enough, apart from what is listed below: no server has given the ring's secret to lost.",
-    "These go on. End each that you do not know:",
-    "  the key ben, made by lost: ring key remove ben",
-    "  the link oma, extended by lost: ring key remove oma",
-    "  the link opa, made by lost: ring key remove opa",
-    "  the computer second, which joined with an invitation of lost: ring forget second",
-    "A thief may have read the address of any link: `ring key list` shows them.",
-    "`ring log` shows which files were changed, and `ring private` who can read them.",
-  ]);
-});
+testWithoutSite(
+  "forget is enough only without a valid invitation, and lists what the computer has made",
+  async (owner) => {
+    const lost = await Laptop.join(owner, "lost");
+    await lost.type("key add ben --read docs/");
+    await owner.send({ method: "POST", target: "/_ring/share?folder=a/&kind=add&name=oma&days=1" });
+    await owner.addKey({ name: "mine", read: [""], write: [] });
+    const browser = await lost.logIn();
+    await browser.send("POST _ring/extend?name=oma");
+    await browser.send("POST _ring/share?folder=b/&kind=add&name=opa");
+    await Laptop.join(owner, "second", await lost.invite());
+    assertMatch(await forget(owner, "lost"), /secret change.*\n.*invitation with which lost has joined is still valid/);
+    await backdate(lost);
+    assertEquals((await forget(owner, "lost")).replaceAll(/ on [\d :-]+ UTC/g, "").split("\n").slice(1, -1), [
+      "That is enough, apart from what is listed below: no server has given the ring's secret to lost.",
+      "These go on. End each that you do not know:",
+      "  the key ben, made by lost: ring key remove ben",
+      "  the link oma, extended by lost: ring key remove oma",
+      "  the link opa, made by lost: ring key remove opa",
+      "  the computer second, which joined with an invitation of lost: ring forget second",
+      "A thief may have read the address of any link: `ring key list` shows them.",
+      "`ring log` shows which files were changed, and `ring private` who can read them.",
+    ]);
+  },
+);
 
 /** The ways from a computer to an invitation. `used` is the one with which it has joined. */
 const waysToSecret: Readonly<Record<string, (lost: Laptop, used: string) => string | Promise<string>>> = {
@@ -208,7 +214,7 @@ const waysToSecret: Readonly<Record<string, (lost: Laptop, used: string) => stri
 };
 
 for (const [way, invite] of Object.entries(waysToSecret)) {
-  testAsOwner(`forget knows after a restart that a computer has got the secret by ${way}`, async (owner) => {
+  testWithoutSite(`forget knows after a restart that a computer has got the secret by ${way}`, async (owner) => {
     const { ring, secret } = owner;
     const used = invitationOf(owner);
     const [lost, other] = [await Laptop.join(owner, "lost", used), await Laptop.join(owner, "other")];
@@ -222,7 +228,7 @@ for (const [way, invite] of Object.entries(waysToSecret)) {
   }, { onDisk: true });
 }
 
-testAsOwner("a server that cannot save the note keeps the secret", async (owner) => {
+testWithoutSite("a server that cannot save the note keeps the secret", async (owner) => {
   const laptop = await Laptop.join(owner, "laptop");
   Deno.mkdirSync(`${owner.ring.directories[0]}/disclosures.json.new`);
   await assertRejects(async () => await redeem(await laptop.invite()), Error, "cannot note who gets the secret");
@@ -230,7 +236,7 @@ testAsOwner("a server that cannot save the note keeps the secret", async (owner)
   assertEquals(await listed(owner), ["laptop"]);
 }, { onDisk: true });
 
-testAsOwner("another server with --notify reports that a computer has passed the secret on", async (owner) => {
+testWithoutSite("another server with --notify reports that a computer has passed the secret on", async (owner) => {
   let messages = "";
   await using webhook = Deno.serve({ hostname: ip, port: 0, onListen() {} }, async (request) => {
     const text = await request.text();
@@ -244,22 +250,26 @@ testAsOwner("another server with --notify reports that a computer has passed the
   await sender.stop();
 });
 
-testAsOwner("forget cannot tell without a server, and ends a computer with the server of its name", async (owner) => {
-  const attic = await addServer(owner, { name: "attic" });
-  for (const name of ["lost", "attic"]) await backdate(await Laptop.join(owner, name));
-  const members = async () => (await owner.context().status()).members;
-  await eventually(async () => (await members()).some(({ name }) => name === "attic"));
-  await attic.stop();
-  await eventually(async () => (await members()).some(({ status }) => status === "left" || status === "dead"));
-  assertMatch(await forget(owner, "lost"), /cannot tell.*\n {2}attic \S+ is away/);
-  assertMatch(
-    await forget(owner, "attic"),
-    new RegExp(`^forgot the computer attic.*not enough.*forgot ${attic.address}`, "s"),
-  );
-  assertMatch(await forget(owner, "lost"), /cannot tell.*\n.*was forgotten since/);
-}, { server: { name: "nas" } });
+testWithoutSite(
+  "forget cannot tell without a server, and ends a computer with the server of its name",
+  async (owner) => {
+    const attic = await addServer(owner, { name: "attic" });
+    for (const name of ["lost", "attic"]) await backdate(await Laptop.join(owner, name));
+    const members = async () => (await owner.context().status()).members;
+    await eventually(async () => (await members()).some(({ name }) => name === "attic"));
+    await attic.stop();
+    await eventually(async () => (await members()).some(({ status }) => status === "left" || status === "dead"));
+    assertMatch(await forget(owner, "lost"), /cannot tell.*\n {2}attic \S+ is away/);
+    assertMatch(
+      await forget(owner, "attic"),
+      new RegExp(`^forgot the computer attic.*not enough.*forgot ${attic.address}`, "s"),
+    );
+    assertMatch(await forget(owner, "lost"), /cannot tell.*\n.*was forgotten since/);
+  },
+  { server: { name: "nas" } },
+);
 
-testAsOwner("forget names the other computers on that machine, and a terminal asks for each", async (owner) => {
+testWithoutSite("forget names the other computers on that machine, and a terminal asks for each", async (owner) => {
   for (const name of ["ada", "root"]) await backdate(await Laptop.join(owner, name), "shared");
   await backdate(await Laptop.join(owner, "ben"));
   for (const [answer, left] of [[false, ["ben", "root"]], [true, ["ben"]]] as const) {
@@ -269,7 +279,7 @@ testAsOwner("forget names the other computers on that machine, and a terminal as
   }
 });
 
-testAsOwner("the owner sees the name of a computer and the day of its last use, and no key does", async (owner) => {
+testWithoutSite("the owner sees the name of a computer and the day of its last use, and no key does", async (owner) => {
   const laptop = await Laptop.join(owner, "thinkpad");
   await backdate(laptop);
   owner.save({ "a.txt": "a" });
@@ -300,7 +310,7 @@ testAsOwner("the owner sees the name of a computer and the day of its last use, 
   assert(!JSON.stringify([records, results]).includes("thinkpad"));
 });
 
-testAsOwner(
+testWithoutSite(
   "undo takes back this computer's command, and a terminal asks after a program has written",
   async (owner) => {
     const [ada, ben] = [await Laptop.join(owner, "ada"), await Laptop.join(owner, "ben")];
@@ -331,64 +341,70 @@ testAsOwner(
   },
 );
 
-testAsOwner("undo stops at a command that it cannot take back, also after gc, and says what to type", async (owner) => {
-  const laptop = await Laptop.join(owner, "laptop");
-  const remedies = [
-    ["key add ben --read /", "ring key remove ben"],
-    ["key remove ben", "ring key add ben"],
-    ["site www/ --yes", "ring site --off"],
-    ["site --off --yes", "ring site FOLDER/"],
-  ] as const;
-  for (
-    const [turn, flags] of [
-      "",
-      ` --secret-file ~/secret --ip ${ip} --port ${owner.ring.server().address.split(":")[1]}`,
-    ].entries()
-  ) {
-    for (const [line, remedy] of remedies.slice(0, turn === 0 ? 4 : 2)) {
-      owner.save({ "a.txt": line + flags });
-      for (const typed of ["put ~/a.txt", line, "gc"]) await laptop.type(typed + flags);
-      await assertRejects(() => laptop.type(`undo --yes${flags}`), Error, remedy);
+testWithoutSite(
+  "undo stops at a command that it cannot take back, also after gc, and says what to type",
+  async (owner) => {
+    const laptop = await Laptop.join(owner, "laptop");
+    const remedies = [
+      ["key add ben --read /", "ring key remove ben"],
+      ["key remove ben", "ring key add ben"],
+      ["site www/ --yes", "ring site --off"],
+      ["site --off --yes", "ring site FOLDER/"],
+    ] as const;
+    for (
+      const [turn, flags] of [
+        "",
+        ` --secret-file ~/secret --ip ${ip} --port ${owner.ring.server().address.split(":")[1]}`,
+      ].entries()
+    ) {
+      for (const [line, remedy] of remedies.slice(0, turn === 0 ? 4 : 2)) {
+        owner.save({ "a.txt": line + flags });
+        for (const typed of ["put ~/a.txt", line, "gc"]) await laptop.type(typed + flags);
+        await assertRejects(() => laptop.type(`undo --yes${flags}`), Error, remedy);
+      }
     }
-  }
-});
+  },
+);
 
-testAsOwner("a computer changes the secret, keeps the mounts, and prints what has to be made again", async (owner) => {
-  const [ada, ben] = [await Laptop.join(owner, "ada"), await Laptop.join(owner, "ben")];
-  const [{ address }, earlier] = [owner.ring.server(), new Laptop(owner, "earlier")];
-  assert(owner.secret !== undefined);
-  earlier.rings.write({ addresses: [address], secret: owner.secret, joinedAt: 1 });
-  const lines = [
-    "key add ci --write www/ --read /",
-    "key add oma --link --read a/ --add-to a/ --days 30 --hide-places",
-  ];
-  for (const line of lines) await ada.type(line);
-  const [folder, credentials] = ["films/", { accessKey: "a", secretKey: "b" }];
-  const file = encodeMount(
-    { folder, endpoint: `http://${ip}:1/`, bucket: "b", prefix: "", credentials },
-    ada.joined.secret,
-  );
-  owner.logIn(ada.joined.secret.reveal());
-  await owner.context().ask(async (client) =>
-    put(client, [mountFileOf(folder), await client.askToMake({ act: "seal", folder, file })])
-  );
+testWithoutSite(
+  "a computer changes the secret, keeps the mounts, and prints what has to be made again",
+  async (owner) => {
+    const [ada, ben] = [await Laptop.join(owner, "ada"), await Laptop.join(owner, "ben")];
+    const [{ address }, earlier] = [owner.ring.server(), new Laptop(owner, "earlier")];
+    assert(owner.secret !== undefined);
+    earlier.rings.write({ addresses: [address], secret: owner.secret, joinedAt: 1 });
+    const lines = [
+      "key add ci --write www/ --read /",
+      "key add oma --link --read a/ --add-to a/ --days 30 --hide-places",
+    ];
+    for (const line of lines) await ada.type(line);
+    const [folder, credentials] = ["films/", { accessKey: "a", secretKey: "b" }];
+    const file = encodeMount(
+      { folder, endpoint: `http://${ip}:1/`, bucket: "b", prefix: "", credentials },
+      ada.joined.secret,
+    );
+    owner.logIn(ada.joined.secret.reveal());
+    await owner.context().ask(async (client) =>
+      put(client, [mountFileOf(folder), await client.askToMake({ act: "seal", folder, file })])
+    );
 
-  const output = await ada.type("secret change --yes");
-  assertEquals(output.match(/(?<=^ {2}ring ).*/gm), lines);
-  assertStringIncludes(output, "These computers have to join again: ben\n");
-  for (const laptop of [ben, earlier]) await assertRejects(() => laptop.type("list"), Error, "ring join");
-  const invitation = output.trim().split("\n").at(-1) ?? "";
-  const next = await redeem(invitation);
-  assert(!ada.saved.includes(next.reveal()));
-  owner.logIn(next.reveal());
-  const mount = await owner.context().ask((client) => readText(client, mountFileOf(folder)));
-  assertEquals(decodeMount(folder, mount, next)?.credentials, credentials);
-  for (const line of lines) await ada.type(line);
-  assertStringIncludes(await ben.type(`join ${invitation}`), "called ben,");
-  assertMatch(await ben.type("forget ada"), /not enough.*\n {2}The computer ada has chosen the ring's secret, on /);
-});
+    const output = await ada.type("secret change --yes");
+    assertEquals(output.match(/(?<=^ {2}ring ).*/gm), lines);
+    assertStringIncludes(output, "These computers have to join again: ben\n");
+    for (const laptop of [ben, earlier]) await assertRejects(() => laptop.type("list"), Error, "ring join");
+    const invitation = output.trim().split("\n").at(-1) ?? "";
+    const next = await redeem(invitation);
+    assert(!ada.saved.includes(next.reveal()));
+    owner.logIn(next.reveal());
+    const mount = await owner.context().ask((client) => readText(client, mountFileOf(folder)));
+    assertEquals(decodeMount(folder, mount, next)?.credentials, credentials);
+    for (const line of lines) await ada.type(line);
+    assertStringIncludes(await ben.type(`join ${invitation}`), "called ben,");
+    assertMatch(await ben.type("forget ada"), /not enough.*\n {2}The computer ada has chosen the ring's secret, on /);
+  },
+);
 
-testAsOwner(
+testWithoutSite(
   "a computer's mirror and deploy leave out the ring's secret, and the mirror ends with it",
   async (owner) => {
     const laptop = await Laptop.join(owner, "laptop");
@@ -408,24 +424,27 @@ testAsOwner(
   },
 );
 
-testAsOwner("after a thousand of each, a computer makes no invitation, and a join saves the secret", async (owner) => {
-  const laptop = await Laptop.join(owner, "laptop");
-  const names = Array.from(
-    { length: 1000 },
-    (_, index) => [ownNames.computers + index, ownNames.invitations + (2 ** 32 + index)],
-  );
-  // All at once could block a busy server for so long that it refuses writes.
-  await owner.context().ask(async (client) => {
-    for (const pair of names) await Promise.all(pair.map((name) => put(client, [name, ""])));
-  });
-  await assertRejects(() => laptop.invite(), Error, "1000 invitations");
-  assertMatch(
-    await new Laptop(owner, "ben").type(`join ${invitationOf(owner)}`),
-    /no key of its own, as 1000 computers/,
-  );
-});
+testWithoutSite(
+  "after a thousand of each, a computer makes no invitation, and a join saves the secret",
+  async (owner) => {
+    const laptop = await Laptop.join(owner, "laptop");
+    const names = Array.from(
+      { length: 1000 },
+      (_, index) => [ownNames.computers + index, ownNames.invitations + (2 ** 32 + index)],
+    );
+    // All at once could block a busy server for so long that it refuses writes.
+    await owner.context().ask(async (client) => {
+      for (const pair of names) await Promise.all(pair.map((name) => put(client, [name, ""])));
+    });
+    await assertRejects(() => laptop.invite(), Error, "1000 invitations");
+    assertMatch(
+      await new Laptop(owner, "ben").type(`join ${invitationOf(owner)}`),
+      /no key of its own, as 1000 computers/,
+    );
+  },
+);
 
-testAsOwner("a computer finishes an interrupted change of the secret at two servers", async (owner) => {
+testWithoutSite("a computer finishes an interrupted change of the secret at two servers", async (owner) => {
   const second = await addServer(owner);
   const laptop = await Laptop.join(owner, "laptop");
   const { rotate } = RingClient.prototype;
@@ -443,7 +462,7 @@ testAsOwner("a computer finishes an interrupted change of the secret at two serv
   assert(!laptop.saved.includes(next.reveal()));
 });
 
-testAsOwner("a computer uses a full server that lacks files, until it is forgotten", async (owner) => {
+testWithoutSite("a computer uses a full server that lacks files, until it is forgotten", async (owner) => {
   await owner.send({ method: "PUT", target: "/a.txt", body: "more than a byte" });
   const [laptop, { ring, secret }] = [await Laptop.join(owner, "laptop"), owner];
   const full = await startServer({
@@ -461,7 +480,7 @@ testAsOwner("a computer uses a full server that lacks files, until it is forgott
   assertStringIncludes(await list(), "does not accept this computer");
 });
 
-testAsOwner("a computer mounts a bucket, and no undo skips that", async (owner) => {
+testWithoutSite("a computer mounts a bucket, and no undo skips that", async (owner) => {
   const secret = new Secret(Secret.generate());
   await using store = await Ring.start({ server: { secret, web: { ip, port: 0 } } });
   using wire = await store.connect();
@@ -482,7 +501,7 @@ testAsOwner("a computer mounts a bucket, and no undo skips that", async (owner) 
   await assertRejects(() => laptop.type("undo"), Error, "ring mount films/");
 });
 
-testAsOwner("forget says where the names are, and how a key ends", async (owner) => {
+testWithoutSite("forget says where the names are, and how a key ends", async (owner) => {
   await assertRejects(() => owner.run("forget kid"), Error, "`ring key remove`");
 });
 
@@ -495,14 +514,14 @@ async function reportBackup(
   await client.watch("", "", { backup: { ...backup, path: "/backup" } }).finally(() => client.close());
 }
 
-testAsOwner("forget is not enough if a backup on that machine uses the secret", async (owner) => {
+testWithoutSite("forget is not enough if a backup on that machine uses the secret", async (owner) => {
   for (const name of ["lost", "other"]) await backdate(await Laptop.join(owner, name));
   await reportBackup(owner, { secret: owner.secret, machine: "lost" });
   assertMatch(await forget(owner, "lost"), /not enough.*\n.*has used the secret at lost:\/backup/);
   assertStringIncludes(await forget(owner, "other"), "That is enough");
 });
 
-testAsOwner("two computers with one host name do not hide each other's failures", async (owner) => {
+testWithoutSite("two computers with one host name do not hide each other's failures", async (owner) => {
   const [ada, ben] = [await Laptop.join(owner, "ada"), await Laptop.join(owner, "ben")];
   const countBackups = async () => (await owner.run("status")).output.match(/^backup /gm)?.length;
   await reportBackup(owner, { secret: owner.secret, machine: "pi" });
@@ -516,13 +535,17 @@ testAsOwner("two computers with one host name do not hide each other's failures"
   assertEquals(await countBackups(), 1);
 });
 
-testAsOwner("a ring that refuses writes ends a computer by a new secret, and gives the invitation", async (owner) => {
-  const stolen = await addServer(owner, { minCopies: 2 });
-  const [lost, other] = [await Laptop.join(owner, "lost"), await Laptop.join(owner, "other")];
-  await stolen.stop();
-  await assertRejects(() => forget(owner, "lost"), Error, "2 copies");
-  const output = await other.type("secret change --yes");
-  assertStringIncludes(output, "have ended, but are still listed");
-  await redeem(output.trim().split("\n").at(-1) ?? "");
-  await assertRejects(() => lost.type("list"), Error, "ring join");
-}, { server: { minCopies: 2 } });
+testWithoutSite(
+  "a ring that refuses writes ends a computer by a new secret, and gives the invitation",
+  async (owner) => {
+    const stolen = await addServer(owner, { minCopies: 2 });
+    const [lost, other] = [await Laptop.join(owner, "lost"), await Laptop.join(owner, "other")];
+    await stolen.stop();
+    await assertRejects(() => forget(owner, "lost"), Error, "2 copies");
+    const output = await other.type("secret change --yes");
+    assertStringIncludes(output, "have ended, but are still listed");
+    await redeem(output.trim().split("\n").at(-1) ?? "");
+    await assertRejects(() => lost.type("list"), Error, "ring join");
+  },
+  { server: { minCopies: 2 } },
+);

@@ -1,8 +1,8 @@
 /** The commands for a site say what will not work, and what to do about it. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { testAsOwner } from "../owner.ts";
+import { testAsOwner, testWithoutSite } from "../owner.ts";
 
-testAsOwner("a preview warns of a service worker, in its files or in the live site", async (owner) => {
+testWithoutSite("a preview warns of a service worker, in its files or in the live site", async (owner) => {
   const warns = async () => /service worker/.test((await owner.run("sync ~/site/ --preview")).output);
   owner.save({ "site/index.html": "plain" });
   assertEquals(await warns(), false);
@@ -13,7 +13,7 @@ testAsOwner("a preview warns of a service worker, in its files or in the live si
   assertEquals(await warns(), true);
 });
 
-testAsOwner("a deploy to a folder that is no site names the rules that will not apply", async (owner) => {
+testWithoutSite("a deploy to a folder that is no site names the rules that will not apply", async (owner) => {
   owner.save({ "site/_redirects": "/a /b\n", "site/_headers": "/*\n  Basic-Auth: ada:secret\n" });
   const ignored = async (flags: string) =>
     (await owner.run(`sync ~/site/ ${flags}`)).output.match(/(?<=will ignore .*\/)_\w+/g) ?? [];
@@ -24,7 +24,7 @@ testAsOwner("a deploy to a folder that is no site names the rules that will not 
   assertEquals(await ignored("--to / --yes"), []);
 });
 
-testAsOwner("a deploy names the remedy for an empty folder that is in its way", async (owner) => {
+testWithoutSite("a deploy names the remedy for an empty folder that is in its way", async (owner) => {
   await owner.send({ method: "MKCOL", target: "/contact/" });
   owner.save({ "site/contact": "a page", "site/index.html": "home" });
   const { output: message } = await owner.run("sync ~/site/");
@@ -35,7 +35,7 @@ testAsOwner("a deploy names the remedy for an empty folder that is in its way", 
   assertEquals(await owner.names(), ["contact", "index.html"]);
 });
 
-testAsOwner("printed addresses have the path of --site-url", async (owner) => {
+testWithoutSite("printed addresses have the path of --site-url", async (owner) => {
   owner.save({ "site/index.html": "home" });
   const { output } = await owner.run("sync ~/site/ --to docs/ --preview");
   assertMatch(output, /https:\/\/a\.org\/files\/_ring\/preview\/\w+\/docs\//);
@@ -44,7 +44,7 @@ testAsOwner("printed addresses have the path of --site-url", async (owner) => {
 
 for (const hasSecret of [true, false]) {
   const ring = `a ring ${hasSecret ? "with" : "without"} a secret`;
-  testAsOwner(`a plain PUT with x-amz-acl: private makes no public file in ${ring}`, async (owner) => {
+  testWithoutSite(`a plain PUT with x-amz-acl: private makes no public file in ${ring}`, async (owner) => {
     const headers = { "x-amz-acl": "private" };
     const status = await owner.send({ method: "PUT", target: "/a", body: "a", headers });
     assertEquals(status, hasSecret ? 201 : 501);
@@ -62,4 +62,4 @@ testAsOwner("`ring get` and `ring key add` suggest the name that was meant", asy
   ) {
     assertEquals(/you meant "(.*)"/.exec((await owner.run(`key add ada --read ${folder}`)).output)?.[1], meant);
   }
-}, { web: { site: "www/" } });
+});

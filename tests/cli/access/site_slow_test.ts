@@ -6,7 +6,7 @@ import { listMarkers } from "../../../lib/sync/deploy/spared_files.ts";
 import { main } from "../../../main.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";
-import { type Owner, testAsOwner } from "../owner.ts";
+import { type Owner, testWithoutSite } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
 
 const agreed = { yes: true, dryRun: false };
@@ -43,7 +43,7 @@ function beforeChange(act: () => Promise<unknown>): Disposable {
   return { [Symbol.dispose]: restore };
 }
 
-testAsOwner("public files move into the site and keep their addresses, also those in www/", async (owner) => {
+testWithoutSite("public files move into the site and keep their addresses, also those in www/", async (owner) => {
   await put(owner, "a.txt", "www/a.txt", "docs/b.txt", "docs/tax.txt", "photos/c.jpg", "photos/d.jpg");
   await owner.set("private photos/ docs/tax.txt");
   await owner.set("public photos/c.jpg");
@@ -58,7 +58,7 @@ testAsOwner("public files move into the site and keep their addresses, also thos
   await assertRejects(() => setSite(owner.context(), { site: "web/", ...agreed }), Error, "ring site --off");
 });
 
-testAsOwner("nothing changes in a dry run, without a terminal, after a no, or with an obstacle", async (owner) => {
+testWithoutSite("nothing changes in a dry run, without a terminal, after a no, or with an obstacle", async (owner) => {
   await put(owner, "a.txt", "www/b.txt");
   assertMatch(await convert(owner, { yes: true, dryRun: true }), /move +a.txt to www\/a.txt\n[^]*need a change/);
   for (const isTerminal of [false, true]) {
@@ -75,7 +75,7 @@ testAsOwner("nothing changes in a dry run, without a terminal, after a no, or wi
   assertMatch(await convert(owner, { yes: false, dryRun: false }), /1 file moved/);
 });
 
-testAsOwner("the way back is refused while only the site's password protects another folder", async (owner) => {
+testWithoutSite("the way back is refused while only the site's password protects another folder", async (owner) => {
   await convert(owner);
   await put(owner, "media/a.txt");
   await owner.set("public media/");
@@ -112,7 +112,7 @@ const meanwhile: readonly [string, (owner: Owner) => Promise<unknown>, readonly 
 ];
 
 for (const [name, act, names, said] of meanwhile) {
-  testAsOwner(`the move takes account of ${name} after its plan`, async (owner) => {
+  testWithoutSite(`the move takes account of ${name} after its plan`, async (owner) => {
     await put(owner, "a.txt", "d/b.txt");
     using _ = beforeChange(() => act(owner));
     assertMatch(await convert(owner), said);
@@ -120,7 +120,7 @@ for (const [name, act, names, said] of meanwhile) {
   });
 }
 
-testAsOwner("a later deploy takes the moved files for the site's, and spares an inner deploy", async (owner) => {
+testWithoutSite("a later deploy takes the moved files for the site's, and spares an inner deploy", async (owner) => {
   owner.save({ "site/index.html": "i", "site/old.html": "o", "manual/a.html": "a", "manual/b.html": "b" });
   await owner.run("sync ~/site/");
   await owner.run("sync ~/manual/ --to docs/");
@@ -132,7 +132,7 @@ testAsOwner("a later deploy takes the moved files for the site's, and spares an 
   assertEquals(await owner.names(), ["www/docs/a.html", "www/index.html"]);
 });
 
-testAsOwner("an undo or a restore from before the move puts no page at the top", async (owner) => {
+testWithoutSite("an undo or a restore from before the move puts no page at the top", async (owner) => {
   owner.save({ "site/index.html": "first", "site/old.html": "old" });
   await owner.run("sync ~/site/");
   const earlier = new Date().toISOString();
@@ -145,7 +145,7 @@ testAsOwner("an undo or a restore from before the move puts no page at the top",
   assertEquals(await owner.names(), ["www/index.html"]);
 });
 
-testAsOwner("empty public folders move, and the moved folders leave nothing behind", async (owner) => {
+testWithoutSite("empty public folders move, and the moved folders leave nothing behind", async (owner) => {
   for (const target of ["/empty/", "/docs/"]) await owner.send({ method: "MKCOL", target });
   await put(owner, "docs/a.txt");
   await convert(owner);
@@ -156,7 +156,7 @@ testAsOwner("empty public folders move, and the moved folders leave nothing behi
   ]);
 });
 
-testAsOwner("a running mirror of the whole ring follows the move, and loses nothing", async (owner) => {
+testWithoutSite("a running mirror of the whole ring follows the move, and loses nothing", async (owner) => {
   const pages = Array.from({ length: 60 }, (_, index) => `pages/${index}.html`);
   owner.save(Object.fromEntries(["a.txt", ...pages].map((name) => [`all/${name}`, name])));
   await using mirror = await owner.mirror("~/all --from /");
@@ -168,7 +168,7 @@ testAsOwner("a running mirror of the whole ring follows the move, and loses noth
   assertEquals(await read(owner, "a.txt"), ["a.txt"]);
 });
 
-testAsOwner("the way back keeps all readers, also if the whole ring is opened afterwards", async (owner) => {
+testWithoutSite("the way back keeps all readers, also if the whole ring is opened afterwards", async (owner) => {
   await put(owner, "a.txt");
   await convert(owner);
   await put(owner, "tax.txt", "photos/a.jpg", "www/news/b.txt");
@@ -185,7 +185,7 @@ testAsOwner("the way back keeps all readers, also if the whole ring is opened af
   await owner.assertFiles(readers);
 });
 
-testAsOwner("after the way back, the same folder becomes the site again as it is", async (owner) => {
+testWithoutSite("after the way back, the same folder becomes the site again as it is", async (owner) => {
   await put(owner, "a.txt");
   await convert(owner);
   await endSite(owner.context(), agreed);
@@ -193,7 +193,7 @@ testAsOwner("after the way back, the same folder becomes the site again as it is
   assertEquals(await read(owner, "a.txt"), ["a.txt"]);
 });
 
-testAsOwner("only the secret sets a site folder, and only one at the top", async (owner) => {
+testWithoutSite("only the secret sets a site folder, and only one at the top", async (owner) => {
   const [ip = "", port = ""] = owner.ring.server().address.split(":");
   const run = (...words: string[]) =>
     main(["site", ...words, "--yes", "--quiet", "--ip", ip, "--port", port, "--secret-file", owner.path("secret")]);

@@ -11,17 +11,16 @@ import { replaceMethod } from "../../server/double.ts";
 import { ip, untilAlive } from "../../server/ring.ts";
 import { eventually } from "../../support/eventually.ts";
 import { fillFolder } from "../many_files.ts";
-import { testAsOwner } from "../owner.ts";
+import { testAsOwner, testWithoutSite } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
 import { askPage, bin, contents, put } from "./household.ts";
 
 const database = "SQLite format 3\0";
-const withSite = { web: { site: "www/" } };
 
 for (const onDisk of [false, true]) {
   const store = onDisk ? "on disk" : "in memory";
 
-  testAsOwner(`deleted files come back as they were last, and no other file changes, ${store}`, async (owner) => {
+  testWithoutSite(`deleted files come back as they were last, and no other file changes, ${store}`, async (owner) => {
     await put(owner, { "d/a": "1", "d/b": "b", "d/é/c": "", "d/moved": "m", "e/x": "x" });
     await put(owner, { "d/a": "22" });
     await owner.run("move d/moved e/");
@@ -41,35 +40,47 @@ for (const onDisk of [false, true]) {
     assertEquals(await contents(owner), before);
   }, { onDisk });
 
-  testAsOwner(`a purge of deleted files takes their earlier names, and spares live files, ${store}`, async (owner) => {
-    await put(owner, { "d/live": "1", "d/scan": "kept", "old/a": "a", "old/b": "b", "e/x": "x" });
-    await owner.run("move d/scan e/invoice");
-    await owner.run("move old/ d/");
-    await put(owner, { "d/live": "2", "d/scan": "junk", "old/b": "other" });
-    await owner.run("delete d/scan d/a d/b e/x");
-    const before = await contents(owner);
-    {
-      using _ = useTerminal(false);
-      await assertRejects(() => owner.run("purge d/ --deleted"), Error, "2 deleted files");
-    }
-    assertStringIncludes((await owner.run("purge d/ --deleted --dry-run")).output, "would purge old/a");
-    assertEquals(await bin(owner), ["d/a", "d/b", "d/scan", "e/x"]);
-    assertEquals((await owner.run("purge d/ --deleted --yes")).json.skipped, ["old/b", "d/scan"]);
-    assertEquals([await contents(owner), await bin(owner)], [before, ["d/scan", "e/x"]]);
-    const kept = await owner.context().ask((client) => Array.fromAsync(client.list("", { versions: true })));
-    assertEquals(kept.map(({ name }) => name).filter((name) => name[0] !== "_"), ["d/live", "d/scan", "e/x", "old/b"]);
-  }, { onDisk });
+  testWithoutSite(
+    `a purge of deleted files takes their earlier names, and spares live files, ${store}`,
+    async (owner) => {
+      await put(owner, { "d/live": "1", "d/scan": "kept", "old/a": "a", "old/b": "b", "e/x": "x" });
+      await owner.run("move d/scan e/invoice");
+      await owner.run("move old/ d/");
+      await put(owner, { "d/live": "2", "d/scan": "junk", "old/b": "other" });
+      await owner.run("delete d/scan d/a d/b e/x");
+      const before = await contents(owner);
+      {
+        using _ = useTerminal(false);
+        await assertRejects(() => owner.run("purge d/ --deleted"), Error, "2 deleted files");
+      }
+      assertStringIncludes((await owner.run("purge d/ --deleted --dry-run")).output, "would purge old/a");
+      assertEquals(await bin(owner), ["d/a", "d/b", "d/scan", "e/x"]);
+      assertEquals((await owner.run("purge d/ --deleted --yes")).json.skipped, ["old/b", "d/scan"]);
+      assertEquals([await contents(owner), await bin(owner)], [before, ["d/scan", "e/x"]]);
+      const kept = await owner.context().ask((client) => Array.fromAsync(client.list("", { versions: true })));
+      assertEquals(kept.map(({ name }) => name).filter((name) => name[0] !== "_"), [
+        "d/live",
+        "d/scan",
+        "e/x",
+        "old/b",
+      ]);
+    },
+    { onDisk },
+  );
 }
 
-testAsOwner("a purge of deleted files names the old name of a moved file only if it was asked for", async (owner) => {
-  await put(owner, { "d/draft": "1" });
-  await owner.run("move d/draft d/final");
-  assertEquals((await owner.run("purge d/ --deleted --yes")).json.skipped, []);
-  assertEquals((await owner.run("purge d/draft --deleted")).json.skipped, ["d/draft"]);
-  assertStringIncludes((await owner.run("versions d/final")).output, "(as d/draft)");
-});
+testWithoutSite(
+  "a purge of deleted files names the old name of a moved file only if it was asked for",
+  async (owner) => {
+    await put(owner, { "d/draft": "1" });
+    await owner.run("move d/draft d/final");
+    assertEquals((await owner.run("purge d/ --deleted --yes")).json.skipped, []);
+    assertEquals((await owner.run("purge d/draft --deleted")).json.skipped, ["d/draft"]);
+    assertStringIncludes((await owner.run("versions d/final")).output, "(as d/draft)");
+  },
+);
 
-testAsOwner("--at limits a restore to the files that were deleted since", async (owner) => {
+testWithoutSite("--at limits a restore to the files that were deleted since", async (owner) => {
   await put(owner, { "d/a": "a", "d/b": "b" });
   await owner.run("delete d/a");
   const time = await put(owner, { "d/c": "c" });
@@ -78,7 +89,7 @@ testAsOwner("--at limits a restore to the files that were deleted since", async 
   assertEquals(await owner.names(), ["d/b", "d/c"]);
 });
 
-testAsOwner("a log is in the bin only with the deleted database that it belongs to", async (owner) => {
+testWithoutSite("a log is in the bin only with the deleted database that it belongs to", async (owner) => {
   await put(owner, { "live.db": database, "live.db-wal": "w", "a.db": database, "a.db-journal": "old" });
   await owner.run("delete a.db-journal");
   await put(owner, { "a.db": `${database}2`, "a.db-wal": "rows", "travel": "t", "travel-journal": "diary" });
@@ -92,7 +103,7 @@ testAsOwner("a log is in the bin only with the deleted database that it belongs 
   assertEquals(await bin(owner), ["travel-journal"]);
 });
 
-testAsOwner("rule files and compressed twins come back with their whole folder, or by name", async (owner) => {
+testWithoutSite("rule files and compressed twins come back with their whole folder, or by name", async (owner) => {
   const names = ["d/.ringignore", "d/a.css.gz", "d/b.tar.gz", "d/sub/_headers", "d/sub/x", "d/sub/x.br"];
   await put(owner, Object.fromEntries([...names, "d/a.css"].map((name) => [name, "#"])));
   await owner.run(`delete ${names.join(" ")}`);
@@ -110,7 +121,7 @@ testAsOwner("a restore into a public folder asks at a terminal, and says what ev
   assertEquals(terminal.questions, ['Everybody could then read 1 file: "www/a". Restore?']);
   assertEquals(JSON.parse((await askPage(owner, "POST undelete?name=www/&dry-run")).text).opened, 1);
   assertMatch((await owner.run("restore www/ --deleted --yes")).output, /Everybody can now read 1 file:\s+www\/a/);
-}, withSite);
+});
 
 testAsOwner("a restore into a shared folder names the links that show the files", async (owner) => {
   const time = await put(owner, { "d/kept": "kept", "d/unwanted": "unwanted", "e/x": "x" });
@@ -122,16 +133,16 @@ testAsOwner("a restore into a shared folder names the links that show the files"
     assertStringIncludes((await owner.run(line)).output, 'The guests of the link "oma" can now read');
     await owner.run("delete d/unwanted");
   }
-}, withSite);
+});
 
 testAsOwner("a file does not come back from the bin without its password", async (owner) => {
   await put(owner, { "www/_headers": "/m/*\n  Basic-Auth: ada:secret\n", "www/m/a": "a", "www/b": "b", "www/c": "c" });
   for (const name of ["m/a", "_headers", "b"]) await owner.run(`delete www/${name}`);
   assertStringIncludes((await owner.run("restore www/ --deleted --yes")).output, "would lose its password");
   assertEquals(await owner.names(), ["www/b", "www/c"]);
-}, withSite);
+});
 
-testAsOwner("a purge spares a file that was deleted after the user has seen the list", async (owner) => {
+testWithoutSite("a purge spares a file that was deleted after the user has seen the list", async (owner) => {
   await put(owner, { a: "a", b: "b" });
   await owner.run("delete a");
   const [{ deletion }] = JSON.parse((await askPage(owner, "GET deleted.json")).text).files;
@@ -141,7 +152,7 @@ testAsOwner("a purge spares a file that was deleted after the user has seen the 
   assertEquals(await bin(owner), ["b"]);
 });
 
-testAsOwner("a key has the bin of the folders that it may write, and cannot empty it", async (owner) => {
+testWithoutSite("a key has the bin of the folders that it may write, and cannot empty it", async (owner) => {
   await put(owner, { "d/a": "a", "secret/b": "b" });
   await owner.run("delete d/a secret/b");
   const key = await owner.addKey({ name: "anna", write: ["d/"], read: ["secret/"] });
@@ -158,7 +169,7 @@ testAsOwner("a key has the bin of the folders that it may write, and cannot empt
   assertEquals(await owner.names(), ["d/a"]);
 });
 
-testAsOwner("a deleted file is in the bin again when a later file has left its name", async (owner) => {
+testWithoutSite("a deleted file is in the bin again when a later file has left its name", async (owner) => {
   await put(owner, { "scan": "receipt", "letter": "letter" });
   await owner.run("delete scan letter");
   await owner.run("restore letter --deleted");
@@ -172,18 +183,18 @@ testAsOwner("a deleted file is in the bin again when a later file has left its n
   assertEquals(await contents(owner), { scan: "receipt", rent: "contract", sent: "letter" });
 });
 
-testAsOwner("the empty bin of a renamed folder points to its old name", async (owner) => {
+testWithoutSite("the empty bin of a renamed folder points to its old name", async (owner) => {
   await put(owner, { "trip/a": "a", "trip/b": "b" });
   for (const line of ["delete trip/a", "move trip/ rome/"]) await owner.run(line);
   assertStringIncludes((await owner.run("list --deleted rome/")).output, "under the old name");
   assertEquals(await bin(owner), ["trip/a"]);
 });
 
-testAsOwner("--append-only refuses to empty the bin", async (owner) => {
+testWithoutSite("--append-only refuses to empty the bin", async (owner) => {
   assertStringIncludes((await askPage(owner, "POST empty")).text, "--append-only");
 }, { web: { isAppendOnly: true } });
 
-testAsOwner("a bin of several pages is listed, restored and purged whole", async (owner) => {
+testWithoutSite("a bin of several pages is listed, restored and purged whole", async (owner) => {
   await fillFolder(owner, "d/", { count: 300 });
   await owner.run("delete d/");
   await owner.run("restore / --deleted --yes");
@@ -193,7 +204,7 @@ testAsOwner("a bin of several pages is listed, restored and purged whole", async
   assertEquals(await bin(owner), []);
 });
 
-testAsOwner("an error for a missing name says where the file is", async (owner) => {
+testWithoutSite("an error for a missing name says where the file is", async (owner) => {
   await put(owner, { "a": "a", "b": "b", "d/c": "c", "e/f": "f" });
   for (const line of ["delete a d/", "move b b2", "move b2 b3", "move e/ g/"]) await owner.run(line);
   const hints = {
@@ -207,7 +218,7 @@ testAsOwner("an error for a missing name says where the file is", async (owner) 
   for (const [line, hint] of Object.entries(hints)) await assertRejects(() => owner.run(line), Error, hint);
 });
 
-testAsOwner("a restore from kept backups names the older one that has the file", async (owner) => {
+testWithoutSite("a restore from kept backups names the older one that has the file", async (owner) => {
   await put(owner, { a: "a", b: "b", c: "c" });
   for (const line of ["backup ~/b --keep 3", "delete a", "backup ~/b --keep 3"]) await owner.run(line);
   const { message } = await assertRejects(() => owner.run("restore a --from ~/b"), Error);
@@ -230,9 +241,9 @@ testAsOwner("the guide gets a folder back that was deleted slowly in a mirror", 
   for (const line of lines) assertMatch((await owner.run(line)).output, /60 (deleted )?files/);
   await eventually(() => names.every((name) => existsSync(owner.path(name))));
   assertEquals(names.map((name) => Deno.readTextFileSync(owner.path(name))), names);
-}, withSite);
+});
 
-testAsOwner("a file that appears during a purge stays, and keeps its versions", async (owner) => {
+testWithoutSite("a file that appears during a purge stays, and keeps its versions", async (owner) => {
   await put(owner, { a: "old" });
   await owner.run("delete a");
   using _ = replaceMethod(
@@ -250,7 +261,7 @@ testAsOwner("a file that appears during a purge stays, and keeps its versions", 
   assertEquals(versions.map(({ size }) => size), ["later".length, "meanwhile".length, 0]);
 }, { onDisk: true });
 
-testAsOwner("a purge of deleted files is refused while a server is away", async (owner) => {
+testWithoutSite("a purge of deleted files is refused while a server is away", async (owner) => {
   await put(owner, { a: "a" });
   await owner.run("delete a");
   const { address } = owner.ring.server();
@@ -259,7 +270,7 @@ testAsOwner("a purge of deleted files is refused while a server is away", async 
   await assertRejects(() => owner.run("purge a --deleted"), Error, "is away");
 }, { hasSecret: false });
 
-testAsOwner("the bin of a folder reads as many rows beside ten times the deleted files", async (owner) => {
+testWithoutSite("the bin of a folder reads as many rows beside ten times the deleted files", async (owner) => {
   const counts: number[] = [];
   // The server's jobs read rows, too, so only those of the list count.
   const inBin = new AsyncLocalStorage<true>();

@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { eventually } from "../../support/eventually.ts";
-import { type Owner, testAsOwner } from "../owner.ts";
+import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 import { askPage, bin, contents, moveOverDav, put } from "./household.ts";
 
 async function textAt(owner: Owner, { name, time }: { name: string; time: string }): Promise<string> {
@@ -10,32 +10,36 @@ async function textAt(owner: Owner, { name, time }: { name: string; time: string
   return Deno.readTextFileSync(owner.path("got"));
 }
 
-testAsOwner("versions, get and restore follow a file through its names, and no other file of those", async (owner) => {
-  const ofOther = await put(owner, { "d/a": "other" });
-  await owner.run("delete d/a");
-  const time = await put(owner, { "d/a": "1" });
-  await put(owner, { "d/a": "22" });
-  await owner.run("move d/ e/");
-  await moveOverDav(owner, { from: "e/a", to: "b" });
-  await owner.run("gc");
-  await put(owner, { "d/a": "later" });
-  assertMatch(
-    (await owner.run("versions b")).output,
-    /^2 B .*\(moved from e\/a\)\n2 B .*\(as e\/a, moved from d\/a\)\n2 B .*\(as d\/a\)\n1 B .*\(as d\/a\)\n$/,
-  );
-  assertEquals(await textAt(owner, { name: "b", time }), "1");
-  await assertRejects(() => textAt(owner, { name: "b", time: ofOther }), Error, "did not exist");
-  await owner.run(`restore b --at ${time}`);
-  assertEquals(await contents(owner), { "b": "1", "d/a": "later" });
-  await owner.assertFiles({ public: ["b", "d/a"] });
-  const { stamp } = JSON.parse((await askPage(owner, "GET versions.json?name=b&earlier")).text).versions.at(-2);
-  await askPage(owner, `POST restore?name=b&stamp=${stamp}&earlier=d/a`);
-  assertEquals((await contents(owner)).b, "22");
-  assertEquals((await owner.run("purge b")).json.earlierNames, ["d/a", "e/a"]);
-  assertEquals(await textAt(owner, { name: "d/a", time }), "1");
-}, { onDisk: true });
+testWithoutSite(
+  "versions, get and restore follow a file through its names, and no other file of those",
+  async (owner) => {
+    const ofOther = await put(owner, { "d/a": "other" });
+    await owner.run("delete d/a");
+    const time = await put(owner, { "d/a": "1" });
+    await put(owner, { "d/a": "22" });
+    await owner.run("move d/ e/");
+    await moveOverDav(owner, { from: "e/a", to: "b" });
+    await owner.run("gc");
+    await put(owner, { "d/a": "later" });
+    assertMatch(
+      (await owner.run("versions b")).output,
+      /^2 B .*\(moved from e\/a\)\n2 B .*\(as e\/a, moved from d\/a\)\n2 B .*\(as d\/a\)\n1 B .*\(as d\/a\)\n$/,
+    );
+    assertEquals(await textAt(owner, { name: "b", time }), "1");
+    await assertRejects(() => textAt(owner, { name: "b", time: ofOther }), Error, "did not exist");
+    await owner.run(`restore b --at ${time}`);
+    assertEquals(await contents(owner), { "b": "1", "d/a": "later" });
+    await owner.assertFiles({ public: ["b", "d/a"] });
+    const { stamp } = JSON.parse((await askPage(owner, "GET versions.json?name=b&earlier")).text).versions.at(-2);
+    await askPage(owner, `POST restore?name=b&stamp=${stamp}&earlier=d/a`);
+    assertEquals((await contents(owner)).b, "22");
+    assertEquals((await owner.run("purge b")).json.earlierNames, ["d/a", "e/a"]);
+    assertEquals(await textAt(owner, { name: "d/a", time }), "1");
+  },
+  { onDisk: true },
+);
 
-testAsOwner("a document that an editor saves by renames keeps its own past, also after a move", async (owner) => {
+testWithoutSite("a document that an editor saves by renames keeps its own past, also after a move", async (owner) => {
   const time = await put(owner, { doc: "old", tmp: "new" });
   const command = commandId(Date.now());
   await moveOverDav(owner, { from: "doc", to: "bak", command });
@@ -45,7 +49,7 @@ testAsOwner("a document that an editor saves by renames keeps its own past, also
   assertEquals(await textAt(owner, { name: "final", time }), "old");
 });
 
-testAsOwner("the log names a moved folder once, and its undo is a move, too", async (owner) => {
+testWithoutSite("the log names a moved folder once, and its undo is a move, too", async (owner) => {
   await put(owner, { "x/d/a": "same", "x/d/s/b": "same", "y/c": "c" });
   await moveOverDav(owner, { from: "x/d/", to: "y/d/" });
   const [{ id, moved, move }] = JSON.parse((await askPage(owner, "GET log.json")).text).commands;
@@ -57,7 +61,7 @@ testAsOwner("the log names a moved folder once, and its undo is a move, too", as
   assertEquals(await bin(owner), []);
 });
 
-testAsOwner("a mirror reports moves, except those of empty files; a deploy reports none", async (owner) => {
+testWithoutSite("a mirror reports moves, except those of empty files; a deploy reports none", async (owner) => {
   owner.save({ "m/d/a": "a", "m/d/empty": "", "m/stays": "s", "s/a": "b" });
   await owner.mirrorOnce("~/m --to m/");
   Deno.renameSync(owner.path("m/d"), owner.path("m/e"));
@@ -69,7 +73,7 @@ testAsOwner("a mirror reports moves, except those of empty files; a deploy repor
   assertEquals(await bin(owner), ["m/d/empty", "s/a"]);
 });
 
-testAsOwner("a restore keeps a moved file whose old name was purged", async (owner) => {
+testWithoutSite("a restore keeps a moved file whose old name was purged", async (owner) => {
   const time = await put(owner, { a: "a", c: "c" });
   for (const line of ["move a b", "purge a", "gc"]) await owner.run(line);
   assertStringIncludes((await owner.run(`restore / --at ${time}`)).output, '"b" stays as it is');
@@ -78,7 +82,7 @@ testAsOwner("a restore keeps a moved file whose old name was purged", async (own
   assertEquals(await contents(owner), { b: "a", c: "c" });
 });
 
-testAsOwner("a renamed database gets the log that it had under its earlier name", async (owner) => {
+testWithoutSite("a renamed database gets the log that it had under its earlier name", async (owner) => {
   const time = await put(owner, { "a.db": "SQLite format 3\0one", "a.db-wal": "rows" });
   await owner.run("delete a.db-wal");
   await owner.run("move a.db b.db");
@@ -87,7 +91,7 @@ testAsOwner("a renamed database gets the log that it had under its earlier name"
   assertEquals(await contents(owner), { "b.db": "SQLite format 3\0one", "b.db-wal": "rows" });
 });
 
-testAsOwner("a key sees earlier names only where it may read versions", async (owner) => {
+testWithoutSite("a key sees earlier names only where it may read versions", async (owner) => {
   await put(owner, { "secret/a": "draft" });
   const { stamp } = await owner.context().ask((client) => client.newestVersion("secret/a")) ?? {};
   await put(owner, { "secret/a": "final" });
@@ -101,7 +105,7 @@ testAsOwner("a key sees earlier names only where it may read versions", async (o
   assertEquals((await askPage(owner, `POST restore?name=d/b&stamp=${stamp}&earlier=secret/a`, key)).status, 404);
 });
 
-testAsOwner("a version from a private folder stays private under a name that was opened", async (owner) => {
+testWithoutSite("a version from a private folder stays private under a name that was opened", async (owner) => {
   await owner.mark("secret/");
   const time = await put(owner, { "secret/a": "draft" });
   await put(owner, { "secret/a": "final" });
@@ -114,7 +118,7 @@ testAsOwner("a restore says that a version from a private folder gets into the s
   await put(owner, { "d/a": "final" });
   await owner.run("move d/a www/a");
   assertStringIncludes((await owner.run(`restore www/a --at ${time} --dry-run`)).output, "That version was private");
-}, { web: { site: "www/" } });
+});
 
 testAsOwner("a restore names the links that show a file only since its move", async (owner) => {
   const time = await put(owner, { "d/a": "draft", "family/b": "draft" });
@@ -123,7 +127,7 @@ testAsOwner("a restore names the links that show a file only since its move", as
   for (const line of ["move d/a family/a", "move family/b family/c"]) await owner.run(line);
   assertStringIncludes((await owner.run(`restore family/a --at ${time}`)).output, 'is shared with "oma"');
   assertEquals((await owner.run(`restore family/c --at ${time}`)).output.includes("oma"), false);
-}, { web: { site: "www/" } });
+});
 
 testAsOwner("no restore publishes a version from before `ring public`, also after a move", async (owner) => {
   const before = await put(owner, { "d/a": "draft", "d/b": "draft" });
@@ -138,4 +142,4 @@ testAsOwner("no restore publishes a version from before `ring public`, also afte
     await owner.run(`restore ${to} --at ${after}`);
     assertEquals((await contents(owner))[to], "final");
   }
-}, { web: { site: "www/" } });
+});

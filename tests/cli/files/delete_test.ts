@@ -1,9 +1,9 @@
 /** `ring delete` with names that have no file. */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { deleteFiles } from "../../../lib/cli/files/delete.ts";
-import { testAsOwner } from "../owner.ts";
+import { testWithoutSite } from "../owner.ts";
 
-testAsOwner("an empty private folder is found, and its name stays private", async (owner) => {
+testWithoutSite("an empty private folder is found, and its name stays private", async (owner) => {
   await owner.set("private tax/");
   assertMatch((await owner.run("delete tax/")).output, /^tax\/ has no files/);
   owner.save({ "tax/a.txt": "a" });
@@ -11,7 +11,7 @@ testAsOwner("an empty private folder is found, and its name stays private", asyn
   await owner.assertFiles({ private: ["tax/a.txt"] });
 });
 
-testAsOwner("a deploy and a deletion name the purge for a picture that visitors still get", async (owner) => {
+testWithoutSite("a deploy and a deletion name the purge for a picture that visitors still get", async (owner) => {
   const [picture, script] = ["scan.3f9a2c1b.png", "app.3f9a2c1b.js"];
   owner.save({ "site/index.html": "page", [`site/${picture}`]: "picture", [`site/${script}`]: "script" });
   await owner.run("sync ~/site/");

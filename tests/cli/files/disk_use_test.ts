@@ -1,11 +1,11 @@
 /** The figures of the disk, the clients that get them, and the purge of a folder. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { replaceMethod } from "../../server/double.ts";
-import { testAsOwner } from "../owner.ts";
+import { testWithoutSite } from "../owner.ts";
 
 const film = "a".repeat(200_000);
 
-testAsOwner("older versions have a figure, but not for strangers of a private folder", async (owner) => {
+testWithoutSite("older versions have a figure, but not for strangers of a private folder", async (owner) => {
   owner.save({ "films/a": film, "films/b": "b", "films/c": "cc" });
   await owner.run("put ~/films");
   await owner.run("delete films/a");
@@ -23,7 +23,7 @@ testAsOwner("older versions have a figure, but not for strangers of a private fo
   assert(!/older/.test((await owner.run("status")).output));
 });
 
-testAsOwner("a folder is purged with the files that it has had, after a question", async (owner) => {
+testWithoutSite("a folder is purged with the files that it has had, after a question", async (owner) => {
   using _ = replaceMethod(Deno.stdin, "isTerminal", () => () => false);
   owner.save({ "films/old/a": film, "films/b": "b", "films-2": "c" });
   await owner.run("put ~/films ~/films-2");

@@ -2,9 +2,9 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { existsSync } from "node:fs";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
-import { testAsOwner } from "../owner.ts";
+import { testAsOwner, testWithoutSite } from "../owner.ts";
 
-testAsOwner("a dry run prints the steps of each command, and takes none", async (owner) => {
+testWithoutSite("a dry run prints the steps of each command, and takes none", async (owner) => {
   owner.save({ "site/a.txt": "a", "site/css/b.css": "bb", "new.txt": "new" });
   await owner.run("sync ~/site/");
   await owner.run("backup ~/backup");
@@ -41,7 +41,7 @@ testAsOwner("a dry run prints the steps of each command, and takes none", async 
   assertEquals(paths.map((path) => existsSync(owner.path(path))), [false, false, true]);
 });
 
-testAsOwner("--to names the ring's folder, and a moved file stays private", async (owner) => {
+testWithoutSite("--to names the ring's folder, and a moved file stays private", async (owner) => {
   owner.save({ "a.txt": "a", "photos/b.jpg": "b" });
   await owner.mark("docs/");
   await owner.run("put ~/a.txt ~/photos --to docs");
@@ -59,4 +59,4 @@ testAsOwner("the dry run of a deploy gives a script all files that would lose th
   owner.save({ "site/_headers": "/club/*\n  ! Basic-Auth\n" });
   const { json } = await owner.run("sync ~/site/ --dry-run --json");
   assertEquals([json.opened].flat().sort(), names.map((name) => `www/${name}`).sort());
-}, { web: { site: "www/" } });
+});

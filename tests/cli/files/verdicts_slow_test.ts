@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { hash } from "node:crypto";
 import { judge } from "../../../lib/sync/send/judge.ts";
-import { atPage, fill, statusesOf, withSite } from "../../server/access/site_ring.ts";
+import { atPage, fill, statusesOf } from "../../server/access/site_ring.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
@@ -16,7 +16,7 @@ function testWithSite(name: string, body: (owner: Owner) => Promise<void>): void
     owner.save(site);
     await owner.run("sync ~/site/");
     await body(owner);
-  }, withSite);
+  });
 }
 
 testWithSite("each dry run foresees a refusal, exits with 0, and stores nothing", async (owner) => {
@@ -159,7 +159,7 @@ testAsOwner("the first deploy warns if it has no start page", async (owner) => {
     (await owner.run("sync ~/Holiday/")).output,
     "has no index.html, but has gone to the public site",
   );
-}, withSite);
+});
 
 testWithSite("a put, a restore and a mirror name what they publish in a folder that was not named", async (owner) => {
   owner.save({
@@ -208,5 +208,4 @@ testAsOwner(
     await owner.addKey({ name: "ben", read: ["Pictures/"], write: [] });
     assertStringIncludes(await owner.mirrorOnce("~/Pictures"), 'the key "ben"');
   },
-  withSite,
 );

@@ -3,9 +3,9 @@ import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { replaceMethod } from "../../server/double.ts";
 import { makeBackup } from "../../../lib/sync/backup/backup.ts";
 import { readText } from "../../../lib/sync/ring_files.ts";
-import { testAsOwner } from "../owner.ts";
+import { testWithoutSite } from "../owner.ts";
 
-testAsOwner("only its owner can open a backup in a folder that existed", async (owner) => {
+testWithoutSite("only its owner can open a backup in a folder that existed", async (owner) => {
   owner.save({ "a.txt": "a" });
   await owner.run("put ~/a.txt");
   for (const name of ["one", "many"]) Deno.mkdirSync(owner.path(name), { mode: 0o755 });
@@ -17,7 +17,7 @@ testAsOwner("only its owner can open a backup in a folder that existed", async (
   assertEquals(modes, [0o700, 0o700, 0o700]);
 });
 
-testAsOwner("a new backup is kept after the clock was set back", async (owner) => {
+testWithoutSite("a new backup is kept after the clock was set back", async (owner) => {
   const later = ["2998-01-01_00-00-00", "2999-01-01_00-00-00"];
   for (const name of later) Deno.mkdirSync(owner.path(`many/${name}`), { recursive: true });
   Deno.writeTextFileSync(owner.path(`many/${later[1]}/.ringbackup`), "");
@@ -29,7 +29,7 @@ testAsOwner("a new backup is kept after the clock was set back", async (owner) =
   assertEquals(Deno.readTextFileSync(owner.path(`many/${made}/a.txt`)), "a");
 });
 
-testAsOwner("--keep works every night on a disk without hard links, and says so", async (owner) => {
+testWithoutSite("--keep works every night on a disk without hard links, and says so", async (owner) => {
   using _ = replaceMethod(Deno, "linkSync", () => () => {
     throw new Error("Function not implemented (os error 38)");
   });
@@ -44,7 +44,7 @@ testAsOwner("--keep works every night on a disk without hard links, and says so"
   assertEquals(kept.map((name) => Deno.readTextFileSync(owner.path(`${name}/a.txt`))), ["a", "a"]);
 });
 
-testAsOwner("a backup can be at the top of a new disk", async (owner) => {
+testWithoutSite("a backup can be at the top of a new disk", async (owner) => {
   Deno.mkdirSync(owner.path("disk/lost+found"), { recursive: true });
   owner.save({ "a.txt": "a" });
   await owner.run("put ~/a.txt");
@@ -52,7 +52,7 @@ testAsOwner("a backup can be at the top of a new disk", async (owner) => {
   assertEquals(Deno.readTextFileSync(owner.path("disk/a.txt")), "a");
 });
 
-testAsOwner("a backup renames a file that was moved, and downloads nothing", async (owner) => {
+testWithoutSite("a backup renames a file that was moved, and downloads nothing", async (owner) => {
   owner.save({ "a.txt": "a" });
   await owner.run("put ~/a.txt");
   await owner.run("backup ~/one");
@@ -61,7 +61,7 @@ testAsOwner("a backup renames a file that was moved, and downloads nothing", asy
   assertEquals(Deno.readTextFileSync(owner.path("one/b.txt")), "a");
 });
 
-testAsOwner("the order of kept backups does not depend on their names", async (owner) => {
+testWithoutSite("the order of kept backups does not depend on their names", async (owner) => {
   const namesIn = () => Array.from(Deno.readDirSync(owner.path("many")), ({ name }) => name);
   for (const text of ["1", "2", "3"]) {
     await owner.send({ method: "PUT", target: "/a.txt", body: text });
@@ -71,7 +71,7 @@ testAsOwner("the order of kept backups does not depend on their names", async (o
   assertEquals(namesIn().map((name) => Deno.readTextFileSync(owner.path(`many/${name}/a.txt`))).sort(), ["2", "3"]);
 });
 
-testAsOwner("a backup writes through no link, and a list that was cut off is not restored", async (owner) => {
+testWithoutSite("a backup writes through no link, and a list that was cut off is not restored", async (owner) => {
   owner.save({ "site/docs/a.txt": "a", "outside/a.txt": "other" });
   await owner.mark("docs/");
   await owner.run("put ~/site/");
@@ -84,7 +84,7 @@ testAsOwner("a backup writes through no link, and a list that was cut off is not
   await assertRejects(() => owner.run("restore / --from ~/one"), Error, "it has only");
 });
 
-testAsOwner("--keep leaves a person's folder with the name of a backup", async (owner) => {
+testWithoutSite("--keep leaves a person's folder with the name of a backup", async (owner) => {
   owner.save({ "a.txt": "a", "many/2020-01-01_00-00-00/photo.jpg": "mine" });
   await owner.run("put ~/a.txt");
   for (let count = 0; count < 2; count++) await owner.run("backup ~/many --keep 1");
@@ -92,7 +92,7 @@ testAsOwner("--keep leaves a person's folder with the name of a backup", async (
   assertEquals(Deno.readTextFileSync(owner.path("many/2020-01-01_00-00-00/photo.jpg")), "mine");
 });
 
-testAsOwner("a backup has folders of the ring that have the names of its own files and folders", async (owner) => {
+testWithoutSite("a backup has folders of the ring that have the names of its own files and folders", async (owner) => {
   const names = [".ring-abc.part", ".ringbackup/a", ".ringprivate/b", "2026-01-01_00-00-00/.ringbackup"];
   for (const name of names) await owner.send({ method: "PUT", target: `/${name}`, body: name });
   await owner.mark("closed/");
@@ -106,7 +106,7 @@ testAsOwner("a backup has folders of the ring that have the names of its own fil
   }
 });
 
-testAsOwner("a backup has the files of a folder that is moved while it runs", async (owner) => {
+testWithoutSite("a backup has the files of a folder that is moved while it runs", async (owner) => {
   for (const name of ["a", "b", "c"]) await owner.send({ method: "PUT", target: `/old/${name}`, body: name });
   const context = owner.context();
   const ask = context.ask.bind(context);
@@ -121,7 +121,7 @@ testAsOwner("a backup has the files of a folder that is moved while it runs", as
   assertEquals([fileCount, Deno.readTextFileSync(owner.path("b/new/c"))], [3, "c"]);
 });
 
-testAsOwner("a restore names the files that clash with the ring's, and brings back the others", async (owner) => {
+testWithoutSite("a restore names the files that clash with the ring's, and brings back the others", async (owner) => {
   for (const name of ["about", "docs/a", "keep"]) await owner.send({ method: "PUT", target: `/${name}`, body: name });
   await owner.run("backup ~/b");
   await owner.run("delete / --yes");
@@ -130,7 +130,7 @@ testAsOwner("a restore names the files that clash with the ring's, and brings ba
   assertEquals(await owner.names(), ["about/z", "docs", "keep"]);
 });
 
-testAsOwner("a download keeps the permissions of the file that it replaces", async (owner) => {
+testWithoutSite("a download keeps the permissions of the file that it replaces", async (owner) => {
   await owner.send({ method: "PUT", target: "/a", body: "new" });
   for (const line of ["get a -o ~/out/a", "get / -o ~/out"]) {
     owner.save({ "out/a": "old" });
@@ -141,7 +141,7 @@ testAsOwner("a download keeps the permissions of the file that it replaces", asy
   }
 });
 
-testAsOwner("files with a password stay closed if they are uploaded without their _headers", async (owner) => {
+testWithoutSite("files with a password stay closed if they are uploaded without their _headers", async (owner) => {
   owner.save({ "site/_headers": "/m/*\n  Basic-Auth: u:pw", "site/m/x": "1", "site/open/y": "2" });
   Deno.copyFileSync(owner.path("site/_headers"), owner.path("site/_headers.bak"));
   await owner.run("put ~/site/ --to site/");
@@ -158,7 +158,7 @@ testAsOwner("files with a password stay closed if they are uploaded without thei
   });
 });
 
-testAsOwner("the backup of one ring loses no file to another ring", async (owner) => {
+testWithoutSite("the backup of one ring loses no file to another ring", async (owner) => {
   await owner.send({ method: "PUT", target: "/index.html", body: "mine" });
   await owner.run("backup ~/b");
   const list = owner.path("b/.ringbackup");
@@ -169,14 +169,14 @@ testAsOwner("the backup of one ring loses no file to another ring", async (owner
   for (const flags of [" --yes", ""]) assertEquals((await owner.run(`backup ~/b${flags}`)).exitCode, 0);
 });
 
-testAsOwner("a backup keeps its files if the ring has lost most of them", async (owner) => {
+testWithoutSite("a backup keeps its files if the ring has lost most of them", async (owner) => {
   for (const name of ["a", "b", "c"]) await owner.send({ method: "PUT", target: `/${name}`, body: name });
   await owner.run("backup ~/b");
   await owner.run("delete / --yes");
   await assertRejects(() => owner.run("backup ~/b"), Error, "it has 3 files, and the ring only 0");
 });
 
-testAsOwner("a restore names newer files, and asks only at a terminal whether to replace them", async (owner) => {
+testWithoutSite("a restore names newer files, and asks only at a terminal whether to replace them", async (owner) => {
   const put = (name: string, body: string) => owner.send({ method: "PUT", target: `/${name}`, body });
   for (const name of ["changed", "deleted", "touched"]) await put(name, "old");
   await owner.run("backup ~/b");

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { stampMillis } from "../../../lib/ring/stamp.ts";
 import { askPage } from "../bin/household.ts";
-import { type Owner, testAsOwner } from "../owner.ts";
+import { type Owner, testWithoutSite } from "../owner.ts";
 
 interface Version {
   readonly stamp: string;
@@ -49,7 +49,7 @@ const doors: Record<string, (owner: Owner, version: Version) => Promise<unknown>
 
 for (const [door, restore] of Object.entries(doors)) {
   for (const wasOpen of [false, true]) {
-    testAsOwner(
+    testWithoutSite(
       `a restore of ${door} gives a database that was ${wasOpen ? "open" : "closed"} its rows`,
       async (owner) => {
         const first = openBooks(owner);
@@ -74,7 +74,7 @@ for (const [door, restore] of Object.entries(doors)) {
   }
 }
 
-testAsOwner("a restore deletes the later log of a database that has not changed itself", async (owner) => {
+testWithoutSite("a restore deletes the later log of a database that has not changed itself", async (owner) => {
   openBooks(owner).close();
   const { time } = await upload(owner, "books.db");
   using database = openBooks(owner);
@@ -84,7 +84,7 @@ testAsOwner("a restore deletes the later log of a database that has not changed 
   assertEquals(await countBooks(owner), 0);
 });
 
-testAsOwner("a file that is no database leaves its journal alone", async (owner) => {
+testWithoutSite("a file that is no database leaves its journal alone", async (owner) => {
   const texts = (day: number) => ({
     "d/travel": `the plans of day ${day}`,
     "d/travel-journal": `the notes of day ${day}`,
@@ -99,18 +99,21 @@ testAsOwner("a file that is no database leaves its journal alone", async (owner)
   }
 });
 
-testAsOwner("a backup leaves the log of a damaged database alone, and the journal of another file", async (owner) => {
-  using database = openBooks(owner);
-  addBooks(database, 3);
-  owner.save({ "d/travel": "plans" });
-  await upload(owner, "books.db");
-  await owner.run("backup ~/backup");
-  database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
-  addBooks(database, 2);
-  owner.save({ "d/travel": "other plans", "d/travel-journal": "notes", "backup/d/books.db": undefined });
-  await upload(owner, "books.db");
-  await owner.run("restore d/ --from ~/backup --yes");
-  assertEquals(await countBooks(owner), 5);
-  const read = (name: string) => Deno.readTextFileSync(owner.path(`copy/${name}`));
-  assertEquals([read("travel"), read("travel-journal")], ["plans", "notes"]);
-});
+testWithoutSite(
+  "a backup leaves the log of a damaged database alone, and the journal of another file",
+  async (owner) => {
+    using database = openBooks(owner);
+    addBooks(database, 3);
+    owner.save({ "d/travel": "plans" });
+    await upload(owner, "books.db");
+    await owner.run("backup ~/backup");
+    database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+    addBooks(database, 2);
+    owner.save({ "d/travel": "other plans", "d/travel-journal": "notes", "backup/d/books.db": undefined });
+    await upload(owner, "books.db");
+    await owner.run("restore d/ --from ~/backup --yes");
+    assertEquals(await countBooks(owner), 5);
+    const read = (name: string) => Deno.readTextFileSync(owner.path(`copy/${name}`));
+    assertEquals([read("travel"), read("travel-journal")], ["plans", "notes"]);
+  },
+);

@@ -2,13 +2,13 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { randomBytes } from "node:crypto";
 import { SmallDisk } from "../../storage/small_disk.ts";
-import { type Owner, testAsOwner } from "../owner.ts";
+import { type Owner, testWithoutSite } from "../owner.ts";
 
 function putRandom(owner: Owner, name: string, size: number): Promise<unknown> {
   return owner.context().ask((client) => client.put(name, { size, body: randomBytes(size) }));
 }
 
-testAsOwner("`get --at` of a folder lacks only the file that has lost its version", async (owner) => {
+testWithoutSite("`get --at` of a folder lacks only the file that has lost its version", async (owner) => {
   await putRandom(owner, "d/dump", 40_000);
   owner.save({ letter: "first" });
   await owner.run("put ~/letter --to d/");
@@ -21,7 +21,7 @@ testAsOwner("`get --at` of a folder lacks only the file that has lost its versio
   assertEquals(Deno.readTextFileSync(owner.path("old/letter")), "first");
 }, { server: { bytesMax: 100_000 } });
 
-testAsOwner("a full disk says how much room the deleted files have", async (owner) => {
+testWithoutSite("a full disk says how much room the deleted files have", async (owner) => {
   await putRandom(owner, "photo", 400_000);
   await owner.run("delete photo");
   using _ = new SmallDisk(owner.ring.directories[0] ?? "", { freeBytes: 0, isReported: true });

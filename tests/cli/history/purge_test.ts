@@ -4,7 +4,7 @@ import { purge } from "../../../lib/cli/history/purge.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
 import { asideTexts } from "../../sync/mirror/folder_texts.ts";
-import { type Owner, testAsOwner } from "../owner.ts";
+import { type Owner, testWithoutSite } from "../owner.ts";
 
 /** Lets the folders `docs` and `music` be mirrors that are off. */
 async function addMirrors(owner: Owner): Promise<void> {
@@ -15,7 +15,7 @@ async function addMirrors(owner: Owner): Promise<void> {
   }
 }
 
-testAsOwner("the mirrors of a folder are named before the question, and in a dry run", async (owner) => {
+testWithoutSite("the mirrors of a folder are named before the question, and in a dry run", async (owner) => {
   await addMirrors(owner);
   const context = owner.context();
   await assertRejects(() => purge(context, { name: "docs/", yes: false }), Error, "add --yes");
@@ -27,7 +27,7 @@ testAsOwner("the mirrors of a folder are named before the question, and in a dry
   assertEquals([output.match(/rm -r/g)?.length, Object(json.mirrors).length], [2, 2]);
 });
 
-testAsOwner("the command that a purge prints removes the copy of a mirror", async (owner) => {
+testWithoutSite("the command that a purge prints removes the copy of a mirror", async (owner) => {
   await addMirrors(owner);
   const context = owner.context();
   await purge(context, { name: "docs/my tax/2026.txt", yes: false });

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { replaceMethod } from "../../server/double.ts";
 import { eventually } from "../../support/eventually.ts";
-import { type Owner, testAsOwner } from "../owner.ts";
+import { type Owner, testWithoutSite } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
 
 /** The ID of the last command. As a time, it means just before that command. */
@@ -11,7 +11,7 @@ async function lastCommand(owner: Owner): Promise<string> {
   return id;
 }
 
-testAsOwner("a restore keeps the new name of a file if the old one cannot come back", async (owner) => {
+testWithoutSite("a restore keeps the new name of a file if the old one cannot come back", async (owner) => {
   owner.save({ a: "the only copy".repeat(300), b: "b".repeat(20_000) });
   await owner.run("put ~/a --to d/old/");
   // As if it was edited and renamed in a mirror.
@@ -28,7 +28,7 @@ testAsOwner("a restore keeps the new name of a file if the old one cannot come b
   assertEquals(await owner.names(), ["b", "d/new/a"]);
 }, { server: { bytesMax: 20_400 } });
 
-testAsOwner("a restore names the mirrored folders that it was not given, and asks at a terminal", async (owner) => {
+testWithoutSite("a restore names the mirrored folders that it was not given, and asks at a terminal", async (owner) => {
   owner.save({ "site/index.html": "good", "laptop/thesis.txt": "yesterday" });
   await owner.run("sync ~/site/");
   await owner.mirrorOnce("~/laptop --private --to Documents/");
@@ -54,7 +54,7 @@ testAsOwner("a restore names the mirrored folders that it was not given, and ask
   assertEquals(await owner.names(), ["Documents/thesis.txt", "index.html"]);
 });
 
-testAsOwner("a large deletion asks nothing, and says how much stays and what frees it", async (owner) => {
+testWithoutSite("a large deletion asks nothing, and says how much stays and what frees it", async (owner) => {
   using terminal = useTerminal(false);
   owner.save({ "films/a": "a".repeat(6e6), "films/b": "b".repeat(6e6), "c": "c".repeat(11e6), "d": "d" });
   await owner.run("put ~/films ~/c ~/d");

@@ -1,8 +1,8 @@
 /** `ring undo` when a file cannot come back. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { testAsOwner } from "../owner.ts";
+import { testWithoutSite } from "../owner.ts";
 
-testAsOwner("the undo of a move keeps the new name if the old one cannot come back", async (owner) => {
+testWithoutSite("the undo of a move keeps the new name if the old one cannot come back", async (owner) => {
   owner.save({ a: "the only copy" });
   await owner.run("put ~/a --to old/");
   await owner.send({ method: "MOVE", target: "/old/", headers: { Destination: "/new/" } });
@@ -16,7 +16,7 @@ testAsOwner("the undo of a move keeps the new name if the old one cannot come ba
 });
 
 for (const taken of ["m", "m/inside"]) {
-  testAsOwner(`the undo of a move keeps the new name if ${taken} has taken the old one`, async (owner) => {
+  testWithoutSite(`the undo of a move keeps the new name if ${taken} has taken the old one`, async (owner) => {
     owner.save({ m: "one" });
     await owner.run("put ~/m");
     await owner.send({ method: "MOVE", target: "/m", headers: { Destination: "/n" } });

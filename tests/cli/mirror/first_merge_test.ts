@@ -1,11 +1,11 @@
 /** A first start at a terminal asks before it merges two folders. */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { confirmMerge } from "../../../lib/cli/mirror/first_merge.ts";
-import { testAsOwner } from "../owner.ts";
+import { testWithoutSite } from "../owner.ts";
 
 const place = { prefix: "Documents/", isPrivate: true };
 
-testAsOwner("two folders with files are merged only after a clear yes", async (owner) => {
+testWithoutSite("two folders with files are merged only after a clear yes", async (owner) => {
   owner.save({ "a/tax": "1", "a/sub/cv": "2", "b/tax": "3", "b/one": "4", "b/sub/two": "5", "b/.git/HEAD": "6" });
   await owner.mirrorOnce("~/a --to Documents/ --private");
   const context = owner.context();
@@ -19,7 +19,7 @@ testAsOwner("two folders with files are merged only after a clear yes", async (o
   );
 });
 
-testAsOwner("nothing is asked if one side has no files", async (owner) => {
+testWithoutSite("nothing is asked if one side has no files", async (owner) => {
   owner.save({ "a/tax": "1", "b/.DS_Store": "2" });
   await owner.mark("Documents/empty/");
   const context = owner.context();

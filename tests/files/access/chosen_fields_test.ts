@@ -3,7 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { chooseStatus } from "../../../lib/files/access/chosen_fields.ts";
 import { hasPublicHost } from "../../../lib/protocol/public_hosts.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 
 function urlOf(owner: Owner, path: string): string {
   return `${owner.ring.server().web}_ring/${path}`;
@@ -18,7 +18,7 @@ async function readUntil({ body }: Response, last: string): Promise<string> {
   return text;
 }
 
-testAsOwner("a move shows no private folder to a key or a visitor", async (owner) => {
+testWithoutSite("a move shows no private folder to a key or a visitor", async (owner) => {
   await owner.mark("Documents/");
   for (const name of ["Documents/Divorce/a.txt", "scan.txt", "work/open.txt"]) {
     await owner.send({ method: "PUT", target: `/${name}`, body: name.slice(-5) });
@@ -53,13 +53,13 @@ testAsOwner("a move shows no private folder to a key or a visitor", async (owner
   assertStringIncludes((await owner.run("versions work/a.txt")).output, "Documents/Divorce/");
 });
 
-testAsOwner("a status has only the mounted folders that its client may see", async (owner) => {
+testWithoutSite("a status has only the mounted folders that its client may see", async (owner) => {
   const status = { ...await owner.context().status(), mounts: ["films/", "tax/"], later: "secret" };
   const chosen = chooseStatus(status, (folder) => folder === "films/");
   assertEquals([chosen.mounts, "later" in chosen, chosen.changes], [["films/"], false, true]);
 });
 
-testAsOwner("with a public address, a private source address gets no names", async (owner) => {
+testWithoutSite("with a public address, a private source address gets no names", async (owner) => {
   const statusOf = async (headers = {}) => {
     const { status, body } = await fetch(urlOf(owner, "files.json"), { headers });
     await body?.cancel();

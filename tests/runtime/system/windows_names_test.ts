@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { system } from "../../../lib/runtime/system/system.ts";
 import { windows } from "../../../lib/runtime/system/windows.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 
 /** Gives this machine the names of Windows. */
@@ -10,7 +10,7 @@ function withWindowsNames(): Disposable {
   return replaceMethod(system, "allowsName", () => windows.allowsName);
 }
 
-testAsOwner("a mirror on Windows names each file that it cannot get or send", async (owner) => {
+testWithoutSite("a mirror on Windows names each file that it cannot get or send", async (owner) => {
   owner.save({ "linux/12:30.txt": "1", "linux/end./a.txt": "2", "linux/plain.txt": "3" });
   await owner.run("put ~/linux/");
   owner.save({ "a/aux.c": "4", "a/why?/a.txt": "5" });
@@ -26,7 +26,7 @@ testAsOwner("a mirror on Windows names each file that it cannot get or send", as
   assertEquals(await owner.names(), ["12:30.txt", "end./a.txt", "plain.txt"]);
 });
 
-testAsOwner("a mirror that is copied to Windows deletes no file that got lost", async (owner) => {
+testWithoutSite("a mirror that is copied to Windows deletes no file that got lost", async (owner) => {
   owner.save({ "a/12:30.txt": "1", "a/plain.txt": "2" });
   await owner.mirrorOnce("~/a --from /");
   owner.save({ "a/12:30.txt": undefined });
@@ -35,7 +35,7 @@ testAsOwner("a mirror that is copied to Windows deletes no file that got lost", 
   assertEquals(await owner.names(), ["12:30.txt", "plain.txt"]);
 });
 
-testAsOwner("a sync on Windows deletes no file that its folder cannot have", async (owner) => {
+testWithoutSite("a sync on Windows deletes no file that its folder cannot have", async (owner) => {
   owner.save({ "a/12:30.txt": "1", "a/old.txt": "2", "a/plain.txt": "3", "b/plain.txt": "3" });
   await owner.run("sync ~/a --to why?/");
   using _ = withWindowsNames();

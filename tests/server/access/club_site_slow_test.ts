@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { Owner, testAsOwner } from "../../cli/owner.ts";
 import { useTerminal } from "../../cli/terminal.ts";
 import { ip, Ring } from "../ring.ts";
-import { fill, statusesOf, withSite } from "./site_ring.ts";
+import { fill, statusesOf } from "./site_ring.ts";
 
 /** Changes of the local site, which is then deployed; a command; or anything else. */
 type Step = Readonly<Record<string, string | undefined>> | string | ((owner: Owner) => Promise<void>);
@@ -82,7 +82,7 @@ const actions: readonly (readonly [string, readonly Step[], Readonly<Record<stri
 ];
 
 async function restoreElsewhere({ home, secret }: Owner): Promise<void> {
-  await using ring = await Ring.start({ server: { ...(secret && { secret }), web: { ip, port: 0, ...withSite.web } } });
+  await using ring = await Ring.start({ server: { ...(secret && { secret }), web: { ip, port: 0, site: "www/" } } });
   const owner = new Owner(ring, home, secret);
   assertEquals((await owner.run("restore / --from ~/backup/")).exitCode, 0);
   assertEquals(await statusesOf(owner, "/logo.svg", "/members/team.jpg"), [200, 401]);
@@ -106,5 +106,5 @@ for (const [action, steps, statuses] of actions) {
     const expected = { "/members/": 401, ...statuses };
     assertEquals(await statusesOf(owner, ...Object.keys(expected)), Object.values(expected));
     assertEquals(terminal.questions, []);
-  }, withSite);
+  });
 }

@@ -5,7 +5,7 @@ import { useTerminal } from "../../cli/terminal.ts";
 import { s3Client } from "../../web/s3/s3_client.ts";
 import { portOf, textsIn } from "../../web/s3/s3_ring.ts";
 import { mountFolder, openStore } from "../buckets/mounted_ring.ts";
-import { atPage, fill, statusesOf, withSite } from "./site_ring.ts";
+import { atPage, fill, statusesOf } from "./site_ring.ts";
 
 const rulesFor = (...paths: string[]) => paths.map((path) => `${path}\n  Basic-Auth: ada:secret\n`).join("");
 const consentFor = (path: string) => `${path}\n  ! Basic-Auth\n`;
@@ -40,7 +40,7 @@ for (const [slip, texts, refusal] of slips) {
     assertEquals(exitCode, 1);
     assertStringIncludes(output, refusal);
     assertEquals(await statusesOf(owner, "/members/a.txt", "/club/a.txt"), [401, 404]);
-  }, withSite);
+  });
 }
 
 testAsOwner(
@@ -56,7 +56,6 @@ testAsOwner(
     await deploy(owner, { "site/_headers": undefined, "site/copy.txt": "a" });
     assertEquals(await statusesOf(owner, "/club/a.txt", "/copy.txt", "/_headers"), [200, 200, 404]);
   },
-  withSite,
 );
 
 testAsOwner(
@@ -74,7 +73,6 @@ testAsOwner(
     assertStringIncludes((await owner.run(`restore www/board/a.txt --at ${earlier}`)).output, lost);
     assertEquals(await statusesOf(owner, "/board/a.txt"), [404]);
   },
-  withSite,
 );
 
 testAsOwner("a preview and a move are refused for the same reason", async (owner) => {
@@ -85,7 +83,7 @@ testAsOwner("a preview and a move are refused for the same reason", async (owner
     assertStringIncludes(output, lost);
   }
   assertEquals(await owner.names(), ["www/_headers", "www/index.html", "www/members/a.txt"]);
-}, withSite);
+});
 
 testAsOwner(
   "a _headers that gives public files a password is stored, but not one with a mistyped path",
@@ -97,7 +95,6 @@ testAsOwner(
     await fill(owner, { "www/_headers": rulesFor("/board/*") });
     assertEquals(await statusesOf(owner, "/board/b.txt"), [401]);
   },
-  withSite,
 );
 
 testAsOwner("single requests open nothing, as programs send them over HTTP, WebDAV and S3", async (owner) => {
@@ -119,13 +116,13 @@ testAsOwner("single requests open nothing, as programs send them over HTTP, WebD
   await fill(owner, { "www/_headers": rulesFor("/members/*", "/club/*") + consentFor("/a.txt"), "www/a.txt": "a" });
   assertEquals((await atPage(owner, "MOVE /www/members/", to("/www/club/"))).status, 201);
   assertEquals(await statusesOf(owner, "/club/a.txt", "/a.txt"), [401, 200]);
-}, withSite);
+});
 
 testAsOwner("the _headers at the top of the ring keeps its passwords, too", async (owner) => {
   await fill(owner, { "_headers": rulesFor("/www/members/*"), "www/members/a.txt": "a" });
   assertEquals((await atPage(owner, "DELETE /_headers")).status, 409);
   assertEquals(await statusesOf(owner, "/members/a.txt"), [401]);
-}, withSite);
+});
 
 testAsOwner("a deleted file does not come back without its password", async (owner) => {
   await deploy(owner, site);
@@ -137,7 +134,7 @@ testAsOwner("a deleted file does not come back without its password", async (own
   assertEquals(await owner.names(), ["www/index.html"]);
   await owner.run(`restore www/ --at ${earlier}`);
   assertEquals(await statusesOf(owner, "/members/a.txt"), [401]);
-}, withSite);
+});
 
 testAsOwner("an undo takes a new password back, unless that would open a newer file", async (owner) => {
   await deploy(owner, { "site/index.html": "start", "site/members/a.txt": "a" });
@@ -148,7 +145,7 @@ testAsOwner("an undo takes a new password back, unless that would open a newer f
   await owner.run("delete www/members/new.txt");
   await owner.run(`${undo} --yes`);
   assertEquals(await statusesOf(owner, "/", "/members/a.txt"), [200, 200]);
-}, withSite);
+});
 
 testAsOwner(
   "a purge of _headers that is refused leaves its versions, and a whole site can be deleted",
@@ -161,7 +158,6 @@ testAsOwner(
     await owner.run("delete www/ --yes");
     assertEquals(await owner.names(), []);
   },
-  withSite,
 );
 
 testAsOwner("a mirror of the site does not publish a renamed folder, and says why", async (owner) => {
@@ -170,7 +166,7 @@ testAsOwner("a mirror of the site does not publish a renamed folder, and says wh
   Deno.renameSync(owner.path("www/members"), owner.path("www/club"));
   await mirror.says(/would lose its password/);
   assertEquals(await statusesOf(owner, "/club/a.txt"), [404]);
-}, withSite);
+});
 
 testAsOwner(
   "S3 refuses for good to copy a file away from its password, or to delete a public bucket",
@@ -191,7 +187,6 @@ testAsOwner(
     await owner.set("private media/");
     assertEquals((await s3({ method: "DELETE", target: "/media" })).status, 204);
   },
-  withSite,
 );
 
 testAsOwner("a mirror takes a _headers along with its folder, and moves no file away from it", async (owner) => {
@@ -205,7 +200,7 @@ testAsOwner("a mirror takes a _headers along with its folder, and moves no file 
   owner.save({ "www/club/a.txt": "next" });
   await mirror.says(/would lose its password/);
   assertEquals(await statusesOf(owner, "/a.txt"), [404]);
-}, withSite);
+});
 
 for (const top of ["", "members/"]) {
   testAsOwner(`a bucket that is mounted in the site keeps the password of www/${top}_headers`, async (owner) => {
@@ -219,7 +214,7 @@ for (const top of ["", "members/"]) {
     assertStringIncludes(await deploy(owner, {}), `"${folder}a.mp4" ${lost}`);
     assertEquals(await statusesOf(owner, "/members/films/a.mp4"), [401]);
     assertEquals((await owner.run("key list")).json.keys, []);
-  }, withSite);
+  });
 }
 
 testAsOwner("a program that deletes _headers first learns the right order", async (owner) => {
@@ -227,7 +222,7 @@ testAsOwner("a program that deletes _headers first learns the right order", asyn
   assertStringIncludes((await atPage(owner, "DELETE /www/members/_headers")).text, "delete that file last");
   for (const name of ["a.txt", "_headers"]) await atPage(owner, `DELETE /www/members/${name}`);
   assertEquals(await owner.names(), []);
-}, withSite);
+});
 
 testAsOwner("! Basic-Auth lifts no password of an outer _headers", async (owner) => {
   await fill(owner, {
@@ -236,4 +231,4 @@ testAsOwner("! Basic-Auth lifts no password of an outer _headers", async (owner)
     "www/members/join/a": "a",
   });
   assertEquals(await statusesOf(owner, "/members/join/a"), [401]);
-}, withSite);
+});

@@ -6,14 +6,14 @@ import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { linesOfPrivacy } from "../../../lib/protocol/own_files/privacy.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { startServer } from "../../../lib/server/server.ts";
-import { Owner, testAsOwner } from "../../cli/owner.ts";
+import { Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
 
 import type { HttpRequest } from "../../web/exchange.ts";
 import { ip, Ring, untilAlive } from "../ring.ts";
 import { Wire } from "../wire.ts";
-import { atPage, fill, statusesOf, visit, withSite } from "./site_ring.ts";
+import { atPage, fill, statusesOf, visit } from "./site_ring.ts";
 
 const state = '{ "version": 4, "terraform_version": "1.9.0", "serial": 1 }';
 
@@ -35,7 +35,7 @@ testAsOwner("every server shows the site's folder at /, with its rules, and noth
     const answers = await Promise.all(paths.map((path) => visit(server, path)));
     assertEquals(answers.map(({ status }) => status), [301, 401, 401, 404, 404, 401]);
   }
-}, withSite);
+});
 
 testAsOwner("the site's address takes uploads only from a key that has nothing but the site", async (owner) => {
   const put = (password: string | undefined) =>
@@ -57,7 +57,7 @@ testAsOwner("the site's address takes uploads only from a key that has nothing b
   assertEquals(await owner.names(), []);
   assertEquals((await put(await owner.addKey({ name: "ci", read: [], write: ["www/"] }))).status, 201);
   assertEquals(await owner.names(), ["www/notes/a.txt"]);
-}, withSite);
+});
 
 testAsOwner("whatever asks for privacy within the site is refused", async (owner) => {
   await fill(owner, { "www/a.txt": "a", "notes/b.txt": "b" });
@@ -79,7 +79,7 @@ testAsOwner("whatever asks for privacy within the site is refused", async (owner
   await assertRejects(() => owner.mirrorOnce("~/site --to www/private/ --private"), Error, "cannot be private");
   assertEquals(await owner.names(), ["notes/b.txt", "www/a.txt"]);
   assertEquals(await statusesOf(owner, "/a.txt"), [200]);
-}, withSite);
+});
 
 testAsOwner("a move into the site publishes and says so, whatever marks the files have", async (owner) => {
   await fill(owner, { "next/index.html": "new", "next/inner/a.txt": "a" });
@@ -88,7 +88,7 @@ testAsOwner("a move into the site publishes and says so, whatever marks the file
   await moveFiles(context, { from: "next/", to: "www/" });
   assertStringIncludes(context.output, "Everybody can now read 2 files");
   assertEquals(await statusesOf(owner, "/", "/inner/a.txt"), [200, 200]);
-}, withSite);
+});
 
 testAsOwner("commands say where the site is, and that an undo publishes", async (owner) => {
   owner.save({ "index.html": "start" });
@@ -97,7 +97,7 @@ testAsOwner("commands say where the site is, and that an undo publishes", async 
   await owner.run("put ~/index.html --to www/");
   await owner.run("delete www/index.html");
   assertStringIncludes((await owner.run("undo")).output, "Everybody can now read 1 file");
-}, withSite);
+});
 
 testAsOwner("another top folder is published by name, and keeps its address", async (owner) => {
   await fill(owner, { "media/a.txt": "a", "media/inner/b.txt": "b", "media/.env": "KEY=1" });
@@ -118,7 +118,7 @@ testAsOwner("another top folder is published by name, and keeps its address", as
   assertEquals(await statusesOf(owner, "/media/b.txt"), [404]);
   await fill(owner, { [`backups/keys/${"0".repeat(64)}`]: "key" });
   await assertRejects(() => owner.set("public backups/"), Error, "the data of a program");
-}, withSite);
+});
 
 testAsOwner(
   "a published folder that was deleted or renamed keeps its name in use until it is closed",
@@ -143,7 +143,6 @@ testAsOwner(
     assertEquals((await rename("tax/", "media/")).status, 201);
     assertEquals(await statusesOf(owner, "/media/c.txt"), [404]);
   },
-  withSite,
 );
 
 Deno.test("the warning about a link to a public folder suggests `ring private` only where that works", () => {
@@ -167,9 +166,9 @@ testAsOwner("the site's password counts for another published folder, at every d
   assertStringIncludes((await owner.run("sync ~/site/ --yes")).output, '"media/a.txt" would lose its password');
   owner.save({ "site/_headers": "/media/*\n  ! Basic-Auth\n" });
   assertStringIncludes((await owner.run("sync ~/site/")).output, "Everybody can now read 1 file");
-}, withSite);
+});
 
-testAsOwner("a folder whose _headers was put with a password can be published", async (owner) => {
+testWithoutSite("a folder whose _headers was put with a password can be published", async (owner) => {
   owner.save({ "b/index.html": "start", "b/_headers": "/m/*\n  Basic-Auth: ada:secret\n" });
   await owner.run("sync ~/b/ --to b/");
   owner.save({ "b/_headers": "/n/*\n  Basic-Auth: ada:secret\n" });
@@ -185,9 +184,9 @@ testAsOwner("the server refuses a deploy of the whole ring", async (owner) => {
   const deploy = context.ask((client) => client.change([{ name: "tax.txt" }], { deploy: { folder: "" } }));
   await assertRejects(() => deploy, Error, "add --to www/");
   assertEquals(await owner.names(), ["tax.txt"]);
-}, withSite);
+});
 
-testAsOwner("no undo or restore takes the site back to before its folder", async (owner) => {
+testWithoutSite("no undo or restore takes the site back to before its folder", async (owner) => {
   owner.save({ "index.html": "start", "b.txt": "b" });
   const { json: { undo: first } } = await owner.run("put ~/index.html");
   const before = new Date().toISOString();
@@ -216,7 +215,7 @@ testAsOwner("a whole backup brings the site folder to an empty ring", async (own
   await next.run("restore / --from ~/backup");
   assertEquals((await next.context().status()).site, "www/");
   assertEquals([await next.names(), await statusesOf(next, "/", "/tax.txt")], [await owner.names(), [200, 404]]);
-}, withSite);
+});
 
 testAsOwner("a ring that has a part of a backup still gets its site folder with the rest", async (owner) => {
   await fill(owner, { "www/index.html": "start", "notes/tax.txt": "private" });
@@ -228,9 +227,9 @@ testAsOwner("a ring that has a part of a backup still gets its site folder with 
   await next.run("restore notes/ --from ~/backup");
   await next.run("restore / --from ~/backup");
   assertEquals(await statusesOf(next, "/", "/notes/tax.txt"), [200, 404]);
-}, withSite);
+});
 
-testAsOwner("a ring with a site folder refuses the whole backup of a site at the top", async (owner) => {
+testWithoutSite("a ring with a site folder refuses the whole backup of a site at the top", async (owner) => {
   owner.save({ "site/index.html": "start", "site/docs/a.html": "a" });
   await owner.run("sync ~/site/");
   await owner.run("backup ~/backup");
@@ -243,7 +242,7 @@ testAsOwner("a ring with a site folder refuses the whole backup of a site at the
   assertEquals(await next.names(), ["docs/a.html"]);
 });
 
-testAsOwner("the next deploy does not publish the private files of the last one", async (owner) => {
+testWithoutSite("the next deploy does not publish the private files of the last one", async (owner) => {
   owner.save({ "site/index.html": "start", "site/internal/pay.html": "pay" });
   await owner.set("private internal/");
   await owner.run("sync ~/site/");
@@ -264,7 +263,7 @@ testAsOwner("a sync without --to refuses a mirror, and a folder that the ring ha
   await assertRejects(() => owner.run("sync ~/photos/ --yes"), Error, "otherwise --to photos/");
   await assertRejects(() => owner.run("sync ~/papers/ --yes"), Error, "it is a mirror");
   assertEquals(await owner.names(), ["Documents/tax.txt", "photos/a.jpg", "www/index.html"]);
-}, withSite);
+});
 
 testAsOwner("a mirror of the whole ring says that a move into the site publishes", async (owner) => {
   owner.save({ "all/notes/a.txt": "a", "all/www/index.html": "start" });
@@ -273,9 +272,9 @@ testAsOwner("a mirror of the whole ring says that a move into the site publishes
   Deno.renameSync(owner.path("all/notes"), owner.path("all/www/notes"));
   await mirror.says(/Everybody can read what was moved .*www\/notes\/a\.txt/);
   await eventually(async () => (await statusesOf(owner, "/notes/a.txt"))[0] === 200);
-}, withSite);
+});
 
-testAsOwner("--site stops a server whose ring has files", async (owner) => {
+testWithoutSite("--site stops a server whose ring has files", async (owner) => {
   await owner.send({ method: "PUT", target: "/a.txt", body: "a" });
   const { ring, secret } = owner;
   assert(secret);
@@ -348,7 +347,6 @@ testAsOwner(
     assertStringIncludes(output, "Everybody can now read 1 file");
     assert(!/No visitor|closed/.test(output), output);
   },
-  withSite,
 );
 
 testAsOwner("no restore publishes a version that ended before its folder was published", async (owner) => {
@@ -365,10 +363,10 @@ testAsOwner("no restore publishes a version that ended before its folder was pub
   await owner.run("private media/");
   await owner.run(`restore media/ --at ${earlier}`);
   assertEquals(await owner.names(), ["media/logo.txt", "media/passport.txt"]);
-}, withSite);
+});
 
 testAsOwner("an empty site has a page at its top, and one that lacks index.html answers 404", async (owner) => {
   assertEquals(await statusesOf(owner, "/"), [200]);
   await fill(owner, { "www/a.txt": "a" });
   assertEquals(await statusesOf(owner, "/"), [404]);
-}, withSite);
+});

@@ -4,9 +4,6 @@ import type { RunningServer } from "../../../lib/server/options.ts";
 import type { Owner } from "../../cli/owner.ts";
 import { ask, type HttpRequest } from "../../web/exchange.ts";
 
-/** The options of a ring with the site folder `www/`. */
-export const withSite = { web: { site: "www/" } };
-
 /** Sends a request to the site, without a login. */
 export function visit(server: RunningServer, request: HttpRequest | string) {
   return ask(Number(new URL(server.web ?? "").port), request);

@@ -14,7 +14,7 @@ import { emptySha256 as sha256, purgedFolder } from "../../../lib/ring/file_reco
 import type { ClientRequest, ComputerAct } from "../../../lib/ring/request.ts";
 import { routes } from "../../../lib/web/routes.ts";
 import { Laptop } from "../../cli/access/laptop.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { memberMessages, record, requests } from "../../protocol/sample.ts";
 import { ask } from "../../web/exchange.ts";
 import { Wire } from "../wire.ts";
@@ -94,7 +94,7 @@ async function exchange(wire: Wire, message: object): Promise<{ status: unknown;
   }
 }
 
-testAsOwner(
+testWithoutSite(
   "a computer sends the requests of clients and no message of a server, and none after its end",
   async (owner) => {
     const { mount, secrets } = await furnish(owner);
@@ -174,7 +174,7 @@ testAsOwner(
   { server: { connectionsPerAddressMax: 0 } },
 );
 
-testAsOwner(
+testWithoutSite(
   "no route tells a computer's login the secret, and after its end each treats it as a stranger",
   async (owner) => {
     const { secrets } = await furnish(owner);

@@ -7,7 +7,7 @@ import type { Problem } from "../../../lib/ring/health_answer.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { askDomains } from "../../../lib/sync/access/no_site_folder/site_survey.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_port.ts";
 import { replaceMethod } from "../double.ts";
@@ -71,7 +71,7 @@ class Servers implements AsyncDisposable {
 }
 
 function testWithServers(name: string, body: (owner: Owner, servers: Servers) => Promise<void>): void {
-  testAsOwner(name, async (owner) => {
+  testWithoutSite(name, async (owner) => {
     await using servers = new Servers(owner);
     owner.save({ "wedding.jpg": photo });
     await body(owner, servers);
@@ -183,7 +183,7 @@ testWithServers("a ring that refuses writes for --min-copies is not well", async
   await servers.until();
 });
 
-testAsOwner("a key gets no health, and no condition", async (owner) => {
+testWithoutSite("a key gets no health, and no condition", async (owner) => {
   owner.logIn(await owner.addKey({ name: "ci", read: [""], write: [] }));
   const { health, condition } = await owner.context().ask((client) => client.status({ withHealth: true }));
   assertEquals([health, condition], [undefined, undefined]);

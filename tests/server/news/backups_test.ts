@@ -12,7 +12,7 @@ import { Jobs } from "../../../lib/server/jobs.ts";
 import { Notifier } from "../../../lib/server/news/notifier.ts";
 import { readMirrorList } from "../../../lib/sync/mirror/listed_mirrors.ts";
 import { MirrorFile } from "../../../lib/web/api/mirror_file.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { healthWith } from "../../status/seen_servers.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithNet } from "../../support/permission.ts";
@@ -57,20 +57,23 @@ Deno.test("the list drops a single backup that another folder has followed, but 
   assertEquals(pathsOn(102, afterDays([0, 1])), ["/a"]);
 });
 
-testAsOwner("a nightly backup without its disk is a failed one, writes nothing, and stays expected", async (owner) => {
-  await assertRejects(
-    () => owner.run("backup ~/disk --nightly --report-failure unmounted"),
-    Error,
-    "No backup was made",
-  );
-  assertMatch((await owner.run("status")).output, /^backup .*disk: never complete; failed .*: unmounted$/m);
-  assert(!existsSync(owner.path("disk")));
-  const { backups } = await owner.context().ask(async (client) => readMirrorList(client, await client.status()));
-  const afterGap = backups.map((backup) => ({ ...backup, triedAt: 0, intervalMs: 30 * dayMs }));
-  assertEquals(afterGap.map((backup) => troubleOf(backup, 3 * dayMs)), ["late"]);
-});
+testWithoutSite(
+  "a nightly backup without its disk is a failed one, writes nothing, and stays expected",
+  async (owner) => {
+    await assertRejects(
+      () => owner.run("backup ~/disk --nightly --report-failure unmounted"),
+      Error,
+      "No backup was made",
+    );
+    assertMatch((await owner.run("status")).output, /^backup .*disk: never complete; failed .*: unmounted$/m);
+    assert(!existsSync(owner.path("disk")));
+    const { backups } = await owner.context().ask(async (client) => readMirrorList(client, await client.status()));
+    const afterGap = backups.map((backup) => ({ ...backup, triedAt: 0, intervalMs: 30 * dayMs }));
+    assertEquals(afterGap.map((backup) => troubleOf(backup, 3 * dayMs)), ["late"]);
+  },
+);
 
-testAsOwner("the status and the page show a backup, and why it has failed", async (owner) => {
+testWithoutSite("the status and the page show a backup, and why it has failed", async (owner) => {
   using _ = replaceMethod(Deno.stderr, "isTerminal", () => () => false);
   const alerts = async () => {
     const url = new URL("_ring/mirrors.json", owner.ring.server().web);

@@ -12,7 +12,7 @@ import {
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import type { MirrorReport } from "../../../lib/ring/request.ts";
 import { readText } from "../../../lib/sync/ring_files.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
 import { FakeWebhook } from "../fake_webhook.ts";
@@ -50,7 +50,7 @@ async function getList(owner: Owner, password?: string): Promise<{ status: numbe
   return { status: answer.status, text: await answer.text() };
 }
 
-testAsOwner("a mirror is listed while it runs and afterwards, outside the history", async (owner) => {
+testWithoutSite("a mirror is listed while it runs and afterwards, outside the history", async (owner) => {
   const { digest } = await owner.context().status();
   {
     using _ = await connect(owner);
@@ -69,7 +69,7 @@ testAsOwner("a mirror is listed while it runs and afterwards, outside the histor
   });
 });
 
-testAsOwner("a mirror with a key is listed, and only the secret opens the list", async (owner) => {
+testWithoutSite("a mirror with a key is listed, and only the secret opens the list", async (owner) => {
   const key = await owner.addKey({ name: "ada", write: [""], read: [] });
   owner.logIn(key);
   using _ = await connect(owner);
@@ -80,7 +80,7 @@ testAsOwner("a mirror with a key is listed, and only the secret opens the list",
   await assertRejects(() => owner.context().ask((client) => client.get(ownNames.mirrors)), RingError);
 });
 
-testAsOwner("without a secret, the list has no names that need a password", async (owner) => {
+testWithoutSite("without a secret, the list has no names that need a password", async (owner) => {
   using _ = await connect(owner);
   assertMatch((await getList(owner)).text, /tax\.pdf/);
   owner.save({ "_headers": "/docs/*\n  Basic-Auth: ada:password\n" });
@@ -153,7 +153,7 @@ Deno.test("any text fits into a report", () => {
   }
 });
 
-testAsOwner("the entries that an older release still shows stay listed until they are dismissed", async (owner) => {
+testWithoutSite("the entries that an older release still shows stay listed until they are dismissed", async (owner) => {
   const ago = (days: number) => Date.now() - days * 86_400_000;
   const mirrors = [20, 31].map((days) => ({
     ...current,

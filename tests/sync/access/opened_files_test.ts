@@ -2,9 +2,9 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { setAcl } from "../../../lib/cli/access/private.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 
-testAsOwner("ring public lists what it opens, and keeps secrets private", async (owner) => {
+testWithoutSite("ring public lists what it opens, and keeps secrets private", async (owner) => {
   const names = [".env", ".ssh/config", "a.kdbx", "a.txt", "inner/a.txt", "sub/b.txt"];
   owner.save(Object.fromEntries(names.map((name) => [`docs/${name}`, name])));
   owner.save({ "docs/note.txt": Secret.generate() });
@@ -28,14 +28,14 @@ testAsOwner("ring public lists what it opens, and keeps secrets private", async 
   ]);
 });
 
-testAsOwner("the switch on the page keeps secrets private by their names", async (owner) => {
+testWithoutSite("the switch on the page keeps secrets private by their names", async (owner) => {
   owner.save({ "docs/.ssh/config": "a", "docs/a.kdbx": "b", "docs/a.txt": "c" });
   await owner.mirrorOnce("~/docs --private");
   await owner.send({ method: "POST", target: "/_ring/access?folder=docs/&acl=public" });
   await owner.assertFiles({ public: ["docs/a.txt"], private: ["docs/.ssh/config", "docs/a.kdbx"] });
 });
 
-testAsOwner("ring undo after ring public or ring private of a folder leaves the earlier put", async (owner) => {
+testWithoutSite("ring undo after ring public or ring private of a folder leaves the earlier put", async (owner) => {
   owner.save({ "docs/a.txt": "a" });
   await owner.run("put ~/docs");
   for (const [verb, opposite] of [["private", "public"], ["public", "private"]]) {
@@ -50,7 +50,7 @@ testAsOwner("ring undo after ring public or ring private of a folder leaves the 
   assertEquals(await owner.names(), ["docs/a.txt"]);
 });
 
-testAsOwner("ring public opens a folder with its past, but a purged file stays away", async (owner) => {
+testWithoutSite("ring public opens a folder with its past, but a purged file stays away", async (owner) => {
   owner.save({ "docs/a.txt": "a", "docs/b.txt": "b" });
   await owner.mark("docs/");
   await owner.run("put ~/docs");

@@ -3,7 +3,7 @@ import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../../lib/server/options.ts";
 import { describePrivacy } from "../../../lib/sync/access/private_ring.ts";
-import { Owner, testAsOwner } from "../../cli/owner.ts";
+import { Owner, testWithoutSite } from "../../cli/owner.ts";
 import { ip, Ring } from "../../server/ring.ts";
 
 /** Puts files whose contents are their names. */
@@ -26,7 +26,7 @@ async function inNewRing(
   await act(new Owner(ring, home, secret));
 }
 
-testAsOwner("a private ring shows only what is published, until it is closed", async (owner) => {
+testWithoutSite("a private ring shows only what is published, until it is closed", async (owner) => {
   await put(owner, "tax.txt", "poster.jpg", "www.txt", "www/.env", "www/a.txt");
   await owner.set("private /");
   assertMatch(
@@ -44,7 +44,7 @@ testAsOwner("a private ring shows only what is published, until it is closed", a
   await owner.assertFiles({ private: [...await owner.names()] });
 });
 
-testAsOwner("ring public / leaves private what was made so, and lists the rest", async (owner) => {
+testWithoutSite("ring public / leaves private what was made so, and lists the rest", async (owner) => {
   await owner.set("private / docs/");
   await put(owner, "a.txt", "docs/tax.txt", "docs/sub/b.txt", "notes/.env");
   await assertRejects(() => owner.set("public docs/sub/"), Error, 'as it is in "docs/"');
@@ -55,7 +55,7 @@ testAsOwner("ring public / leaves private what was made so, and lists the rest",
   await owner.assertFiles({ public: ["a.txt"], private: ["docs/sub/b.txt", "notes/.env", "tax.txt"] });
 });
 
-testAsOwner("the folder of a private mirror stays private when the ring is opened", async (owner) => {
+testWithoutSite("the folder of a private mirror stays private when the ring is opened", async (owner) => {
   await owner.set("private /");
   owner.save({ "docs/tax.txt": "tax" });
   await owner.mirrorOnce("~/docs --private");
@@ -63,7 +63,7 @@ testAsOwner("the folder of a private mirror stays private when the ring is opene
   await owner.assertFiles({ private: ["docs/tax.txt"] });
 });
 
-testAsOwner("a file that is moved into a published folder stays private", async (owner) => {
+testWithoutSite("a file that is moved into a published folder stays private", async (owner) => {
   await owner.set("private /");
   await put(owner, "draft.txt", "new/a.txt", "www/old.txt");
   await owner.set("public www/");
@@ -75,7 +75,7 @@ testAsOwner("a file that is moved into a published folder stays private", async 
   await owner.assertFiles({ public: ["blog/a.txt", "www/older.txt"], private: ["www/draft.txt"] });
 });
 
-testAsOwner("neither an undo nor a restore opens a private ring", async (owner) => {
+testWithoutSite("neither an undo nor a restore opens a private ring", async (owner) => {
   owner.save({ "a.txt": "1" });
   await owner.run("put ~/a.txt");
   await owner.run("backup ~/public");
@@ -90,7 +90,7 @@ testAsOwner("neither an undo nor a restore opens a private ring", async (owner) 
   }
 });
 
-testAsOwner("the backup of a private ring is private in every other ring", async (owner) => {
+testWithoutSite("the backup of a private ring is private in every other ring", async (owner) => {
   await owner.set("private /");
   await put(owner, "photos/a.jpg", "tax.txt", "www/a.txt");
   await owner.set("public www/");
@@ -114,17 +114,17 @@ testAsOwner("the backup of a private ring is private in every other ring", async
   }, { isPrivate: true });
 });
 
-testAsOwner("ring public / names the server whose flag will close the ring again", async (owner) => {
+testWithoutSite("ring public / names the server whose flag will close the ring again", async (owner) => {
   await put(owner, "a.txt");
   assertMatch(await owner.set("public /"), /started with --private.*next start/);
   await owner.assertFiles({ public: ["a.txt"] });
 }, { web: { isPrivate: true } });
 
-testAsOwner("a ring without a secret cannot be private", async (owner) => {
+testWithoutSite("a ring without a secret cannot be private", async (owner) => {
   await assertRejects(() => owner.set("private /"), Error, "This ring has no secret");
 }, { hasSecret: false });
 
-testAsOwner("ring private never calls a ring private that an older server shows", async (owner) => {
+testWithoutSite("ring private never calls a ring private that an older server shows", async (owner) => {
   await owner.set("private /");
   const status = await owner.context().ask((client) => client.status());
   const { withPrivateFlag: _, ...ofOlder } = status;

@@ -5,7 +5,7 @@ import { setAcl } from "../../../lib/cli/access/private.ts";
 import { ReaderMap } from "../../../lib/client/reader_map.ts";
 import type { Acl } from "../../../lib/protocol/records/facts.ts";
 import { findMeantAmong } from "../../../lib/sync/access/meant_place.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { useTerminal } from "../../cli/terminal.ts";
 
 const password = "/members/*\n  Basic-Auth: ada:wonder\n";
@@ -17,7 +17,7 @@ async function linesOf(owner: Owner, acl: Acl, name: string): Promise<readonly s
   return context.output.trimEnd().split("\n");
 }
 
-testAsOwner("ring private counts what it closes, and names links and keys", async (owner) => {
+testWithoutSite("ring private counts what it closes, and names links and keys", async (owner) => {
   owner.save({ "site/hr/a.txt": "a", "site/hr/b.txt": "b", "site/c.txt": "c" });
   await owner.run("sync ~/site/");
   await owner.addKey({ name: "ada", read: ["hr/"], write: [] });
@@ -40,7 +40,7 @@ testAsOwner("ring private counts what it closes, and names links and keys", asyn
   );
 });
 
-testAsOwner("a key is not told of other keys, nor that there are none", async (owner) => {
+testWithoutSite("a key is not told of other keys, nor that there are none", async (owner) => {
   owner.save({ "hr/a.txt": "a" });
   await owner.run("put ~/hr");
   owner.logIn(await owner.addKey({ name: "ada", read: [], write: ["hr/"] }));
@@ -50,7 +50,7 @@ testAsOwner("a key is not told of other keys, nor that there are none", async (o
   ]);
 });
 
-testAsOwner("a name without files is closed, and the probable one is named", async (owner) => {
+testWithoutSite("a name without files is closed, and the probable one is named", async (owner) => {
   owner.save({ "site/Payroll/a.txt": "a", "site/members/b.txt": "b" });
   await owner.run("sync ~/site/");
   for (const [given, meant] of [["payroll/", "Payroll/"], ["site/members/", "members/"]] as const) {
@@ -73,7 +73,7 @@ Deno.test("the place that was meant has most parts in common", () => {
   );
 });
 
-testAsOwner("ring public names neither _headers nor files with a password as open", async (owner) => {
+testWithoutSite("ring public names neither _headers nor files with a password as open", async (owner) => {
   await owner.mark("b/");
   owner.save({ "b/_headers": password, "b/members/a.txt": "a", "b/b.txt": "b" });
   await owner.run("sync ~/b/ --to b/");
@@ -87,7 +87,7 @@ testAsOwner("ring public names neither _headers nor files with a password as ope
 });
 
 for (const line of ["payroll/", "Payroll", "site/payroll/", "~/site/payroll/"]) {
-  testAsOwner(`the line ${line} in .ringprivate closes files that are uploaded`, async (owner) => {
+  testWithoutSite(`the line ${line} in .ringprivate closes files that are uploaded`, async (owner) => {
     owner.save({ "site/index.html": "", "site/payroll/a.txt": "a", "site/payroll/b.txt": "b" });
     await owner.run("sync ~/site/");
     owner.save({ "site/.ringprivate": line.replace("~", owner.home) });
@@ -97,7 +97,7 @@ for (const line of ["payroll/", "Payroll", "site/payroll/", "~/site/payroll/"]) 
   });
 }
 
-testAsOwner("a sync says what a line of .ringprivate leaves open", async (owner) => {
+testWithoutSite("a sync says what a line of .ringprivate leaves open", async (owner) => {
   owner.save({ "site/club/members/a.txt": "a", "site/hr/a.txt": "a", "other.txt": "other" });
   await owner.run("put ~/other.txt --to hr/");
   owner.save({ "site/.ringprivate": "members/\nhr/\n/later/\n" });
@@ -119,7 +119,7 @@ async function renameClosed(owner: Owner): Promise<void> {
 }
 
 for (const way of ["sync", "publish"]) {
-  testAsOwner(`ring ${way} asks before it publishes a renamed folder, or warns`, async (owner) => {
+  testWithoutSite(`ring ${way} asks before it publishes a renamed folder, or warns`, async (owner) => {
     await renameClosed(owner);
     const planned = await owner.run(`sync ~/site/ ${way === "sync" ? "--dry-run" : "--preview"}`);
     const opened = ["Members/a.txt", "board-2026/b.txt"];
@@ -137,7 +137,7 @@ for (const way of ["sync", "publish"]) {
   });
 }
 
-testAsOwner("a renamed folder that stays closed causes no question", async (owner) => {
+testWithoutSite("a renamed folder that stays closed causes no question", async (owner) => {
   await renameClosed(owner);
   await owner.mark("board-2026/");
   owner.save({ "site/_headers": password.replace("members", "Members") });
@@ -146,14 +146,14 @@ testAsOwner("a renamed folder that stays closed causes no question", async (owne
   assertEquals(terminal.questions, []);
 });
 
-testAsOwner("ring delete of a _headers names the files that it opens", async (owner) => {
+testWithoutSite("ring delete of a _headers names the files that it opens", async (owner) => {
   owner.save({ "site/_headers": password, "site/members/a.txt": "a" });
   await owner.run("sync ~/site/");
   assertEquals((await owner.run("delete _headers")).json.opened, ["members/a.txt"]);
   assertEquals((await owner.run("undo")).json.closed, 1);
 });
 
-testAsOwner("a download from a private ring stays private", async (owner) => {
+testWithoutSite("a download from a private ring stays private", async (owner) => {
   owner.save({ "all/www/index.html": "", "all/docs/a.txt": "a", "all/b.txt": "b" });
   await owner.run("put ~/all/");
   await setAcl(owner.context(), ["www/"], "public-read");

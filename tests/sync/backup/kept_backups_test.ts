@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes 
 import { basename, relative } from "node:path";
 import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
 import { expiredBackups } from "../../../lib/sync/backup/retention.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { useTerminal } from "../../cli/terminal.ts";
 import { replaceMethod } from "../../server/double.ts";
 
@@ -45,23 +45,26 @@ for (
     ["--keep-monthly 9", "--keep-monthly 0", ["01-09", "02-09"]],
   ] as const
 ) {
-  testAsOwner(`after backups with "${first}", one with "${then}" deletes and names [${deletedDays}]`, async (owner) => {
-    const [before, line] = [await backUpMonths(owner, first), `backup ~/b ${then}`.trim()];
-    // Without --keep, only the newest backup of a month stays.
-    const days = first.includes("--keep ") ? deletedDays : [...deletedDays, "02-01"].sort();
-    const expected = days.map((day) => owner.path(`b/2020-${day}_02-00-00`));
-    assertEquals((await owner.run(`${line} --dry-run`)).json.deleted, expected);
-    const { json, output } = await owner.run(line);
-    assertEquals(json.deletedBackups, expected);
-    for (const path of expected) assertStringIncludes(output, `deleted the backup ${path}`);
-    assertEquals(listBackups(owner.path("b")), [
-      ...before.filter((path) => !expected.includes(path)),
-      `${json.folder}`,
-    ]);
-  });
+  testWithoutSite(
+    `after backups with "${first}", one with "${then}" deletes and names [${deletedDays}]`,
+    async (owner) => {
+      const [before, line] = [await backUpMonths(owner, first), `backup ~/b ${then}`.trim()];
+      // Without --keep, only the newest backup of a month stays.
+      const days = first.includes("--keep ") ? deletedDays : [...deletedDays, "02-01"].sort();
+      const expected = days.map((day) => owner.path(`b/2020-${day}_02-00-00`));
+      assertEquals((await owner.run(`${line} --dry-run`)).json.deleted, expected);
+      const { json, output } = await owner.run(line);
+      assertEquals(json.deletedBackups, expected);
+      for (const path of expected) assertStringIncludes(output, `deleted the backup ${path}`);
+      assertEquals(listBackups(owner.path("b")), [
+        ...before.filter((path) => !expected.includes(path)),
+        `${json.folder}`,
+      ]);
+    },
+  );
 }
 
-testAsOwner("a folder that has not recorded its flags loses several backups only to both flags", async (owner) => {
+testWithoutSite("a folder that has not recorded its flags loses several backups only to both flags", async (owner) => {
   for (const path of await backUpMonths(owner, "--keep 9")) {
     const list = `${path}/.ringbackup`;
     Deno.writeTextFileSync(list, Deno.readTextFileSync(list).replace(/"retention":.*?\],/, ""));
@@ -76,7 +79,7 @@ testAsOwner("a folder that has not recorded its flags loses several backups only
   assertEquals(listBackups(owner.path("b")).length, 1);
 });
 
-testAsOwner("backups go on after a large cleanup, and the last one before it stays until --yes", async (owner) => {
+testWithoutSite("backups go on after a large cleanup, and the last one before it stays until --yes", async (owner) => {
   for (const name of ["a", "b", "c"]) await owner.send({ method: "PUT", target: `/${name}`, body: name });
   const held = String((await owner.run("backup ~/b --keep 1")).json.folder);
   await owner.run("delete / --yes");
@@ -123,28 +126,31 @@ async function traceOf(owner: Owner, line: string): Promise<readonly string[]> {
   return calls;
 }
 
-testAsOwner("files, folders, the list and the name of a backup are synced before an older one goes", async (owner) => {
-  for (const name of ["same/a", "new/a"]) await owner.send({ method: "PUT", target: `/${name}`, body: "1" });
-  assertEquals((await traceOf(owner, "backup ~/b --keep 1"))[0], "sync .");
-  await owner.send({ method: "PUT", target: "/new/a", body: "2" });
-  for (const folder of ["empty/", "same/"]) await owner.mark(folder);
-  const calls = await traceOf(owner, "backup ~/b --keep 1");
-  const after = calls.slice(calls.indexOf("rename to b/incomplete/new/a") + 1);
-  assertEquals(
-    after.slice(0, -6).sort(),
-    ["", "/.ringprivate", "/empty", "/new", "/new/a", "/same"].map((path) => `sync b/incomplete${path}`),
-  );
-  assertEquals(after.slice(-6), [
-    "sync b/incomplete/part",
-    "rename to b/incomplete/.ringbackup",
-    "sync b/incomplete",
-    "rename to b/DATE",
-    "sync b",
-    "remove b/DATE",
-  ]);
-});
+testWithoutSite(
+  "files, folders, the list and the name of a backup are synced before an older one goes",
+  async (owner) => {
+    for (const name of ["same/a", "new/a"]) await owner.send({ method: "PUT", target: `/${name}`, body: "1" });
+    assertEquals((await traceOf(owner, "backup ~/b --keep 1"))[0], "sync .");
+    await owner.send({ method: "PUT", target: "/new/a", body: "2" });
+    for (const folder of ["empty/", "same/"]) await owner.mark(folder);
+    const calls = await traceOf(owner, "backup ~/b --keep 1");
+    const after = calls.slice(calls.indexOf("rename to b/incomplete/new/a") + 1);
+    assertEquals(
+      after.slice(0, -6).sort(),
+      ["", "/.ringprivate", "/empty", "/new", "/new/a", "/same"].map((path) => `sync b/incomplete${path}`),
+    );
+    assertEquals(after.slice(-6), [
+      "sync b/incomplete/part",
+      "rename to b/incomplete/.ringbackup",
+      "sync b/incomplete",
+      "rename to b/DATE",
+      "sync b",
+      "remove b/DATE",
+    ]);
+  },
+);
 
-testAsOwner(
+testWithoutSite(
   "the files of an interrupted backup are synced by the next one, and unchanged ones are not",
   async (owner) => {
     await owner.send({ method: "PUT", target: "/a", body: "a" });
@@ -156,7 +162,7 @@ testAsOwner(
   },
 );
 
-testAsOwner("no older backup goes if the disk fails to sync the new one", async (owner) => {
+testWithoutSite("no older backup goes if the disk fails to sync the new one", async (owner) => {
   await owner.send({ method: "PUT", target: "/a", body: "1" });
   const { json } = await owner.run("backup ~/b --keep 1");
   await owner.send({ method: "PUT", target: "/a", body: "2" });
@@ -169,7 +175,7 @@ testAsOwner("no older backup goes if the disk fails to sync the new one", async 
   assertEquals(listBackups(owner.path("b")), [String(json.folder)]);
 });
 
-testAsOwner("a private folder from before `ring site` comes back without the site's `_headers`", async (owner) => {
+testWithoutSite("a private folder from before `ring site` comes back without the site's `_headers`", async (owner) => {
   await owner.send({ method: "PUT", target: "/_headers", body: "/*\n  X-Frame-Options: DENY\n" });
   await owner.mark("Documents/");
   await owner.send({ method: "PUT", target: "/Documents/a", body: "a" });
@@ -179,7 +185,7 @@ testAsOwner("a private folder from before `ring site` comes back without the sit
   assertEquals(await owner.names(), ["Documents/a", "www/_headers"]);
 });
 
-testAsOwner("a terminal asks before a dated backup gets today's files", async (owner) => {
+testWithoutSite("a terminal asks before a dated backup gets today's files", async (owner) => {
   await owner.send({ method: "PUT", target: "/a", body: "old" });
   using terminal = useTerminal(false);
   const { folder } = (await owner.run("backup ~/b --keep 3")).json;

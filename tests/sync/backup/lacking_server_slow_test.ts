@@ -9,7 +9,7 @@ import { makeBackup } from "../../../lib/sync/backup/backup.ts";
 import { readBackupList } from "../../../lib/sync/backup/backup_list.ts";
 import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
 import { exists } from "../../../lib/sync/folder/write_file.ts";
-import { Owner, testAsOwner } from "../../cli/owner.ts";
+import { Owner, testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ip, Ring, untilAlive } from "../../server/ring.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -60,7 +60,7 @@ class Servers implements AsyncDisposable {
 }
 
 function testWithServers(name: string, body: (owner: Owner, servers: Servers) => Promise<void>): void {
-  testAsOwner(name, async (owner) => {
+  testWithoutSite(name, async (owner) => {
     await using servers = new Servers(owner);
     await body(owner, servers);
   });
@@ -263,7 +263,7 @@ testWithServers("the backup of an earlier release, without stamps, is safe, too"
   assertEquals(await textsIn(owner, "b"), { changed: "2", added: "2" });
 });
 
-testAsOwner("an older server cannot know that it has everything", async (owner) => {
+testWithoutSite("an older server cannot know that it has everything", async (owner) => {
   using _ = replaceMethod(RingClient.prototype, "status", (status) =>
     async function (this: RingClient) {
       const { completeness: _, ...older } = await status.call(this);

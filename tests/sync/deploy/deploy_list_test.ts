@@ -3,7 +3,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { withFacts } from "../../../lib/protocol/records/facts.ts";
 import { ServerBackend } from "../../../lib/server/backend.ts";
 import { fillFolder } from "../../cli/many_files.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 
 /** Makes a private folder, in which all names that begin with a letter are after the first page. */
@@ -18,7 +18,7 @@ async function namesWithLetters(owner: Owner): Promise<readonly string[]> {
 }
 
 for (const isOlder of [false, true]) {
-  testAsOwner(
+  testWithoutSite(
     `a deploy deletes its files in a large private folder${isOlder ? " of an older server" : ""}`,
     async (owner) => {
       using _ = replaceMethod(ServerBackend.prototype, "status", (status) =>
@@ -41,7 +41,7 @@ for (const isOlder of [false, true]) {
   );
 }
 
-testAsOwner(
+testWithoutSite(
   "a deploy names the public files of a large private folder, and all with --verbose or --json",
   async (owner) => {
     await fillPrivate(owner);
@@ -56,7 +56,7 @@ testAsOwner(
   },
 );
 
-testAsOwner("a deploy warns before it publishes the content of a skipped private file", async (owner) => {
+testWithoutSite("a deploy warns before it publishes the content of a skipped private file", async (owner) => {
   await fillPrivate(owner);
   await owner.send({ method: "PUT", target: "/box/tax.txt", body: "taxes" });
   owner.save({ "site/copy.txt": "taxes" });
@@ -64,7 +64,7 @@ testAsOwner("a deploy warns before it publishes the content of a skipped private
   assertMatch(output, /This would publish 1 file .*box\/tax.txt → copy.txt/);
 });
 
-testAsOwner("a deploy says which files of a large private folder a new password opens", async (owner) => {
+testWithoutSite("a deploy says which files of a large private folder a new password opens", async (owner) => {
   await fillPrivate(owner);
   owner.save({ "site/_headers": "/box/*\n  Basic-Auth: ada:wonder\n" });
   assertMatch((await owner.run("sync ~/site/")).output, /A password in _headers protects 300 files/);
@@ -72,7 +72,7 @@ testAsOwner("a deploy says which files of a large private folder a new password 
   assertMatch((await owner.run("sync ~/site/ --yes")).output, /^Closed 300 files/m);
 });
 
-testAsOwner("a password for the site skips a large private folder, except for its public files", async (owner) => {
+testWithoutSite("a password for the site skips a large private folder, except for its public files", async (owner) => {
   await fillPrivate(owner);
   await owner.send({ method: "PUT", target: "/box/open.txt", body: "open" });
   await owner.set("public box/open.txt");
@@ -87,7 +87,7 @@ testAsOwner("a password for the site skips a large private folder, except for it
   assertEquals(((await owner.run("sync ~/site/ --json")).json.kept as string[]).length, 301);
 });
 
-testAsOwner("a file of a mirror deep in a large private folder still claims the folder above", async (owner) => {
+testWithoutSite("a file of a mirror deep in a large private folder still claims the folder above", async (owner) => {
   await fillPrivate(owner, "home/box/");
   await fillFolder(owner, "home/box/mirrored/", { count: 1, more: withFacts(undefined, { putBy: "mirror" }) });
   await owner.send({ method: "PUT", target: "/home/plain.html", body: "plain" });
@@ -95,7 +95,7 @@ testAsOwner("a file of a mirror deep in a large private folder still claims the 
   assertEquals(await namesWithLetters(owner), ["home/plain.html", "index.html"]);
 });
 
-testAsOwner("in a private ring, a deploy skips a large folder, and deletes its own file there", async (owner) => {
+testWithoutSite("in a private ring, a deploy skips a large folder, and deletes its own file there", async (owner) => {
   await owner.set("private /");
   await fillFolder(owner, "box/", { count: 300 });
   owner.save({ "site/index.html": "1", "site/box/own.html": "2" });

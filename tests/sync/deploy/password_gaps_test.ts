@@ -2,7 +2,7 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { ruleBytesMax } from "../../../lib/files/site/path_table.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 
 function rulesFor(...paths: readonly string[]): string {
   return paths.map((path) => `${path}\n  Basic-Auth: ada:wonder\n`).join("");
@@ -23,18 +23,21 @@ const sites: readonly [files: string, paths: string, warning: string | undefined
 ];
 
 for (const command of ["sync", "put"]) {
-  testAsOwner(`ring ${command} warns of a password that protects no file, or not the twin of a page`, async (owner) => {
-    for (const [files, paths, warning] of sites) {
-      owner.save(Object.fromEntries(files.split(" ").map((name) => [`site/${name}`, name])));
-      owner.save({ "site/_headers": rulesFor(...paths.split(" ")) });
-      const { output } = await owner.run(`${command} ~/site/ --dry-run`);
-      const warnings = output.split("\n").filter((line) => line.startsWith("A password in "));
-      assertEquals(warnings.map((line) => line.includes(warning ?? "")), warning ? [true] : [], output);
-      owner.save({ site: undefined });
-    }
-  });
+  testWithoutSite(
+    `ring ${command} warns of a password that protects no file, or not the twin of a page`,
+    async (owner) => {
+      for (const [files, paths, warning] of sites) {
+        owner.save(Object.fromEntries(files.split(" ").map((name) => [`site/${name}`, name])));
+        owner.save({ "site/_headers": rulesFor(...paths.split(" ")) });
+        const { output } = await owner.run(`${command} ~/site/ --dry-run`);
+        const warnings = output.split("\n").filter((line) => line.startsWith("A password in "));
+        assertEquals(warnings.map((line) => line.includes(warning ?? "")), warning ? [true] : [], output);
+        owner.save({ site: undefined });
+      }
+    },
+  );
 
-  testAsOwner(`ring ${command} warns if .ringignore leaves out the passwords of uploaded files`, async (owner) => {
+  testWithoutSite(`ring ${command} warns if .ringignore leaves out the passwords of uploaded files`, async (owner) => {
     owner.save({ "site/index.html": "", "site/a/b.txt": "", "site/a/_headers": rulesFor("/*") });
     const lists = { "_*": true, "*\n!*/\n!*.txt": true, "_*\n!_headers": false, "a/": false, "a/*": false };
     for (const [list, warns] of Object.entries(lists)) {
@@ -44,12 +47,12 @@ for (const command of ["sync", "put"]) {
     }
   });
 
-  testAsOwner(`ring ${command} explains a path that repeats the folder of its _headers`, async (owner) => {
+  testWithoutSite(`ring ${command} explains a path that repeats the folder of its _headers`, async (owner) => {
     owner.save({ "site/a/b.txt": "", "site/a/_headers": rulesFor("/a/*") });
     assertStringIncludes((await owner.run(`${command} ~/site/`)).output, "did you mean /*?");
   });
 
-  testAsOwner(`ring ${command} does not publish the passwords in _headers.txt`, async (owner) => {
+  testWithoutSite(`ring ${command} does not publish the passwords in _headers.txt`, async (owner) => {
     owner.save({ "site/_headers.txt": rulesFor("/a/*"), "site/a/b.txt": "" });
     await assertRejects(() => owner.run(`${command} ~/site/`), Error, "Rename it to _headers");
     assertEquals(await owner.names(), []);
@@ -62,14 +65,14 @@ for (const command of ["sync", "put"]) {
   });
 }
 
-testAsOwner("a password may be for files that only the ring has, unless the deploy deletes them", async (owner) => {
+testWithoutSite("a password may be for files that only the ring has, unless the deploy deletes them", async (owner) => {
   await owner.send({ method: "PUT", target: "/a/b.txt", body: "b" });
   owner.save({ "site/_headers": rulesFor("/a/*") });
   assertEquals((await owner.run("put ~/site/_headers")).json.warnings, undefined);
   assertStringIncludes(`${(await owner.run("sync ~/site/ --yes")).json.warnings}`, "protects no file");
 });
 
-testAsOwner("a _headers that is too large is refused, by commands and by the server", async (owner) => {
+testWithoutSite("a _headers that is too large is refused, by commands and by the server", async (owner) => {
   const body = "#".repeat(ruleBytesMax + 1);
   owner.save({ "site/_headers": body });
   for (const line of ["sync ~/site/", "put ~/site/"]) await assertRejects(() => owner.run(line), Error, "1 MiB");

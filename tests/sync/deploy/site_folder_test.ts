@@ -2,8 +2,6 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 
-const options = { web: { site: "www/" } };
-
 async function put(owner: Owner, names: readonly string[]): Promise<void> {
   const body = new TextEncoder().encode("other");
   for (const name of names) await owner.context().ask((client) => client.put(name, { size: body.length, body }));
@@ -25,7 +23,7 @@ for (const way of ["the secret", "a key", "a preview"]) {
     const kept = ["www/docs/a.html", "www/docs/b.pdf", "www/shared/a.txt", "www/shared/b.txt"];
     assertEquals(json.kept, kept);
     assertEquals(await owner.names(), ["tax.txt", ...kept, "www/index.html"].sort());
-  }, options);
+  });
 }
 
 testAsOwner("a deploy spares the folder of a mirror that has uploaded nothing", async (owner) => {
@@ -33,7 +31,7 @@ testAsOwner("a deploy spares the folder of a mirror that has uploaded nothing", 
   await owner.mirrorOnce("~/shared --to www/shared/");
   owner.save({ "site/index.html": "" });
   assertEquals((await owner.run("sync ~/site/")).json.kept, ["www/shared/a.txt"]);
-}, options);
+});
 
 testAsOwner("a deploy of the site asks for no marks when it removes a password", async (owner) => {
   owner.save({ "site/_headers": "/docs/*\n  Basic-Auth: ada:wonder\n", "manual/a.html": "" });
@@ -42,7 +40,7 @@ testAsOwner("a deploy of the site asks for no marks when it removes a password",
   owner.save({ "site/_headers": "/docs/*\n  ! Basic-Auth\n" });
   const { exitCode, json } = await owner.run("sync ~/site/");
   assertEquals([exitCode, json.opened], [0, ["www/docs/a.html"]]);
-}, options);
+});
 
 testAsOwner("a deploy outside the site says so, and one of the whole ring is refused", async (owner) => {
   await put(owner, ["docs/tax.txt"]);
@@ -52,4 +50,4 @@ testAsOwner("a deploy outside the site says so, and one of the whole ring is ref
   assertStringIncludes(output, "--to www/docs/");
   await assertRejects(() => owner.run("sync ~/manual/ --to / --dry-run"), Error, "leave out --to");
   assertEquals(await owner.names(), ["docs/a.html", "docs/tax.txt"]);
-}, options);
+});

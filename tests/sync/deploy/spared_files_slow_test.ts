@@ -4,7 +4,7 @@ import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { setAcl } from "../../../lib/cli/access/private.ts";
 import { withFacts } from "../../../lib/protocol/records/facts.ts";
 import { deployDepthOf } from "../../../lib/protocol/records/origin.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 
 const password = "/club/*\n  Basic-Auth: ada:wonder\n";
 
@@ -19,7 +19,7 @@ async function putWith(owner: Owner, name: string, login: string): Promise<void>
   assert(await owner.send({ method: "PUT", target: `/${name}`, headers, body: login }) < 300);
 }
 
-testAsOwner("a deploy spares what is private, or from a mirror or a link, and says how many", async (owner) => {
+testWithoutSite("a deploy spares what is private, or from a mirror or a link, and says how many", async (owner) => {
   owner.save({ "site/index.html": "1", "site/old.html": "1", "site/members/a.txt": "1" });
   owner.save({ "site/inner/a.txt": "1", "site/inner/old.txt": "1", "site/draft.txt": "1" });
   await owner.run("sync ~/site/");
@@ -81,7 +81,7 @@ const folders: readonly [how: string, isSpared: boolean, make: (owner: Owner) =>
 
 for (const [how, isSpared, make] of folders) {
   const verb = isSpared ? "only its own files" : "all files";
-  testAsOwner(`a deploy deletes ${verb} in a folder that is ${how}`, async (owner) => {
+  testWithoutSite(`a deploy deletes ${verb} in a folder that is ${how}`, async (owner) => {
     await make(owner);
     for (const to of ["/", "box/"]) {
       const site = to === "/" ? "site/box" : "site";
@@ -101,7 +101,7 @@ for (const [how, isSpared, make] of folders) {
   });
 }
 
-testAsOwner("a deploy spares what was synced or moved into a private folder", async (owner) => {
+testWithoutSite("a deploy spares what was synced or moved into a private folder", async (owner) => {
   await owner.mark("photos/");
   owner.save({ "photos/a.jpg": "a", "site/index.html": "", "site/b.jpg": "b" });
   await owner.run("sync ~/photos/ --to photos/ --no-delete");
@@ -111,7 +111,7 @@ testAsOwner("a deploy spares what was synced or moved into a private folder", as
   assertEquals((await owner.run("sync ~/site/")).json.kept, ["photos/a.jpg", "photos/b.jpg"]);
 });
 
-testAsOwner("a deploy spares all of a bare repository to which git has pushed", async (owner) => {
+testWithoutSite("a deploy spares all of a bare repository to which git has pushed", async (owner) => {
   owner.save({ "a.git/HEAD": "", "site/index.html": "" });
   await owner.run("put ~/a.git");
   await owner.send({ method: "MKCOL", target: "/a.git/objects/" });
@@ -136,7 +136,7 @@ const saves: readonly (readonly string[])[] = [
   ["MOVE a.txt old.tmp", "PUT a.txt", "DELETE old.tmp"],
 ];
 
-testAsOwner("a mirror's document stays one when a program saves it by renaming", async (owner) => {
+testWithoutSite("a mirror's document stays one when a program saves it by renaming", async (owner) => {
   owner.save({ "shared/a.txt": "a", "site/index.html": "" });
   await owner.mirrorOnce("~/shared");
   for (const requests of saves) {
@@ -183,7 +183,7 @@ const fates: readonly [what: string, left: string[], act: (owner: Owner) => Prom
 ];
 
 for (const [what, left, act] of fates) {
-  testAsOwner(`a deploy knows the file of a mirror after ${what}`, async (owner) => {
+  testWithoutSite(`a deploy knows the file of a mirror after ${what}`, async (owner) => {
     owner.save({ "shared/docs/a.txt": "a", "site/index.html": "" });
     await owner.mirrorOnce("~/shared");
     await act(owner);
@@ -192,7 +192,7 @@ for (const [what, left, act] of fates) {
   });
 }
 
-testAsOwner("a deployed file stays one when a mirror edits it, but not under a new name", async (owner) => {
+testWithoutSite("a deployed file stays one when a mirror edits it, but not under a new name", async (owner) => {
   owner.save({ "site/index.html": "", "site/edited.html": "1", "site/old.html": "2" });
   await owner.run("sync ~/site/");
   await owner.mirrorOnce("~/shared");
@@ -203,7 +203,7 @@ testAsOwner("a deployed file stays one when a mirror edits it, but not under a n
   assertEquals(await owner.names(), ["index.html", "renamed.html"]);
 });
 
-testAsOwner("a key for deploys spares the same files", async (owner) => {
+testWithoutSite("a key for deploys spares the same files", async (owner) => {
   await owner.mark("www/family/");
   for (const name of ["www/family/a.txt", "www/old.txt"]) await putAs(owner, name, "put");
   owner.save({ "site/index.html": "" });
@@ -212,7 +212,7 @@ testAsOwner("a key for deploys spares the same files", async (owner) => {
   assertEquals(await owner.names(), ["www/family/a.txt", "www/index.html"]);
 });
 
-testAsOwner("in a private ring, a deploy deletes only its own files", async (owner) => {
+testWithoutSite("in a private ring, a deploy deletes only its own files", async (owner) => {
   owner.save({ "site/index.html": "", "site/old/a.html": "" });
   await putAs(owner, "tax.txt", "put");
   await owner.run("sync ~/site/");
@@ -222,7 +222,7 @@ testAsOwner("in a private ring, a deploy deletes only its own files", async (own
 }, { web: { isPrivate: true } });
 
 for (const way of ["the secret", "a key", "a preview"]) {
-  testAsOwner(`a deploy with ${way} remembers the files that it had unchanged`, async (owner) => {
+  testWithoutSite(`a deploy with ${way} remembers the files that it had unchanged`, async (owner) => {
     await owner.send({ method: "MKCOL", target: "/www/" });
     for (const name of ["ada", "bob", "other"]) await owner.send({ method: "PUT", target: `/www/${name}`, body: name });
     owner.save({ "site/ada": "ada", "site/bob": "bob" });
@@ -242,7 +242,7 @@ for (const way of ["the secret", "a key", "a preview"]) {
   });
 }
 
-testAsOwner("the unchanged files of a deploy keep their readers, and are no part of its undo", async (owner) => {
+testWithoutSite("the unchanged files of a deploy keep their readers, and are no part of its undo", async (owner) => {
   owner.save({ "site/closed.txt": "1", "site/box/open.txt": "2", "site/box/a.txt": "3", "site/index.html": "4" });
   await owner.run("put ~/site/");
   for (const line of ["private closed.txt box/", "public box/open.txt"]) await owner.set(line);
@@ -254,7 +254,7 @@ testAsOwner("the unchanged files of a deploy keep their readers, and are no part
   await owner.assertFiles(readers);
 });
 
-testAsOwner("a deploy deletes its own hidden files, and names the others and the ignored ones", async (owner) => {
+testWithoutSite("a deploy deletes its own hidden files, and names the others and the ignored ones", async (owner) => {
   owner.save({ "site/index.html": "", "site/.env": "A=1", "site/.git/HEAD": "", "site/draft.html": "" });
   await owner.run("sync ~/site/ --all");
   await putAs(owner, ".htpasswd", "put");
@@ -264,18 +264,21 @@ testAsOwner("a deploy deletes its own hidden files, and names the others and the
   assertEquals(await owner.names(), [".htpasswd", "draft.html", "index.html"]);
 });
 
-testAsOwner("a deploy spares the folder of an inner deploy, also of one that has changed nothing", async (owner) => {
-  owner.save({ "site/index.html": "", "site/docs/a.html": "a", "manual/a.html": "a" });
-  await owner.run("sync ~/site/");
-  await owner.run("sync ~/manual/ --to docs/");
-  await putAs(owner, "docs/b.pdf", "put");
-  owner.save({ "site/docs": undefined });
-  assertEquals((await owner.run("sync ~/site/")).json.kept, ["docs/a.html", "docs/b.pdf"]);
-  assertEquals((await owner.run("sync ~/manual/ --to docs/")).json.deleted, ["docs/b.pdf"]);
-  assertEquals((await owner.run("sync ~/site/ --delete-private")).json.deleted, ["docs/a.html"]);
-});
+testWithoutSite(
+  "a deploy spares the folder of an inner deploy, also of one that has changed nothing",
+  async (owner) => {
+    owner.save({ "site/index.html": "", "site/docs/a.html": "a", "manual/a.html": "a" });
+    await owner.run("sync ~/site/");
+    await owner.run("sync ~/manual/ --to docs/");
+    await putAs(owner, "docs/b.pdf", "put");
+    owner.save({ "site/docs": undefined });
+    assertEquals((await owner.run("sync ~/site/")).json.kept, ["docs/a.html", "docs/b.pdf"]);
+    assertEquals((await owner.run("sync ~/manual/ --to docs/")).json.deleted, ["docs/b.pdf"]);
+    assertEquals((await owner.run("sync ~/site/ --delete-private")).json.deleted, ["docs/a.html"]);
+  },
+);
 
-testAsOwner("a deploy spares a state of Terraform, also after it was opened and saved again", async (owner) => {
+testWithoutSite("a deploy spares a state of Terraform, also after it was opened and saved again", async (owner) => {
   const save = () => owner.send({ method: "PUT", target: "/a.tfstate", body: "{}" });
   await save();
   await owner.set("public a.tfstate");
@@ -286,7 +289,7 @@ testAsOwner("a deploy spares a state of Terraform, also after it was opened and 
 });
 
 for (const flag of ["", " --no-delete"]) {
-  testAsOwner(`no kept file becomes public when a key removes its password with sync${flag}`, async (owner) => {
+  testWithoutSite(`no kept file becomes public when a key removes its password with sync${flag}`, async (owner) => {
     owner.save({ "site/_headers": password, "site/club/a.txt": "a" });
     await owner.run("sync ~/site/ --to www/");
     await putAs(owner, "www/club/inner/mine.txt", "mirror shared");
@@ -301,7 +304,7 @@ for (const flag of ["", " --no-delete"]) {
   });
 }
 
-testAsOwner("a preview cannot delete a folder that has become private since", async (owner) => {
+testWithoutSite("a preview cannot delete a folder that has become private since", async (owner) => {
   await putAs(owner, "family/a.txt", "put");
   owner.save({ "site/index.html": "" });
   const { json: { id } } = await owner.run("sync ~/site/ --preview");
@@ -311,7 +314,7 @@ testAsOwner("a preview cannot delete a folder that has become private since", as
 });
 
 for (const way of ["sync", "publish"]) {
-  testAsOwner(`ring ${way} names the files that lose a password, and closes spared ones`, async (owner) => {
+  testWithoutSite(`ring ${way} names the files that lose a password, and closes spared ones`, async (owner) => {
     owner.save({ "site/_headers": password, "site/club/a.txt": "a", "site/b.txt": "b" });
     await owner.run("sync ~/site/");
     await putAs(owner, "club/mine.txt", "mirror shared");
@@ -326,7 +329,7 @@ for (const way of ["sync", "publish"]) {
   });
 }
 
-testAsOwner("ring put says it if a password is removed, but not if it is changed", async (owner) => {
+testWithoutSite("ring put says it if a password is removed, but not if it is changed", async (owner) => {
   const putHeaders = async (text: string) => {
     owner.save({ "site/_headers": text, "site/club/a.txt": "a" });
     return (await owner.run("put ~/site/")).json.opened;
@@ -336,7 +339,7 @@ testAsOwner("ring put says it if a password is removed, but not if it is changed
   assertEquals(await putHeaders(""), ["club/a.txt"]);
 });
 
-testAsOwner("an upload that misses its private folder says so, and how to reach it", async (owner) => {
+testWithoutSite("an upload that misses its private folder says so, and how to reach it", async (owner) => {
   await owner.mark("photos/");
   owner.save({ "photos/a.jpg": "a", "other/b.jpg": "b" });
   for (const line of ["put ~/photos/", "put ~/photos/a.jpg", "sync ~/photos/"]) {

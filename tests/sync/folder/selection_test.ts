@@ -1,7 +1,7 @@
 /** Each rule of the selection holds for each command that uploads a folder. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 
 const privateKey = `-----BEGIN PRIVATE KEY-----\n${"A".repeat(64)}\n-----END PRIVATE KEY-----\n`;
 
@@ -75,14 +75,14 @@ function namesThatBecome(becomes: "public" | "private"): string[] {
 }
 
 for (const [name, run] of Object.entries(commands)) {
-  testAsOwner(`ring ${name} follows each rule of the selection`, async (owner) => {
+  testWithoutSite(`ring ${name} follows each rule of the selection`, async (owner) => {
     saveRows(owner);
     await run(owner);
     await owner.assertFiles({ public: namesThatBecome("public"), private: namesThatBecome("private") });
   });
 }
 
-testAsOwner("a running mirror keeps a download private, and a secret that is replaced", async (owner) => {
+testWithoutSite("a running mirror keeps a download private, and a secret that is replaced", async (owner) => {
   owner.save({ "folder/login": `${owner.secret?.reveal()}\n${Secret.generate()}\n` });
   owner.secretFile = owner.path("folder/login");
   await using mirror = await owner.mirror("~/folder");
@@ -93,7 +93,7 @@ testAsOwner("a running mirror keeps a download private, and a secret that is rep
   await owner.assertFiles({ private: ["copy/a.txt"] });
 });
 
-testAsOwner("a private mirror takes all of a person's files, but not the ring's secret", async (owner) => {
+testWithoutSite("a private mirror takes all of a person's files, but not the ring's secret", async (owner) => {
   saveRows(owner);
   owner.save({ "folder/notes.txt": `The secret: ${owner.secret?.reveal()}` });
   await owner.mirrorOnce("~/folder --private");
@@ -101,7 +101,7 @@ testAsOwner("a private mirror takes all of a person's files, but not the ring's 
   await owner.assertFiles({ private: taken.map(({ name }) => `folder/${name.normalize()}`).sort() });
 });
 
-testAsOwner("a private mirror uploads no password that would open its folder", async (owner) => {
+testWithoutSite("a private mirror uploads no password that would open its folder", async (owner) => {
   const password = "/*\n  Basic-Auth: ada:lovelace\n";
   owner.save({
     "folder/shop/_headers": password,
@@ -114,14 +114,14 @@ testAsOwner("a private mirror uploads no password that would open its folder", a
   await owner.assertFiles({ private: ["folder/blog/_headers", "folder/club/_headers"] });
 });
 
-testAsOwner("a rule keeps files in the ring, however its accents are encoded", async (owner) => {
+testWithoutSite("a rule keeps files in the ring, however its accents are encoded", async (owner) => {
   owner.save({ "a/B\u00fcro/a.txt": "a", "b/b.txt": "b", "b/.ringignore": "Bu\u0308ro/" });
   await owner.run("put ~/a/");
   await owner.run("sync ~/b/");
   await owner.assertFiles({ public: ["B\u00fcro/a.txt", "b.txt"] });
 });
 
-testAsOwner("a list with a line in UTF-16, as PowerShell appends it, stops the upload", async (owner) => {
+testWithoutSite("a list with a line in UTF-16, as PowerShell appends it, stops the upload", async (owner) => {
   const text = `old/\r\n${"drafts/\r\n".replace(/./gs, "$&\0")}`;
   for (const list of ["ignore", "private"]) {
     owner.save({ [`${list}/.ring${list}`]: text, [`${list}/drafts/a.txt`]: "a" });

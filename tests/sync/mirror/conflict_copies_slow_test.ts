@@ -3,7 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { exclusionReason, privateExclusionReason } from "../../../lib/protocol/records/excluded_names.ts";
 import { isFromGuest } from "../../../lib/protocol/records/guest_files.ts";
 import { conflictName, machineOf } from "../../../lib/sync/mirror/conflict_copies.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
 Deno.test("a copy is named by machine and date, fits on a disk, and is left out only by sites", () => {
@@ -38,13 +38,13 @@ async function saveInBoth(owner: Owner, { flags, seconds }: { flags: string; sec
 }
 
 for (const [seconds, loser, winner] of [[60, "of a", "of b"], [-60, "of b", "of a"]] as const) {
-  testAsOwner(`private mirrors all get the change ${loser}, which has lost`, async (owner) => {
+  testWithoutSite(`private mirrors all get the change ${loser}, which has lost`, async (owner) => {
     await saveInBoth(owner, { flags: "--private --from docs/", seconds });
     for (const folder of "ab") assertEquals(textsIn(owner, folder), [loser, winner]);
     await owner.assertFiles({ private: [...await owner.names()] });
   });
 
-  testAsOwner(`no site shows the change ${loser}, which has lost`, async (owner) => {
+  testWithoutSite(`no site shows the change ${loser}, which has lost`, async (owner) => {
     owner.save({ "b/.ringignore": "*\n!*.html\n" });
     await saveInBoth(owner, { flags: "--from /", seconds });
     assertEquals(textsIn(owner, "b"), [loser, winner]);
@@ -53,7 +53,7 @@ for (const [seconds, loser, winner] of [[60, "of a", "of b"], [-60, "of b", "of 
   });
 }
 
-testAsOwner("the copy of a guest's file stays a guest's", async (owner) => {
+testWithoutSite("the copy of a guest's file stays a guest's", async (owner) => {
   owner.save({ "docs/a.html": "first" });
   await owner.mirrorOnce("~/docs --private");
   const more = JSON.stringify({ guest: true });
@@ -69,7 +69,7 @@ testAsOwner("the copy of a guest's file stays a guest's", async (owner) => {
   assert(copy !== undefined && isFromGuest(copy));
 });
 
-testAsOwner("a write into a replaced file is kept when the mirror ends", async (owner) => {
+testWithoutSite("a write into a replaced file is kept when the mirror ends", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { b } = mirrors;
   owner.save({ "a/text.txt": "one" });

@@ -1,6 +1,6 @@
 /** A database and its logs are one thing, also in a conflict. */
 import { assertEquals } from "@std/assert";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
@@ -19,7 +19,7 @@ const cases = [
 for (const [common, first, second, expected] of cases) {
   const inFolder = (folder: string, texts: Readonly<Record<string, string | undefined>>) =>
     Object.fromEntries(Object.entries(texts).map(([name, text]) => [`${folder}/${name}`, text]));
-  testAsOwner(`${JSON.stringify(first)} meets ${JSON.stringify(second)}`, async (owner) => {
+  testWithoutSite(`${JSON.stringify(first)} meets ${JSON.stringify(second)}`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
     const { a, b } = mirrors;
     owner.save(inFolder("a", { "x.db": "old", ...common }));
@@ -38,7 +38,7 @@ for (const [common, first, second, expected] of cases) {
   });
 }
 
-testAsOwner("the log of an ignored database neither leaves nor arrives", async (owner) => {
+testWithoutSite("the log of an ignored database neither leaves nor arrives", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "b/.ringignore": "*.db\n", "b/x.db": "b", "b/y.db": "b", "b/y.db-wal": "b" });
   owner.save({ "a/x.db": "a", "a/x.db-wal": "a" });
@@ -47,7 +47,7 @@ testAsOwner("the log of an ignored database neither leaves nor arrives", async (
   assertEquals(Object.keys(folderTexts(owner, "b")).sort(), [".ringignore", "x.db", "y.db", "y.db-wal"]);
 });
 
-testAsOwner("once an ignored database is gone, its log follows the ring again", async (owner) => {
+testWithoutSite("once an ignored database is gone, its log follows the ring again", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/x.db": "a", "a/x.db-wal": "a" });
   await mirrors.pass(30_000);

@@ -1,9 +1,9 @@
 /** Deletions do not spread from a mirror by accident, and can be taken back. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
-testAsOwner("many deletions are one change, which an undo brings back into every folder", async (owner) => {
+testWithoutSite("many deletions are one change, which an undo brings back into every folder", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { a, b } = mirrors;
   owner.save({ ...manyTexts("a/stays", 4), ...manyTexts("a/many", 30) });
@@ -23,7 +23,7 @@ testAsOwner("many deletions are one change, which an undo brings back into every
   mirrors.assertTexts({ ...manyTexts("a/many", 30), ...manyTexts("b/many", 30) });
 });
 
-testAsOwner("a checkout that deletes and writes with short pauses is one change", async (owner) => {
+testWithoutSite("a checkout that deletes and writes with short pauses is one change", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const countCommands = async () => (await owner.context().ask((client) => Array.fromAsync(client.log()))).length;
   owner.save({ ...manyTexts("a/same", 30), ...manyTexts("a/old", 10) });
@@ -40,7 +40,7 @@ testAsOwner("a checkout that deletes and writes with short pauses is one change"
   assertEquals(await countCommands(), before + 1);
 });
 
-testAsOwner("a folder that is empty or gone deletes nothing in the ring", async (owner) => {
+testWithoutSite("a folder that is empty or gone deletes nothing in the ring", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { a, b } = mirrors;
   owner.save(manyTexts("a/many", 20));
@@ -64,7 +64,7 @@ testAsOwner("a folder that is empty or gone deletes nothing in the ring", async 
   assertEquals((await owner.names()).length, 21);
 });
 
-testAsOwner("a folder that takes the place of a mirror with a damaged state is not uploaded", async (owner) => {
+testWithoutSite("a folder that takes the place of a mirror with a damaged state is not uploaded", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/one.txt": "one" });
   await mirrors.pass(1000);
@@ -76,7 +76,7 @@ testAsOwner("a folder that takes the place of a mirror with a damaged state is n
   assertEquals(await owner.names(), ["one.txt"]);
 });
 
-testAsOwner("a write into a file that the mirror has replaced is kept", async (owner) => {
+testWithoutSite("a write into a file that the mirror has replaced is kept", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { b } = mirrors;
   owner.save({ "a/text.txt": "one" });
@@ -92,16 +92,19 @@ testAsOwner("a write into a file that the mirror has replaced is kept", async (o
   assertEquals(versions.map(({ size }) => size), [3, 12, 3]);
 });
 
-testAsOwner("a key that loses a folder for a while reports no loss, and sends no deleted file again", async (owner) => {
-  const mirrorWith = async (write: string[]) => {
-    owner.logIn(await owner.addKey({ name: "ada", write, read: [] }));
-    return await owner.mirrorOnce("~/a --to /").finally(() => owner.logIn());
-  };
-  owner.save({ "a/own/1": "1", "a/club/2": "2" });
-  await owner.mark("club/");
-  await mirrorWith(["own/", "club/"]);
-  const output = await mirrorWith(["own/"]);
-  assert(/may no longer read 1 file, .*"club\/2"/.test(output) && !/lacks/.test(output), output);
-  await owner.run("delete club/2");
-  assertMatch(await mirrorWith(["own/", "club/"]), /^deleted club\/2$/m);
-});
+testWithoutSite(
+  "a key that loses a folder for a while reports no loss, and sends no deleted file again",
+  async (owner) => {
+    const mirrorWith = async (write: string[]) => {
+      owner.logIn(await owner.addKey({ name: "ada", write, read: [] }));
+      return await owner.mirrorOnce("~/a --to /").finally(() => owner.logIn());
+    };
+    owner.save({ "a/own/1": "1", "a/club/2": "2" });
+    await owner.mark("club/");
+    await mirrorWith(["own/", "club/"]);
+    const output = await mirrorWith(["own/"]);
+    assert(/may no longer read 1 file, .*"club\/2"/.test(output) && !/lacks/.test(output), output);
+    await owner.run("delete club/2");
+    assertMatch(await mirrorWith(["own/", "club/"]), /^deleted club\/2$/m);
+  },
+);

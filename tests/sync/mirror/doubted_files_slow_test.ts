@@ -1,10 +1,10 @@
 /** A mirror deletes nothing that nobody has deleted. */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { cpSync } from "node:fs";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
-testAsOwner("an incomplete copy of a folder gets the missing files", async (owner) => {
+testWithoutSite("an incomplete copy of a folder gets the missing files", async (owner) => {
   owner.save({ "a/1.txt": "1", "a/cut.txt": "whole", "a/photos/1.jpg": "2", "a/tax/a.txt": "3" });
   owner.save({ "a/.ringignore": "*.log" });
   await owner.mark("tax/");
@@ -23,7 +23,7 @@ testAsOwner("an incomplete copy of a folder gets the missing files", async (owne
   assertEquals((await owner.run("mirror ~/b --dry-run")).json.deletedInRing, ["1.txt"]);
 });
 
-testAsOwner("files that were removed while they were ignored come back", async (owner) => {
+testWithoutSite("files that were removed while they were ignored come back", async (owner) => {
   owner.save({ "a/1.txt": "1", "a/videos/1.mp4": "2", "a/music/1.mp3": "3" });
   await owner.mirrorOnce("~/a");
   owner.save({ "a/.ringignore": "videos/\nmusic/", "a/videos": undefined, "a/music": undefined });
@@ -37,7 +37,7 @@ testAsOwner("files that were removed while they were ignored come back", async (
   assertEquals(await owner.names(), ["1.txt", "music/1.mp3", "videos/1.mp4"]);
 });
 
-testAsOwner("a change of the file that .ringignore links to counts, too", async (owner) => {
+testWithoutSite("a change of the file that .ringignore links to counts, too", async (owner) => {
   owner.save({ "a/1.txt": "1", "a/videos/1.mp4": "2", rules: "videos/" });
   await owner.mirrorOnce("~/a");
   Deno.symlinkSync(owner.path("rules"), owner.path("a/.ringignore"));
@@ -48,7 +48,7 @@ testAsOwner("a change of the file that .ringignore links to counts, too", async 
   assertEquals(await owner.names(), ["1.txt", "videos/1.mp4"]);
 });
 
-testAsOwner("the rules of a .ringignore that git has removed still count", async (owner) => {
+testWithoutSite("the rules of a .ringignore that git has removed still count", async (owner) => {
   owner.save({ "a/.git/HEAD": "", "a/.ringignore": "drafts/", "a/drafts/1.txt": "1" });
   {
     await using mirror = await owner.mirror("~/a");
@@ -62,7 +62,7 @@ testAsOwner("the rules of a .ringignore that git has removed still count", async
   assertEquals(await owner.names(), ["1.txt", "drafts/1.txt"]);
 });
 
-testAsOwner("the rules of a removed .ringignore also count in a subfolder of a repository", async (owner) => {
+testWithoutSite("the rules of a removed .ringignore also count in a subfolder of a repository", async (owner) => {
   owner.save({ "a/.git/HEAD": "", "a/web/public/.ringignore": "drafts/" });
   owner.save({ "a/web/public/1.txt": "1", "a/web/public/drafts/1.txt": "2" });
   await owner.mirrorOnce("~/a/web/public");
@@ -72,7 +72,7 @@ testAsOwner("the rules of a removed .ringignore also count in a subfolder of a r
   assertMatch(output, /its rules still count/);
 });
 
-testAsOwner("a file that a copy has cut off replaces nothing, but a shorter save does", async (owner) => {
+testWithoutSite("a file that a copy has cut off replaces nothing, but a shorter save does", async (owner) => {
   owner.save({ "a/cut.txt": "the whole text", "a/saved.txt": "the whole plan" });
   await owner.mirrorOnce("~/a");
   cpSync(owner.path("a"), owner.path("b"), { recursive: true });
@@ -83,7 +83,7 @@ testAsOwner("a file that a copy has cut off replaces nothing, but a shorter save
   assertEquals([read("b/cut.txt"), read("b/saved.txt")], ["the whole text", "a plan"]);
 });
 
-testAsOwner("an older state that is copied into a folder brings no deleted or purged file back", async (owner) => {
+testWithoutSite("an older state that is copied into a folder brings no deleted or purged file back", async (owner) => {
   owner.save({ "a/kept.txt": "kept", "a/changed.txt": "first" });
   await owner.mirrorOnce("~/a");
   cpSync(owner.path("a/.ring"), owner.path("state"), { recursive: true });
@@ -100,7 +100,7 @@ testAsOwner("an older state that is copied into a folder brings no deleted or pu
   assertEquals([put, deleted, deletedInRing], [[], [], ["kept.txt"]]);
 });
 
-testAsOwner("the unchanged files of a copy with its state follow the ring", async (owner) => {
+testWithoutSite("the unchanged files of a copy with its state follow the ring", async (owner) => {
   owner.save({ "a/kept.txt": "kept", "a/album/1.jpg": "1" });
   await owner.mirrorOnce("~/a");
   cpSync(owner.path("a"), owner.path("b"), { recursive: true, preserveTimestamps: true });
@@ -111,7 +111,7 @@ testAsOwner("the unchanged files of a copy with its state follow the ring", asyn
   assertEquals(Deno.readTextFileSync(owner.path("b/album/1.jpg")), "1");
 });
 
-testAsOwner("a new line doubts only the missing files that an old or a new line covers", async (owner) => {
+testWithoutSite("a new line doubts only the missing files that an old or a new line covers", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { a } = mirrors;
   owner.save({ "a/culled.jpg": "1", "a/videos/1.mp4": "2", "a/music/1.mp3": "3" });
@@ -130,7 +130,7 @@ testAsOwner("a new line doubts only the missing files that an old or a new line 
   assertEquals(await owner.names(), ["music/1.mp3", "videos/1.mp4"]);
 });
 
-testAsOwner("a folder whose files are all replaced by others is not empty", async (owner) => {
+testWithoutSite("a folder whose files are all replaced by others is not empty", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save(manyTexts("a/logs", 12));
   await mirrors.pass(1000);
@@ -139,7 +139,7 @@ testAsOwner("a folder whose files are all replaced by others is not empty", asyn
   assertEquals(await owner.names(), ["2025/logs.tar.gz"]);
 });
 
-testAsOwner("a folder is empty in spite of hidden files, litter and a new file of the ring", async (owner) => {
+testWithoutSite("a folder is empty in spite of hidden files, litter and a new file of the ring", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save(manyTexts("a/many", 12));
   await mirrors.pass(1000);

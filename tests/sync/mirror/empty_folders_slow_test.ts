@@ -3,7 +3,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 
 /** All files and folders in a local folder, without hidden ones. */
@@ -35,7 +35,7 @@ function untilTree(owner: Owner, folder: string, expected: readonly string[]) {
   }, { what: `${folder} has ${expected}` });
 }
 
-testAsOwner("running mirrors make, empty, rename, replace and delete folders", async (owner) => {
+testWithoutSite("running mirrors make, empty, rename, replace and delete folders", async (owner) => {
   owner.save({ "a/inbox/scan.pdf": "1", "a/old/x.txt": "2", "a/keep.txt": "3", "a/more.txt": "4" });
   makeFolders(owner, "a/empty/inner", "a/becomes-file", "a/parent/child");
   await using _a = await owner.mirror("~/a --private --from docs/");
@@ -53,7 +53,7 @@ testAsOwner("running mirrors make, empty, rename, replace and delete folders", a
   assertEquals(await markersOf(owner), ["docs", "docs/inbox", "docs/parent", "docs/renamed/inner"]);
 });
 
-testAsOwner("a folder with files has no marker, which older mirrors would leave", async (owner) => {
+testWithoutSite("a folder with files has no marker, which older mirrors would leave", async (owner) => {
   makeFolders(owner, "a/new");
   await owner.mirrorOnce("~/a");
   await owner.mirrorOnce("~/b");
@@ -64,7 +64,7 @@ testAsOwner("a folder with files has no marker, which older mirrors would leave"
   assertEquals([await markersOf(owner), treeOf(owner.path("b"))], [[], ["new/", "new/x.txt"]]);
 });
 
-testAsOwner("a folder stays if only its file is deleted in the ring", async (owner) => {
+testWithoutSite("a folder stays if only its file is deleted in the ring", async (owner) => {
   owner.save({ "a/one/x": "1", "a/dav/x": "2", "a/two/x": "3", "a/mac/x": "4", "a/mac/.DS_Store": "" });
   await owner.mirrorOnce("~/a");
   await owner.run("delete one/x");
@@ -83,7 +83,7 @@ testAsOwner("a folder stays if only its file is deleted in the ring", async (own
   assertEquals(treeOf(owner.path("a")), ["dav/", "mac/", "one"]);
 });
 
-testAsOwner("a laptop can have only some folders, and get the others later", async (owner) => {
+testWithoutSite("a laptop can have only some folders, and get the others later", async (owner) => {
   const all = { "a/work/plan.txt": "1", "a/videos/film.mp4": "2", "a/top.txt": "3" };
   owner.save({ ...all, "b/.ringignore": "/*\n!/work/\n" });
   makeFolders(owner, "a/videos/empty", "a/work/empty");
@@ -107,7 +107,7 @@ testAsOwner("a laptop can have only some folders, and get the others later", asy
   assertEquals(await markersOf(owner), ["docs", "docs/videos/empty", "docs/work/empty"]);
 });
 
-testAsOwner("no name of a folder is sent that is left out or private", async (owner) => {
+testWithoutSite("no name of a folder is sent that is left out or private", async (owner) => {
   owner.save({ "b/.ringignore": "/*\n!/work/\n", "b/work/.env": "4", "b/work/.git/HEAD": "5" });
   makeFolders(owner, "b/work/.git/refs");
   await owner.mirrorOnce("~/b");
@@ -124,7 +124,7 @@ testAsOwner("no name of a folder is sent that is left out or private", async (ow
   assertEquals(await markersOf(owner), ["payroll", "site/shown"]);
 });
 
-testAsOwner("a private folder stays private when a mirror deletes or renames it", async (owner) => {
+testWithoutSite("a private folder stays private when a mirror deletes or renames it", async (owner) => {
   owner.save({ "a/pay/x.txt": "1", "a/index.html": "2" });
   makeFolders(owner, "a/pay/empty");
   await owner.mirrorOnce("~/a");
@@ -138,7 +138,7 @@ testAsOwner("a private folder stays private when a mirror deletes or renames it"
   await owner.assertFiles({ public: ["index.html"], private: ["pay/y.txt", "wages/x.txt", "wages/z.txt"] });
 });
 
-testAsOwner("a key makes and deletes only the folders that it may write", async (owner) => {
+testWithoutSite("a key makes and deletes only the folders that it may write", async (owner) => {
   makeFolders(owner, "all/docs/kept", "all/ada/old");
   await owner.mirrorOnce("~/all");
   owner.logIn(await owner.addKey({ name: "ada", write: ["ada/"], read: ["docs/"] }));
@@ -157,7 +157,7 @@ testAsOwner("a key makes and deletes only the folders that it may write", async 
   assertEquals(await markersOf(owner), ["ada/new", "docs/kept"]);
 });
 
-testAsOwner("ring move and ring delete take the empty folders along", async (owner) => {
+testWithoutSite("ring move and ring delete take the empty folders along", async (owner) => {
   owner.save({ "a/old/x.txt": "1", "a/pay/y.txt": "2", "a/open/z.txt": "3" });
   makeFolders(owner, "a/old/empty", "a/old-too", "a/bare", "a/pay/dismissals");
   await owner.mirrorOnce("~/a");

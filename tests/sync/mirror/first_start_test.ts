@@ -1,7 +1,7 @@
 /** A first start with an old copy takes nothing back in the ring. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { cpSync } from "node:fs";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { asideTexts, folderTexts } from "./folder_texts.ts";
 
 /** Mirrors these files from the folder `a`, and copies them to `old`, without the state. */
@@ -12,7 +12,7 @@ async function mirrorAndCopy(owner: Owner, texts: Readonly<Record<string, string
 }
 
 for (const hasTombstones of [true, false]) {
-  testAsOwner(`an old copy brings nothing back ${hasTombstones ? "before" : "after"} ring gc`, async (owner) => {
+  testWithoutSite(`an old copy brings nothing back ${hasTombstones ? "before" : "after"} ring gc`, async (owner) => {
     await mirrorAndCopy(owner, { changed: "old", deleted: "deleted", moved: "moved", purged: "password" });
     await owner.send({ method: "PUT", target: "/docs/changed", body: "newer" });
     for (const line of ["delete docs/deleted", "purge docs/purged"]) {
@@ -41,14 +41,14 @@ for (const hasTombstones of [true, false]) {
   });
 }
 
-testAsOwner("a folder of the ring without files gets all of an old copy, except what was purged", async (owner) => {
+testWithoutSite("a folder of the ring without files gets all of an old copy, except what was purged", async (owner) => {
   await mirrorAndCopy(owner, { deleted: "deleted", purged: "password" });
   for (const line of ["delete docs/deleted", "purge docs/purged"]) await owner.run(line);
   assertMatch(await owner.mirrorOnce("~/old --to docs/"), /purged is not sent, as it was purged/);
   assertEquals(await owner.names(), ["docs/deleted"]);
 });
 
-testAsOwner("an old copy brings no deleted file back whose content the ring has dropped", async (owner) => {
+testWithoutSite("an old copy brings no deleted file back whose content the ring has dropped", async (owner) => {
   const large = "x".repeat(30_000);
   await mirrorAndCopy(owner, { deleted: large, later: `${large}.` });
   for (const line of ["delete docs/deleted", "delete docs/later"]) await owner.run(line);
@@ -60,7 +60,7 @@ testAsOwner("an old copy brings no deleted file back whose content the ring has 
   assertEquals(folderTexts(owner, "old").deleted, large);
 }, { server: { bytesMax: 100_000 } });
 
-testAsOwner("a purged file of an old copy stays behind when its folder is renamed in the ring", async (owner) => {
+testWithoutSite("a purged file of an old copy stays behind when its folder is renamed in the ring", async (owner) => {
   await mirrorAndCopy(owner, { "sub/kept": "kept", "sub/purged": "password" });
   await owner.run("purge docs/sub/purged");
   await owner.send({ method: "MOVE", target: "/docs/sub/", headers: { Destination: "/docs/new/" } });

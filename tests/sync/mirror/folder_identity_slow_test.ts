@@ -1,7 +1,7 @@
 /** The link to an album, while a person changes the album in a mirror. */
 import { existsSync } from "node:fs";
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
@@ -40,7 +40,7 @@ const cases = [
 ] as const;
 
 for (const [commands, place] of cases) {
-  testAsOwner(`a link ${place ? `opens ${place}` : "ends"} after: ${commands}`, async (owner) => {
+  testWithoutSite(`a link ${place ? `opens ${place}` : "ends"} after: ${commands}`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
     type(owner, "save album/1; save album/sub/2; save loose");
     await mirrors.pass(1000);
@@ -56,7 +56,7 @@ for (const [commands, place] of cases) {
   });
 }
 
-testAsOwner("a mirror says that a moved folder is open to a link", async (owner) => {
+testWithoutSite("a mirror says that a moved folder is open to a link", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save album/1; save tax/1; save tax/2");
   await mirrors.pass(1000);
@@ -66,7 +66,7 @@ testAsOwner("a mirror says that a moved folder is open to a link", async (owner)
   assertMatch(mirrors.a.output, /The link "Oma" now opens what was moved: .*"album\/tax\/1"/);
 });
 
-testAsOwner("an unsent file follows a shared folder, but not a folder that is moved into one", async (owner) => {
+testWithoutSite("an unsent file follows a shared folder, but not a folder that is moved into one", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save album/1; save trip/1; save loose; save other");
   await mirrors.pass(1000);
@@ -82,19 +82,22 @@ testAsOwner("an unsent file follows a shared folder, but not a folder that is mo
   }
 });
 
-testAsOwner("a mirror names a move into a shared folder also if a new file has taken the old name", async (owner) => {
-  await using mirrors = await PlayedMirrors.start(owner);
-  owner.save({ "a/album/1": "photo", "a/tax/1": "last year", "a/tax/2": "receipt" });
-  await mirrors.pass(1000);
-  await owner.mark("tax/");
-  await share(owner, "album/");
-  type(owner, "mv tax album/tax; save tax/1");
-  await mirrors.pass(15_000);
-  assertMatch(mirrors.a.output, /The link "Oma" now opens what was moved: .*"album\/tax\/2"/);
-});
+testWithoutSite(
+  "a mirror names a move into a shared folder also if a new file has taken the old name",
+  async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    owner.save({ "a/album/1": "photo", "a/tax/1": "last year", "a/tax/2": "receipt" });
+    await mirrors.pass(1000);
+    await owner.mark("tax/");
+    await share(owner, "album/");
+    type(owner, "mv tax album/tax; save tax/1");
+    await mirrors.pass(15_000);
+    assertMatch(mirrors.a.output, /The link "Oma" now opens what was moved: .*"album\/tax\/2"/);
+  },
+);
 
 for (const user of ["the owner", "a key"]) {
-  testAsOwner(`an unsent file of ${user} does not follow into a folder that another key reads`, async (owner) => {
+  testWithoutSite(`an unsent file of ${user} does not follow into a folder that another key reads`, async (owner) => {
     await owner.addKey({ name: "kid", read: ["kids/"], write: [] });
     if (user === "a key") owner.logIn(await owner.addKey({ name: "ada", read: [], write: [""] }));
     await using mirrors = await PlayedMirrors.start(owner);
@@ -138,7 +141,7 @@ const followings = [
 ] as const;
 
 for (const [change, meanwhile, expected] of followings) {
-  testAsOwner(`a folder that was renamed offline gets ${change}, and is renamed elsewhere`, async (owner) => {
+  testWithoutSite(`a folder that was renamed offline gets ${change}, and is renamed elsewhere`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner, ["--from", "docs/", "--private"]);
     type(owner, "save tax/1; save tax/in/2; save tax/in/3; save other");
     await mirrors.pass(1000);
@@ -153,7 +156,7 @@ for (const [change, meanwhile, expected] of followings) {
   });
 }
 
-testAsOwner(
+testWithoutSite(
   "an offline rename stays one change while the changes of others arrive one after another",
   async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
@@ -173,7 +176,7 @@ testAsOwner(
   },
 );
 
-testAsOwner("changes follow an inner folder that was moved out of a renamed one", async (owner) => {
+testWithoutSite("changes follow an inner folder that was moved out of a renamed one", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save tax/1; save tax/in/2; save tax/in/3; save other");
   const meanwhile = { "b/tax/1": "one", "b/tax/in/2": "two" };
@@ -182,7 +185,7 @@ testAsOwner("changes follow an inner folder that was moved out of a renamed one"
   mirrors.assertTexts({ "b/new/1": "one", "b/out/2": "two", "b/tax/1": undefined, "b/tax/in/2": undefined });
 });
 
-testAsOwner("a folder that was renamed offline stays if another machine has deleted all of it", async (owner) => {
+testWithoutSite("a folder that was renamed offline stays if another machine has deleted all of it", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save tax/1; save tax/2; save other; save more; save most");
   await renameWhileOff(mirrors, { commands: "mv tax new", meanwhile: { "b/tax": undefined } });
@@ -190,7 +193,7 @@ testAsOwner("a folder that was renamed offline stays if another machine has dele
 });
 
 for (const place of ["kids/", "kids/tax/"]) {
-  testAsOwner(
+  testWithoutSite(
     `the changes of others do not follow an offline rename into ${place}, which a key reads`,
     async (owner) => {
       await owner.addKey({ name: "kid", read: [place], write: [] });
@@ -206,7 +209,7 @@ for (const place of ["kids/", "kids/tax/"]) {
   );
 }
 
-testAsOwner("the changes of others stay private when they follow a private folder", async (owner) => {
+testWithoutSite("the changes of others stay private when they follow a private folder", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save tax/1; save tax/2; save other");
   await mirrors.pass(1000);
@@ -217,7 +220,7 @@ testAsOwner("the changes of others stay private when they follow a private folde
 });
 
 for (const lines of [["site www/ --yes"], ["private /", "public www/"]]) {
-  testAsOwner(`the changes of others do not follow an offline rename into www/ after: ${lines}`, async (owner) => {
+  testWithoutSite(`the changes of others do not follow an offline rename into www/ after: ${lines}`, async (owner) => {
     for (const line of lines) assertEquals((await owner.run(line)).exitCode, 0);
     await using mirrors = await PlayedMirrors.start(owner);
     type(owner, "save tax/1; save www/index.html; save other");
@@ -226,7 +229,7 @@ for (const lines of [["site www/ --yes"], ["private /", "public www/"]]) {
   });
 }
 
-testAsOwner("a mirror names the files of a renamed folder that both sides have changed", async (owner) => {
+testWithoutSite("a mirror names the files of a renamed folder that both sides have changed", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save all/tax/1; save all/tax/in/2; save all/tax/in/3; save all/trip/1; save all/other");
   const meanwhile = { "a/all/new/in/2": "mine", "b/all/tax/in/2": "yours", "b/all/tax/1": "1", "b/all/other": "newer" };

@@ -2,7 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { keptBytesMax } from "../../../lib/sync/folder/read_file.ts";
 import { KeptContents } from "../../../lib/sync/mirror/kept_contents.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
 Deno.test("kept bytes are found only with their hash", () => {
@@ -24,7 +24,7 @@ Deno.test("kept bytes are limited, and a dropped file makes room", () => {
   assertEquals(kept.find("last", "1"), file.body);
 });
 
-testAsOwner("a mirror reads each of many new files once", async (owner) => {
+testWithoutSite("a mirror reads each of many new files once", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   await mirrors.b.stop();
   const texts = manyTexts("a/many", 20);

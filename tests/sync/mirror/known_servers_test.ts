@@ -6,7 +6,7 @@ import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { systemClock } from "../../../lib/runtime/clock.ts";
 import { findJoined } from "../../../lib/sync/mirror/known_servers.ts";
-import { Owner, testAsOwner } from "../../cli/owner.ts";
+import { Owner, testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ip, Ring, untilAlive } from "../../server/ring.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
@@ -17,7 +17,7 @@ async function startOther({ home, secret }: Owner, stack: AsyncDisposableStack):
   return new Owner(stack.use(await Ring.start({ server })), home, secret);
 }
 
-testAsOwner("another ring gets the files of a mirror only with --new-ring", async (owner) => {
+testWithoutSite("another ring gets the files of a mirror only with --new-ring", async (owner) => {
   await using stack = new AsyncDisposableStack();
   const other = await startOther(owner, stack);
   owner.save({ "a/tax/2026.txt": "income", "a/index.html": "home" });
@@ -39,7 +39,7 @@ testAsOwner("another ring gets the files of a mirror only with --new-ring", asyn
   await assertRejects(() => owner.mirror("~/a"), Error, "belongs to another ring");
 });
 
-testAsOwner("a state that names no servers recognizes its ring by a version", async (owner) => {
+testWithoutSite("a state that names no servers recognizes its ring by a version", async (owner) => {
   await using stack = new AsyncDisposableStack();
   const other = await startOther(owner, stack);
   owner.save({ "docs/a.txt": "old" });
@@ -53,7 +53,7 @@ testAsOwner("a state that names no servers recognizes its ring by a version", as
   assertEquals(Deno.readTextFileSync(owner.path("docs/a.txt")), "new");
 });
 
-testAsOwner("a running mirror goes on at a server that has joined later", async (owner) => {
+testWithoutSite("a running mirror goes on at a server that has joined later", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { ring, secret } = owner;
   const first = ring.server();
@@ -81,7 +81,7 @@ Deno.test("a folder finds its ring among those that the user has joined", () => 
   assertEquals(findJoined(joined, { ...known, addresses: ["10.0.2.1:4043"] }), undefined);
 });
 
-testAsOwner("a running mirror goes on at the server that has just replaced its own", async (owner) => {
+testWithoutSite("a running mirror goes on at the server that has just replaced its own", async (owner) => {
   const { ring, secret } = owner;
   owner.save({ "docs/a.txt": "a" });
   const learned = Promise.withResolvers<void>();

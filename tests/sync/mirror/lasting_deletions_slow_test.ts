@@ -1,7 +1,7 @@
 /** A mirror makes no deletion by itself that a server of an older release cannot undo. */
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
@@ -13,7 +13,7 @@ function reportUndoBytes(undoBytes: () => number): Disposable {
     });
 }
 
-testAsOwner("files that are too large for an undo are deleted only with --yes", async (owner) => {
+testWithoutSite("files that are too large for an undo are deleted only with --yes", async (owner) => {
   using _ = reportUndoBytes(() => 100_000);
   const [one, two] = ["1", "2"].map((digit) => digit.repeat(300_000));
   owner.save({ "a/videos/1.mp4": one, "a/old.mp4": two, "a/small.txt": "small" });
@@ -30,7 +30,7 @@ testAsOwner("files that are too large for an undo are deleted only with --yes", 
   assertEquals(await owner.names(), ["new.mp4"]);
 });
 
-testAsOwner("the deletions go on when the server is updated", async (owner) => {
+testWithoutSite("the deletions go on when the server is updated", async (owner) => {
   let undoBytes = 1;
   using _ = reportUndoBytes(() => undoBytes);
   await using mirrors = await PlayedMirrors.start(owner);

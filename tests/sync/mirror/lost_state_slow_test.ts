@@ -1,9 +1,9 @@
 /** A mirror goes on when its state is restored or deleted while it runs. */
 import { assert, assertEquals } from "@std/assert";
 import { cpSync } from "node:fs";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 
-testAsOwner("a backup that is restored while the mirror runs takes nothing back", async (owner) => {
+testWithoutSite("a backup that is restored while the mirror runs takes nothing back", async (owner) => {
   const copy = (from: string, to: string) =>
     cpSync(owner.path(from), owner.path(to), { recursive: true, preserveTimestamps: true });
   owner.save({ "a/plan.txt": "old", "a/deleted.txt": "old", "a/same.txt": "same" });
@@ -28,7 +28,7 @@ testAsOwner("a backup that is restored while the mirror runs takes nothing back"
   assert(!/Conflict/.test(mirror.output), mirror.output);
 });
 
-testAsOwner("a private mirror stays private if its state is deleted while it runs", async (owner) => {
+testWithoutSite("a private mirror stays private if its state is deleted while it runs", async (owner) => {
   owner.save({ "docs/a.txt": "a" });
   {
     await using mirror = await owner.mirror("~/docs --private");

@@ -9,11 +9,11 @@ import { MirroredRing } from "../../../lib/sync/mirror/mirrored_ring.ts";
 import { Transfers } from "../../../lib/sync/mirror/transfers.ts";
 import { plannedFilesMax } from "../../../lib/sync/mirror/turn_budget.ts";
 import { noProgress } from "../../../lib/sync/report.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
-testAsOwner("a first download is planned in parts, and a scan goes on in slices", async (owner) => {
+testWithoutSite("a first download is planned in parts, and a scan goes on in slices", async (owner) => {
   const count = plannedFilesMax + 500;
   await using mirrors = await PlayedMirrors.start(owner);
   const { a, b } = mirrors;
@@ -62,7 +62,7 @@ testAsOwner("a first download is planned in parts, and a scan goes on in slices"
   assertEquals(Deno.statSync(owner.path("b/seven.txt")).ino, ino);
 });
 
-testAsOwner("a mirror shows a bar while many files wait, and ends it when they have arrived", async (owner) => {
+testWithoutSite("a mirror shows a bar while many files wait, and ends it when they have arrived", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const bars: { totalFiles: number | undefined; totalBytes: number; files: number; bytes: number; ends: number }[] = [];
   using _ = replaceMethod(CommandContext.prototype, "progress", () => (_label, { totalFiles, totalBytes }) => {
@@ -82,7 +82,7 @@ testAsOwner("a mirror shows a bar while many files wait, and ends it when they h
   assertEquals(bars, [whole, whole]);
 });
 
-testAsOwner("no further batch begins when a mirror is told to end", async (owner) => {
+testWithoutSite("no further batch begins when a mirror is told to end", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   let transfers: Transfers | undefined;
   using _ = replaceMethod(Transfers.prototype, "add", (add) =>
@@ -98,42 +98,45 @@ testAsOwner("no further batch begins when a mirror is told to end", async (owner
   assertEquals([transfers.fileCount, transfers.isReceiving], [1, false]);
 });
 
-testAsOwner("a mirror plans nothing in the middle of a change, also after an answer without files", async (owner) => {
-  const rings: MirroredRing[] = [];
-  using _following = replaceMethod(
-    MirroredRing.prototype,
-    "follow",
-    (follow) =>
-      function (this: MirroredRing, ...words) {
-        rings.push(this);
-        return follow.apply(this, words);
-      },
-  );
-  await using mirrors = await PlayedMirrors.start(owner);
-  owner.save(manyTexts("a/old", 100));
-  await mirrors.pass(2000);
-  await mirrors.a.stop();
-  // Each part of a change is followed by an empty answer, whose cursor differs only by a leading zero.
-  let last: "whole" | "part" | "empty" = "whole";
-  const readiness: unknown[] = [];
-  using _watching = replaceMethod(
-    RingClient.prototype,
-    "watch",
-    (watch) =>
-      async function (this: RingClient, prefix, after, options) {
-        if (after === "") return await watch.call(this, prefix, after, options);
-        if (last === "part") {
-          last = "empty";
-          return { type: "WATCH", status: 200, files: [], next: after.replace("-", "-0") };
-        }
-        if (last === "empty") readiness.push(rings.at(-1)?.isReady);
-        const answer = await watch.call(this, prefix, after, options);
-        last = answer.files.length > 0 && answer.digest === undefined ? "part" : "whole";
-        return answer;
-      },
-  );
-  assertEquals(await owner.send({ method: "MOVE", target: "/old/", headers: { destination: "/new/" } }), 201);
-  await mirrors.pass(5000);
-  mirrors.assertTexts(manyTexts("b/new", 100));
-  assertEquals(new Set(readiness), new Set([false]));
-});
+testWithoutSite(
+  "a mirror plans nothing in the middle of a change, also after an answer without files",
+  async (owner) => {
+    const rings: MirroredRing[] = [];
+    using _following = replaceMethod(
+      MirroredRing.prototype,
+      "follow",
+      (follow) =>
+        function (this: MirroredRing, ...words) {
+          rings.push(this);
+          return follow.apply(this, words);
+        },
+    );
+    await using mirrors = await PlayedMirrors.start(owner);
+    owner.save(manyTexts("a/old", 100));
+    await mirrors.pass(2000);
+    await mirrors.a.stop();
+    // Each part of a change is followed by an empty answer, whose cursor differs only by a leading zero.
+    let last: "whole" | "part" | "empty" = "whole";
+    const readiness: unknown[] = [];
+    using _watching = replaceMethod(
+      RingClient.prototype,
+      "watch",
+      (watch) =>
+        async function (this: RingClient, prefix, after, options) {
+          if (after === "") return await watch.call(this, prefix, after, options);
+          if (last === "part") {
+            last = "empty";
+            return { type: "WATCH", status: 200, files: [], next: after.replace("-", "-0") };
+          }
+          if (last === "empty") readiness.push(rings.at(-1)?.isReady);
+          const answer = await watch.call(this, prefix, after, options);
+          last = answer.files.length > 0 && answer.digest === undefined ? "part" : "whole";
+          return answer;
+        },
+    );
+    assertEquals(await owner.send({ method: "MOVE", target: "/old/", headers: { destination: "/new/" } }), 201);
+    await mirrors.pass(5000);
+    mirrors.assertTexts(manyTexts("b/new", 100));
+    assertEquals(new Set(readiness), new Set([false]));
+  },
+);

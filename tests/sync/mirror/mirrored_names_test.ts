@@ -1,13 +1,13 @@
 /** The patterns for temporary files apply to files only. */
 import { assertEquals } from "@std/assert";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
 const folders = ["#Inbox#", "1.part", "Best ~Live~", "~$ budget", "~old.tmp"];
 
 for (const flags of ["--to docs/", "--to docs/ --private"]) {
-  testAsOwner(`folders with the names of temporary files are mirrored with ${flags}`, async (owner) => {
+  testWithoutSite(`folders with the names of temporary files are mirrored with ${flags}`, async (owner) => {
     for (const folder of folders) owner.save({ [`a/${folder}/kept`]: "1", [`a/${folder}/kept~`]: "2" });
     for (const machine of ["a", "b"]) await owner.mirrorOnce(`~/${machine} ${flags}`);
     assertEquals(await owner.names(), folders.map((folder) => `docs/${folder}/kept`));
@@ -15,7 +15,7 @@ for (const flags of ["--to docs/", "--to docs/ --private"]) {
   });
 }
 
-testAsOwner("a folder that is renamed to ~arch~ is renamed on the other machines", async (owner) => {
+testWithoutSite("a folder that is renamed to ~arch~ is renamed on the other machines", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/arch/one": "1" });
   await mirrors.pass(3000);
@@ -24,13 +24,13 @@ testAsOwner("a folder that is renamed to ~arch~ is renamed on the other machines
   mirrors.assertTexts({ "b/~arch~/one": "1", "b/arch/one": undefined });
 });
 
-testAsOwner("a deploy leaves out a folder with the name of an editor's backup", async (owner) => {
+testWithoutSite("a deploy leaves out a folder with the name of an editor's backup", async (owner) => {
   owner.save({ "site/index.html": "1", "site/drafts~/one": "2" });
   await owner.run("sync ~/site/");
   assertEquals(await owner.names(), ["index.html"]);
 });
 
-testAsOwner("the manual's line lets the lock files of LibreOffice travel", async (owner) => {
+testWithoutSite("the manual's line lets the lock files of LibreOffice travel", async (owner) => {
   const manual = Deno.readTextFileSync(new URL("../../../docs/reference/mirror.md", import.meta.url));
   const [line = ""] = /!\.~lock[^`\s]*/.exec(manual) ?? [];
   await using mirrors = await PlayedMirrors.start(owner);

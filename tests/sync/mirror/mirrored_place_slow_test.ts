@@ -1,7 +1,7 @@
 /** The place of a mirror: private folders, and what a mirror says about who can read its files. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { choosePlace, type MirroredPlace } from "../../../lib/sync/mirror/mirrored_place.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 
 Deno.test("flags, the last start and the answer to a question choose the place", () => {
   const [whole, open] = [{ prefix: "", isPrivate: false }, { prefix: "a/", isPrivate: false }];
@@ -44,7 +44,7 @@ Deno.test("flags, the last start and the answer to a question choose the place",
   }
 });
 
-testAsOwner("a private mirror reaches the next machine, also if it starts without its flag", async (owner) => {
+testWithoutSite("a private mirror reaches the next machine, also if it starts without its flag", async (owner) => {
   owner.save({ "a/Documents/.obsidian/app.json": "a" });
   await owner.mirrorOnce("~/a/Documents --private");
   owner.save({ "a/Documents/a.kdbx": "b" });
@@ -58,7 +58,7 @@ testAsOwner("a private mirror reaches the next machine, also if it starts withou
   );
 });
 
-testAsOwner("a private mirror closes a public folder only if it has mirrored it", async (owner) => {
+testWithoutSite("a private mirror closes a public folder only if it has mirrored it", async (owner) => {
   owner.save({ "old/a.txt": "a", "old/.env": "secret", "blog/draft.txt": "b" });
   assertMatch(await owner.mirrorOnce("~/old --from blog/"), /Everybody can read the files of \S+ at http/);
   await assertRejects(() => owner.mirror("~/blog --private"), Error, "ring private blog/");
@@ -67,7 +67,7 @@ testAsOwner("a private mirror closes a public folder only if it has mirrored it"
   await owner.assertFiles({ private: ["blog/.env", "blog/a.txt"] });
 });
 
-testAsOwner("a private mirror uploads nothing after its folder was opened", async (owner) => {
+testWithoutSite("a private mirror uploads nothing after its folder was opened", async (owner) => {
   owner.save({ "docs/a.txt": "a" });
   await using mirror = await owner.mirror("~/docs --private");
   await owner.mark("docs/", "public-read");
@@ -76,14 +76,14 @@ testAsOwner("a private mirror uploads nothing after its folder was opened", asyn
   await owner.assertFiles({ public: ["docs/a.txt"] });
 });
 
-testAsOwner("a dry run of a private mirror makes no folder private", async (owner) => {
+testWithoutSite("a dry run of a private mirror makes no folder private", async (owner) => {
   owner.save({ "docs/.gitignore": "a" });
   assertEquals((await owner.run("mirror ~/docs --private --dry-run")).json.put, [".gitignore"]);
   await owner.send({ method: "PUT", target: "/docs/a.txt", body: "a" });
   await owner.assertFiles({ public: ["docs/a.txt"] });
 });
 
-testAsOwner("with a key, a private mirror needs a folder of that key", async (owner) => {
+testWithoutSite("with a key, a private mirror needs a folder of that key", async (owner) => {
   owner.logIn(await owner.addKey({ name: "ada", write: ["ada/"], read: [] }));
   owner.save({ "docs/a.kdbx": "a" });
   await assertRejects(() => owner.mirror("~/docs --private"), Error, "--to NAME/");
@@ -91,7 +91,7 @@ testAsOwner("with a key, a private mirror needs a folder of that key", async (ow
   await owner.assertFiles({ private: ["ada/docs/a.kdbx"] });
 });
 
-testAsOwner("a ring without a secret has no private mirror", async (owner) => {
+testWithoutSite("a ring without a secret has no private mirror", async (owner) => {
   owner.save({ "docs/a.txt": "a" });
   await assertRejects(() => owner.mirror("~/docs --private"), Error, "This ring has no secret");
   assertEquals(await owner.names(), []);

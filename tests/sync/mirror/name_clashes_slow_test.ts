@@ -1,6 +1,6 @@
 /** A file and a folder with one name are a conflict: the folder keeps the name, and nothing is stuck. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
@@ -20,7 +20,7 @@ const cases = {
 
 for (const [title, { before, a, b }] of Object.entries(cases)) {
   for (const [first, second] of [["a", "b"], ["b", "a"]]) {
-    testAsOwner(`a file becomes a copy beside its folder if ${title}, and ${first} is first`, async (owner) => {
+    testWithoutSite(`a file becomes a copy beside its folder if ${title}, and ${first} is first`, async (owner) => {
       owner.save({ "a/other": "1", ...before });
       for (const machine of ["a", "b"]) await owner.mirrorOnce(`~/${machine} --to docs/ --private`);
       owner.save({ ...a, ...b });
@@ -37,7 +37,7 @@ for (const [title, { before, a, b }] of Object.entries(cases)) {
   }
 }
 
-testAsOwner("a file makes way for an empty folder of the ring", async (owner) => {
+testWithoutSite("a file makes way for an empty folder of the ring", async (owner) => {
   await owner.mark("docs/x/");
   owner.save({ "a/x": "file" });
   await owner.mirrorOnce("~/a --to docs/ --private");
@@ -47,7 +47,7 @@ testAsOwner("a file makes way for an empty folder of the ring", async (owner) =>
   ]);
 });
 
-testAsOwner("a new folder that is stored as private has its conflict, too", async (owner) => {
+testWithoutSite("a new folder that is stored as private has its conflict, too", async (owner) => {
   owner.save({ "a/salary": "1" });
   await owner.mirrorOnce("~/a");
   await owner.set("private salary");
@@ -59,7 +59,7 @@ testAsOwner("a new folder that is stored as private has its conflict, too", asyn
   await owner.assertFiles({ private: ["x/in"] });
 });
 
-testAsOwner("a file that replaces a folder on one machine is no conflict", async (owner) => {
+testWithoutSite("a file that replaces a folder on one machine is no conflict", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/x/in": "1", "a/other": "2" });
   await mirrors.pass(3000);

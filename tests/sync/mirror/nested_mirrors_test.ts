@@ -1,8 +1,8 @@
 /** A mirror inside another one is refused. */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 
-testAsOwner("a mirror is inside another one only if that ignores it", async (owner) => {
+testWithoutSite("a mirror is inside another one only if that ignores it", async (owner) => {
   owner.save({ "all/a.txt": "a", "all/my/docs/tax.txt": "income" });
   await owner.mirrorOnce("~/all/my/docs --private");
   await assertRejects(() => owner.mirror("~/all"), Error, 'contains the mirror "my/docs/"');
@@ -18,7 +18,7 @@ testAsOwner("a mirror is inside another one only if that ignores it", async (own
   await owner.assertFiles({ public: ["a.txt"], private: ["docs/tax.txt"] });
 });
 
-testAsOwner("a mirror leaves out another one that it no longer ignores", async (owner) => {
+testWithoutSite("a mirror leaves out another one that it no longer ignores", async (owner) => {
   owner.save({ "all/.ringignore": "/docs/", "all/docs/tax.txt": "income" });
   await owner.mirrorOnce("~/all --from all/");
   await owner.mirrorOnce("~/all/docs --private");

@@ -1,10 +1,10 @@
 /** The notes of a mirror. */
 import { assertEquals } from "@std/assert";
 import { batchBytesMax, Transfers } from "../../../lib/sync/mirror/transfers.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 
-testAsOwner("a mirror that ends during a large upload reports no failure", async (owner) => {
+testWithoutSite("a mirror that ends during a large upload reports no failure", async (owner) => {
   const begun = Promise.withResolvers<void>();
   const ended = Promise.withResolvers<void>();
   let upload = Promise.resolve();

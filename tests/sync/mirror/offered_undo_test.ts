@@ -1,10 +1,10 @@
 /** A mirror offers an undo only for what has deleted or replaced something. */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingError } from "../../../lib/client/ring_error.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
-testAsOwner("new files get no undo, and an undo that would delete some says so", async (owner) => {
+testWithoutSite("new files get no undo, and an undo that would delete some says so", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const summaryOf = async (texts: Readonly<Record<string, string | undefined>>) => {
     owner.save(texts);
@@ -20,7 +20,7 @@ testAsOwner("new files get no undo, and an undo that would delete some says so",
   ]);
 });
 
-testAsOwner("a first upload gets no undo, also if it wins a conflict", async (owner) => {
+testWithoutSite("a first upload gets no undo, also if it wins a conflict", async (owner) => {
   await owner.send({ method: "PUT", target: "/0.txt", body: "theirs" });
   owner.save(manyTexts("a", 3));
   for (const name of Object.keys(manyTexts("a", 3))) {
@@ -30,16 +30,19 @@ testAsOwner("a first upload gets no undo, also if it wins a conflict", async (ow
   assertEquals(output.match(/Conflict|\d put, .*/g), ["Conflict", "3 put, 0 deleted in the ring"]);
 });
 
-testAsOwner("an undo without an ID says that the undo of a first upload would delete the originals", async (owner) => {
-  owner.save({ "a/photo.jpg": "original" });
-  await owner.mirrorOnce("~/a");
-  const { message } = await assertRejects(() => owner.run("undo"), RingError);
-  assertMatch(message, /would delete the files that it has added, in every mirrored folder, also the originals/);
-  const [, id] = /`ring undo (\w+)`/.exec(message) ?? [];
-  assertEquals([(await owner.run(`undo ${id}`)).exitCode, await owner.names()], [0, []]);
-});
+testWithoutSite(
+  "an undo without an ID says that the undo of a first upload would delete the originals",
+  async (owner) => {
+    owner.save({ "a/photo.jpg": "original" });
+    await owner.mirrorOnce("~/a");
+    const { message } = await assertRejects(() => owner.run("undo"), RingError);
+    assertMatch(message, /would delete the files that it has added, in every mirrored folder, also the originals/);
+    const [, id] = /`ring undo (\w+)`/.exec(message) ?? [];
+    assertEquals([(await owner.run(`undo ${id}`)).exitCode, await owner.names()], [0, []]);
+  },
+);
 
-testAsOwner("the logs that go when a database is closed get no undo", async (owner) => {
+testWithoutSite("the logs that go when a database is closed get no undo", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/x.db": "old", "a/x.db-wal": "log", "a/x.db-shm": "index" });
   await mirrors.pass(5000);
@@ -48,7 +51,7 @@ testAsOwner("the logs that go when a database is closed get no undo", async (own
   assertEquals([await owner.names(), mirrors.a.output.match(/.*ring undo.*/g)], [["x.db"], null]);
 });
 
-testAsOwner("a mirror with a key leaves the undo to the owner", async (owner) => {
+testWithoutSite("a mirror with a key leaves the undo to the owner", async (owner) => {
   owner.save({ key: await owner.addKey({ name: "ada", read: ["ada/"], write: ["ada/"] }), ...manyTexts("a", 2) });
   owner.secretFile = owner.path("key");
   await owner.mirrorOnce("~/a --to ada/");

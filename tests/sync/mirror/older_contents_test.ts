@@ -1,7 +1,7 @@
 /** A save is a save, whatever its date. Older contents are passed on, and reported with their undo. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { decodeMirrorList, emptyMirrorList, encodeMirrorList } from "../../../lib/protocol/own_files/mirror_list.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
@@ -15,7 +15,7 @@ function saveOld(owner: Owner, texts: Record<string, string>): void {
 const good = { "a/plan.txt": "good plan", "a/list.txt": "good list" };
 const spoilt = { "a/plan.txt": "spoilt plan", "a/list.txt": "spoilt list" };
 
-testAsOwner(
+testWithoutSite(
   "files that are copied back from a stick stay, and ring status has one event with their undo",
   async (owner) => {
     saveOld(owner, good);
@@ -37,7 +37,7 @@ testAsOwner(
   },
 );
 
-testAsOwner(
+testWithoutSite(
   "a backup without .ring is passed on, with the files that it lacks and those that it brings back",
   async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
@@ -60,7 +60,7 @@ testAsOwner(
   },
 );
 
-testAsOwner("a deletion and a renamed, edited file stand beside files that were copied back", async (owner) => {
+testWithoutSite("a deletion and a renamed, edited file stand beside files that were copied back", async (owner) => {
   saveOld(owner, { ...good, "a/old/one": "1", "a/draft": "2" });
   await owner.mirrorOnce("~/a");
   owner.save(spoilt);
@@ -71,7 +71,7 @@ testAsOwner("a deletion and a renamed, edited file stand beside files that were 
   assertEquals(folderTexts(owner, "b"), { "plan.txt": "good plan", "list.txt": "good list", final: "2, edited" });
 });
 
-testAsOwner("a folder that is deleted, and unpacked from an older archive, is passed on", async (owner) => {
+testWithoutSite("a folder that is deleted, and unpacked from an older archive, is passed on", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const archive = { "a/work/plan": "1", "a/work/list": "2" };
   saveOld(owner, archive);
@@ -84,7 +84,7 @@ testAsOwner("a folder that is deleted, and unpacked from an older archive, is pa
   assertEquals(folderTexts(owner, "b/work"), { plan: "1", list: "2" });
 });
 
-testAsOwner("saves after files with future dates, as from a ZIP file, are no conflicts", async (owner) => {
+testWithoutSite("saves after files with future dates, as from a ZIP file, are no conflicts", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save(good);
   await mirrors.pass(1000);
@@ -98,7 +98,7 @@ testAsOwner("saves after files with future dates, as from a ZIP file, are no con
   }
 });
 
-testAsOwner("new contents with older dates, and one older content, are no event", async (owner) => {
+testWithoutSite("new contents with older dates, and one older content, are no event", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save(spoilt);
   await mirrors.pass(1000);

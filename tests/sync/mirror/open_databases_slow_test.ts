@@ -1,7 +1,7 @@
 /** A mirror changes no database that a program has open. These are real ones. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 import { crashIn, openAndAdd, rowsIn } from "./real_databases.ts";
@@ -21,7 +21,7 @@ const interludes: Readonly<Record<string, (mirrors: PlayedMirrors) => Promise<vo
 };
 
 for (const [interlude, play] of Object.entries(interludes)) {
-  testAsOwner(`an open database waits, and keeps its later commits, if ${interlude}`, async (owner) => {
+  testWithoutSite(`an open database waits, and keeps its later commits, if ${interlude}`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
     const { a } = mirrors;
     {
@@ -46,7 +46,7 @@ for (const [interlude, play] of Object.entries(interludes)) {
 }
 
 for (const how of ["its mirror runs", "its mirror is off", "its logs are ignored"]) {
-  testAsOwner(`a stale database does not win by being closed, if ${how}`, async (owner) => {
+  testWithoutSite(`a stale database does not win by being closed, if ${how}`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
     const { a } = mirrors;
     if (how.endsWith("ignored")) owner.save({ "a/.ringignore": "*-wal\n*-shm\n" });
@@ -70,7 +70,7 @@ for (const how of ["its mirror runs", "its mirror is off", "its logs are ignored
 
 for (const others of [{}, { "a/d/other.txt": "other" }]) {
   const what = `a folder with an open database and ${Object.keys(others).length} other files`;
-  testAsOwner(`${what} is renamed as a whole, and the database stays open`, async (owner) => {
+  testWithoutSite(`${what} is renamed as a whole, and the database stays open`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
     const { a, b } = mirrors;
     Deno.mkdirSync(owner.path("a/d"));
@@ -91,7 +91,7 @@ for (const others of [{}, { "a/d/other.txt": "other" }]) {
   });
 }
 
-testAsOwner("an open database that is renamed elsewhere keeps its later rows in a conflict copy", async (owner) => {
+testWithoutSite("an open database that is renamed elsewhere keeps its later rows in a conflict copy", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { a } = mirrors;
   {
@@ -112,7 +112,7 @@ testAsOwner("an open database that is renamed elsewhere keeps its later rows in 
   assert(a.isCurrent);
 });
 
-testAsOwner("logs that the mirror has downloaded hold nothing back, until a program opens them", async (owner) => {
+testWithoutSite("logs that the mirror has downloaded hold nothing back, until a program opens them", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { b } = mirrors;
   using first = openAndAdd(owner, "a", { row: "1" });
@@ -131,7 +131,7 @@ testAsOwner("logs that the mirror has downloaded hold nothing back, until a prog
 });
 
 for (const mode of ["WAL", "DELETE", "TRUNCATE", "PERSIST", "MEMORY", "OFF"]) {
-  testAsOwner(`with the journal mode ${mode}, a closed database follows, and a locked one waits`, async (owner) => {
+  testWithoutSite(`with the journal mode ${mode}, a closed database follows, and a locked one waits`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
     const { a } = mirrors;
     crashIn(owner, "a", { row: "monday", mode });
@@ -154,28 +154,35 @@ for (const mode of ["WAL", "DELETE", "TRUNCATE", "PERSIST", "MEMORY", "OFF"]) {
 }
 
 for (const isOff of [false, true]) {
-  testAsOwner(`the logs of a read-only query hold nothing back${isOff ? ", also if unsent" : ""}`, async (owner) => {
-    await using mirrors = await PlayedMirrors.start(owner);
-    const { a } = mirrors;
-    openAndAdd(owner, "a", { row: "monday" }).close();
-    await mirrors.pass(12_000);
-    if (isOff) await a.stop();
-    {
-      using database = new DatabaseSync(owner.path("a/x.db"), { readOnly: true });
-      database.exec("SELECT * FROM t");
-    }
-    assertEquals(a.folder.typeOf("x.db-shm"), "file");
-    await mirrors.pass(12_000);
-    using _ = openAndAdd(owner, "b", { row: "tuesday" });
-    await mirrors.pass(12_000);
-    if (isOff) await a.start(0);
-    await mirrors.pass(12_000);
-    assertEquals([rowsIn(owner, "a"), a.stuckNames, /Conflict/.test(a.output)], [["x.db: monday tuesday"], [], false]);
-  });
+  testWithoutSite(
+    `the logs of a read-only query hold nothing back${isOff ? ", also if unsent" : ""}`,
+    async (owner) => {
+      await using mirrors = await PlayedMirrors.start(owner);
+      const { a } = mirrors;
+      openAndAdd(owner, "a", { row: "monday" }).close();
+      await mirrors.pass(12_000);
+      if (isOff) await a.stop();
+      {
+        using database = new DatabaseSync(owner.path("a/x.db"), { readOnly: true });
+        database.exec("SELECT * FROM t");
+      }
+      assertEquals(a.folder.typeOf("x.db-shm"), "file");
+      await mirrors.pass(12_000);
+      using _ = openAndAdd(owner, "b", { row: "tuesday" });
+      await mirrors.pass(12_000);
+      if (isOff) await a.start(0);
+      await mirrors.pass(12_000);
+      assertEquals([rowsIn(owner, "a"), a.stuckNames, /Conflict/.test(a.output)], [
+        ["x.db: monday tuesday"],
+        [],
+        false,
+      ]);
+    },
+  );
 }
 
 for (const lines of ["", "*-wal\n*-shm\n"]) {
-  testAsOwner(`a closed database with an ${lines ? "ignored" : "unsent"} log is a conflict`, async (owner) => {
+  testWithoutSite(`a closed database with an ${lines ? "ignored" : "unsent"} log is a conflict`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
     owner.save({ "a/.ringignore": lines });
     openAndAdd(owner, "a", { row: "sunday" }).close();
@@ -190,7 +197,7 @@ for (const lines of ["", "*-wal\n*-shm\n"]) {
   });
 }
 
-testAsOwner("a database that is only saved is not asked for its lock", async (owner) => {
+testWithoutSite("a database that is only saved is not asked for its lock", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   await mirrors.b.stop();
   const linked: unknown[] = [];
@@ -202,7 +209,7 @@ testAsOwner("a database that is only saved is not asked for its lock", async (ow
   assertEquals([linked, mirrors.a.output.match(/put x\.db /g)?.length], [[], 2]);
 });
 
-testAsOwner("without hard links, the log that a crash has left is cleared as the mirror says", async (owner) => {
+testWithoutSite("without hard links, the log that a crash has left is cleared as the mirror says", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   using _ = replaceMethod(Deno, "linkSync", () => () => {
     throw new Deno.errors.PermissionDenied();
@@ -221,7 +228,7 @@ testAsOwner("without hard links, the log that a crash has left is cleared as the
   assertEquals(mirrors.a.stuckNames, []);
 });
 
-testAsOwner("a database that is opened during its download is not replaced", async (owner) => {
+testWithoutSite("a database that is opened during its download is not replaced", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { a } = mirrors;
   openAndAdd(owner, "a", { row: "monday" }).close();
@@ -241,7 +248,7 @@ testAsOwner("a database that is opened during its download is not replaced", asy
 });
 
 for (const begin of ["BEGIN", "PRAGMA locking_mode = EXCLUSIVE"]) {
-  testAsOwner(`a database with a rollback journal is open after ${begin}`, async (owner) => {
+  testWithoutSite(`a database with a rollback journal is open after ${begin}`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
     {
       using database = openAndAdd(owner, "a", { row: "monday", mode: "DELETE" });
@@ -257,7 +264,7 @@ for (const begin of ["BEGIN", "PRAGMA locking_mode = EXCLUSIVE"]) {
   });
 }
 
-testAsOwner("an empty journal, and a person's file with such a name, hold nothing back", async (owner) => {
+testWithoutSite("an empty journal, and a person's file with such a name, hold nothing back", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   openAndAdd(owner, "a", { row: "monday", mode: "TRUNCATE" }).close();
   owner.save({ "a/travel": "old", "a/travel-journal": "Dear diary" });

@@ -1,7 +1,7 @@
 /** A private folder in a public mirror stays private, however it is renamed. */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { listPrivateFolders } from "../../../lib/sync/public_places.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
@@ -13,37 +13,43 @@ async function waitForNames(owner: Owner, names: string): Promise<void> {
   await eventually(async () => (await owner.names()).join(" ") === names, { what: names });
 }
 
-testAsOwner("a renamed private folder stays private if it was empty, or all its files have changed", async (owner) => {
-  owner.save({ "a/full/one": "1", "a/open": "2" });
-  for (const folder of ["site/full/", "site/empty/"]) await owner.mark(folder);
-  await owner.mirrorOnce("~/a --to site/");
-  rename(owner, "a/full", "a/new");
-  rename(owner, "a/empty", "a/later");
-  owner.save({ "a/new/one": "changed", "a/later/two": "new" });
-  await using _ = await owner.mirror("~/a");
-  await waitForNames(owner, "site/later/two site/new/one site/open");
-  await owner.assertFiles({ private: ["site/later/two", "site/new/one"], public: ["site/open"] });
-  assertEquals(await owner.context().ask((client) => listPrivateFolders(client, "site/new")), new Set(["site/new/"]));
-});
+testWithoutSite(
+  "a renamed private folder stays private if it was empty, or all its files have changed",
+  async (owner) => {
+    owner.save({ "a/full/one": "1", "a/open": "2" });
+    for (const folder of ["site/full/", "site/empty/"]) await owner.mark(folder);
+    await owner.mirrorOnce("~/a --to site/");
+    rename(owner, "a/full", "a/new");
+    rename(owner, "a/empty", "a/later");
+    owner.save({ "a/new/one": "changed", "a/later/two": "new" });
+    await using _ = await owner.mirror("~/a");
+    await waitForNames(owner, "site/later/two site/new/one site/open");
+    await owner.assertFiles({ private: ["site/later/two", "site/new/one"], public: ["site/open"] });
+    assertEquals(await owner.context().ask((client) => listPrivateFolders(client, "site/new")), new Set(["site/new/"]));
+  },
+);
 
-testAsOwner("a private folder and a private file stay private if two mirrors rename them at once", async (owner) => {
-  owner.save({ "a/in/one": "1", "a/alone": "2", "b/keep": "3" });
-  await owner.mark("site/in/");
-  await owner.mirrorOnce("~/a --to site/");
-  await owner.set("private site/alone");
-  await using _first = await owner.mirror("~/a");
-  await using _second = await owner.mirror("~/b --to site/");
-  await waitForNames(owner, "site/alone site/in/one site/keep");
-  for (const machine of ["a", "b"]) {
-    rename(owner, `${machine}/in`, `${machine}/in-${machine}`);
-    rename(owner, `${machine}/alone`, `${machine}/alone-${machine}`);
-  }
-  const renamed = ["site/alone-a", "site/alone-b", "site/in-a/one", "site/in-b/one"];
-  await waitForNames(owner, [...renamed, "site/keep"].join(" "));
-  await owner.assertFiles({ private: renamed, public: ["site/keep"] });
-});
+testWithoutSite(
+  "a private folder and a private file stay private if two mirrors rename them at once",
+  async (owner) => {
+    owner.save({ "a/in/one": "1", "a/alone": "2", "b/keep": "3" });
+    await owner.mark("site/in/");
+    await owner.mirrorOnce("~/a --to site/");
+    await owner.set("private site/alone");
+    await using _first = await owner.mirror("~/a");
+    await using _second = await owner.mirror("~/b --to site/");
+    await waitForNames(owner, "site/alone site/in/one site/keep");
+    for (const machine of ["a", "b"]) {
+      rename(owner, `${machine}/in`, `${machine}/in-${machine}`);
+      rename(owner, `${machine}/alone`, `${machine}/alone-${machine}`);
+    }
+    const renamed = ["site/alone-a", "site/alone-b", "site/in-a/one", "site/in-b/one"];
+    await waitForNames(owner, [...renamed, "site/keep"].join(" "));
+    await owner.assertFiles({ private: renamed, public: ["site/keep"] });
+  },
+);
 
-testAsOwner("a private file stays private if it is renamed again while its rename is sent", async (owner) => {
+testWithoutSite("a private file stays private if it is renamed again while its rename is sent", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   await owner.mark("in/");
   owner.save({ "a/in/one": "1", "a/in/stays": "2" });
@@ -56,7 +62,7 @@ testAsOwner("a private file stays private if it is renamed again while its renam
   await owner.assertFiles({ private: ["in/stays", "second"] });
 });
 
-testAsOwner("a private file stays private if it has a hidden name for a while", async (owner) => {
+testWithoutSite("a private file stays private if it has a hidden name for a while", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   await owner.mark("in/");
   owner.save({ "a/in/one": "1", "a/open": "2" });
@@ -69,7 +75,7 @@ testAsOwner("a private file stays private if it has a hidden name for a while", 
   await owner.assertFiles({ private: ["one"], public: ["open"] });
 });
 
-testAsOwner("a private file stays private if it is edited, and its public folder is renamed", async (owner) => {
+testWithoutSite("a private file stays private if it is edited, and its public folder is renamed", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/old/open": "1", "a/old/edited": "2", "a/old/closed": "3", "a/old/sub/closed": "4" });
   await mirrors.pass(3000);
@@ -81,7 +87,7 @@ testAsOwner("a private file stays private if it is edited, and its public folder
   await owner.assertFiles({ private: ["new/closed", "new/edited", "new/sub/closed"], public: ["new/open"] });
 });
 
-testAsOwner("new files are private while a private file is missing, and for an hour after", async (owner) => {
+testWithoutSite("new files are private while a private file is missing, and for an hour after", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   await owner.mark("hr/");
   owner.save({ "a/hr/salary": "100", "a/hr/moved": "1", "a/hr/stays": "2", "a/old": "3", "a/page": "4" });
@@ -104,57 +110,66 @@ testAsOwner("new files are private while a private file is missing, and for an h
 });
 
 for (const place of ["hr/", "hr/salary"]) {
-  testAsOwner(`a new file is private if the system has not reported that a file of ${place} is gone`, async (owner) => {
-    await using mirrors = await PlayedMirrors.start(owner);
-    owner.save({ "a/hr/salary": "100" });
-    await mirrors.pass(1000);
-    await owner.set(`private ${place}`);
-    await mirrors.pass(1000);
-    owner.save({ "a/hr/salary": undefined });
-    mirrors.a.disk.report({ now: mirrors.a.now, fate: "never" });
-    owner.save({ "a/pay": "200" });
-    await mirrors.pass(1000);
-    await owner.assertFiles({ private: ["hr/salary", "pay"] });
-  });
+  testWithoutSite(
+    `a new file is private if the system has not reported that a file of ${place} is gone`,
+    async (owner) => {
+      await using mirrors = await PlayedMirrors.start(owner);
+      owner.save({ "a/hr/salary": "100" });
+      await mirrors.pass(1000);
+      await owner.set(`private ${place}`);
+      await mirrors.pass(1000);
+      owner.save({ "a/hr/salary": undefined });
+      mirrors.a.disk.report({ now: mirrors.a.now, fate: "never" });
+      owner.save({ "a/pay": "200" });
+      await mirrors.pass(1000);
+      await owner.assertFiles({ private: ["hr/salary", "pay"] });
+    },
+  );
 }
 
 for (const files of [{}, { "a/in/same": "1", "a/in/edited": "2" }]) {
-  testAsOwner(`a renamed private folder of ${Object.keys(files).length} files is private for good`, async (owner) => {
-    await using mirrors = await PlayedMirrors.start(owner);
-    await owner.mark("in/");
-    owner.save(files);
-    await mirrors.pass(3000);
-    rename(owner, "a/in", "a/new");
-    if ("a/in/edited" in files) owner.save({ "a/new/edited": "3" });
-    await mirrors.pass(30_000);
-    assertEquals(await owner.context().ask((client) => listPrivateFolders(client, "new")), new Set(["new/"]));
-  });
+  testWithoutSite(
+    `a renamed private folder of ${Object.keys(files).length} files is private for good`,
+    async (owner) => {
+      await using mirrors = await PlayedMirrors.start(owner);
+      await owner.mark("in/");
+      owner.save(files);
+      await mirrors.pass(3000);
+      rename(owner, "a/in", "a/new");
+      if ("a/in/edited" in files) owner.save({ "a/new/edited": "3" });
+      await mirrors.pass(30_000);
+      assertEquals(await owner.context().ask((client) => listPrivateFolders(client, "new")), new Set(["new/"]));
+    },
+  );
 }
 
-testAsOwner("a link follows the folder that a mirror renames, and opens no new one of the old name", async (owner) => {
-  await using mirrors = await PlayedMirrors.start(owner);
-  await owner.mark("album/");
-  owner.save({ "a/album/one": "1" });
-  await mirrors.pass(3000);
-  const password = await owner.addKey({ name: "guest", read: ["album/"], write: [], isLink: true });
-  const read = (name: string) => owner.send({ target: `/${name}`, headers: { Authorization: `Bearer ${password}` } });
-  assertEquals(await read("album/one"), 200);
-  rename(owner, "a/album", "a/old");
-  owner.save({ "a/album/later": "2" });
-  await mirrors.pass(30_000);
-  mirrors.assertTexts({ "b/old/one": "1", "b/album/later": "2" });
-  await eventually(async () => await read("album/later") === 403);
-  assertEquals(await read("old/one"), 200);
-});
+testWithoutSite(
+  "a link follows the folder that a mirror renames, and opens no new one of the old name",
+  async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    await owner.mark("album/");
+    owner.save({ "a/album/one": "1" });
+    await mirrors.pass(3000);
+    const password = await owner.addKey({ name: "guest", read: ["album/"], write: [], isLink: true });
+    const read = (name: string) => owner.send({ target: `/${name}`, headers: { Authorization: `Bearer ${password}` } });
+    assertEquals(await read("album/one"), 200);
+    rename(owner, "a/album", "a/old");
+    owner.save({ "a/album/later": "2" });
+    await mirrors.pass(30_000);
+    mirrors.assertTexts({ "b/old/one": "1", "b/album/later": "2" });
+    await eventually(async () => await read("album/later") === 403);
+    assertEquals(await read("old/one"), 200);
+  },
+);
 
-testAsOwner("a private mirror names a link to a folder in it", async (owner) => {
+testWithoutSite("a private mirror names a link to a folder in it", async (owner) => {
   owner.save({ "a/album/one": "1" });
   await owner.mirrorOnce("~/a --private");
   await owner.addKey({ name: "guest", read: ["a/album/"], write: [], isLink: true });
   assertMatch(await owner.mirrorOnce("~/a"), /open to the link "guest"/);
 });
 
-testAsOwner("a private mirror that has lost its state does not become a public one", async (owner) => {
+testWithoutSite("a private mirror that has lost its state does not become a public one", async (owner) => {
   owner.save({ "a/tax.txt": "1" });
   await owner.mirrorOnce("~/a --private");
   Deno.removeSync(owner.path("a/.ring/mirror.db"));
@@ -174,7 +189,7 @@ function findCopy(owner: Owner, folder: string): string {
   return `${folder}/${[...Deno.readDirSync(owner.path(folder))].find(({ name }) => name.includes("conflict"))?.name}`;
 }
 
-testAsOwner("the conflict copy of a private file stays private under another name", async (owner) => {
+testWithoutSite("the conflict copy of a private file stays private under another name", async (owner) => {
   owner.save({ "a/pay": "1" });
   for (const folder of ["a", "b"]) await owner.mirrorOnce(`~/${folder} --to site/`);
   await owner.set("private site/pay");
@@ -184,7 +199,7 @@ testAsOwner("the conflict copy of a private file stays private under another nam
   await owner.assertFiles({ private: ["site/mine", "site/pay"] });
 });
 
-testAsOwner("the conflict copy of a private file stays private after the file is deleted", async (owner) => {
+testWithoutSite("the conflict copy of a private file stays private after the file is deleted", async (owner) => {
   owner.save({ "a/pay": "1" });
   for (const folder of ["a", "b"]) await owner.mirrorOnce(`~/${folder} --to site/`);
   await owner.set("private site/pay");
@@ -196,7 +211,7 @@ testAsOwner("the conflict copy of a private file stays private after the file is
   await owner.assertFiles({ private: ["site/mine"] });
 });
 
-testAsOwner("a conflict copy has the permissions of its file on every machine", async (owner) => {
+testWithoutSite("a conflict copy has the permissions of its file on every machine", async (owner) => {
   owner.save({ "a/pay": "1" });
   for (const folder of ["a", "b"]) await owner.mirrorOnce(`~/${folder} --to docs/ --private`);
   Deno.chmodSync(owner.path("a/pay"), 0o600);

@@ -4,7 +4,7 @@ import { hash } from "node:crypto";
 import { cpSync } from "node:fs";
 import { startServer } from "../../../lib/server/server.ts";
 import { findPublic } from "../../../lib/sync/public_places.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { ip } from "../../server/ring.ts";
 import { asideTexts, folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
@@ -30,7 +30,7 @@ async function backUpAndWork(owner: Owner, work: () => void): Promise<void> {
   await withServer(owner, "data", () => owner.mirrorOnce("~/a"));
 }
 
-testAsOwner("changes at a restored server replace no newer work", async (owner) => {
+testWithoutSite("changes at a restored server replace no newer work", async (owner) => {
   owner.save({ "a/plan.txt": "last week", "a/list.txt": "last week" });
   const week = { "a/plan.txt": "my plan", "a/list.txt": "my list", "a/new.txt": "my new one" };
   await backUpAndWork(owner, () => owner.save(week));
@@ -50,7 +50,7 @@ testAsOwner("changes at a restored server replace no newer work", async (owner) 
   });
 });
 
-testAsOwner("a restored server gets the saves, deletions and renames again", async (owner) => {
+testWithoutSite("a restored server gets the saves, deletions and renames again", async (owner) => {
   owner.save({ "a/plan.txt": "old", "a/deleted.txt": "1", "a/old.txt": "2", "a/same.txt": "3" });
   await backUpAndWork(owner, () => {
     owner.save({ "a/plan.txt": "new", "a/deleted.txt": undefined });
@@ -64,7 +64,7 @@ testAsOwner("a restored server gets the saves, deletions and renames again", asy
 });
 
 for (const [place, to] of [["/", "/"], ["/", "docs/"], ["docs/", "docs/"], ["docs/tax/", "docs/"]]) {
-  testAsOwner(`a mirror of ${to} closes ${place} again before it refills a restored server`, async (owner) => {
+  testWithoutSite(`a mirror of ${to} closes ${place} again before it refills a restored server`, async (owner) => {
     owner.save({ "a/open.txt": "1" });
     await withServer(owner, "data", () => owner.mirrorOnce(`~/a --to ${to}`));
     cpSync(owner.path("data"), owner.path("backup"), { recursive: true });
@@ -82,7 +82,7 @@ for (const [place, to] of [["/", "/"], ["/", "docs/"], ["docs/", "docs/"], ["doc
   });
 }
 
-testAsOwner("files whose versions have ended are set aside, and become no copies", async (owner) => {
+testWithoutSite("files whose versions have ended are set aside, and become no copies", async (owner) => {
   const texts = { "deleted.txt": "1".repeat(5000), "purged.txt": "3", "sub/changed.txt": "2".repeat(5000) };
   for (const [name, text] of Object.entries(texts)) owner.save({ [`a/${name}`]: text });
   await owner.mirrorOnce("~/a --to a/");
@@ -104,7 +104,7 @@ testAsOwner("files whose versions have ended are set aside, and become no copies
   assertEquals(folderTexts(owner, `a/.ring/replaced/${day?.name}`), texts);
 }, { server: { bytesMax: 20_000 } });
 
-testAsOwner("running mirrors keep what is purged, and nothing that the ring still has", async (owner) => {
+testWithoutSite("running mirrors keep what is purged, and nothing that the ring still has", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const names = ["purged", "renewed", "changed", "deleted", "moved"];
   owner.save({ ...Object.fromEntries(names.map((name) => [`a/${name}`, name])), "a/empty": "" });
@@ -121,7 +121,7 @@ testAsOwner("running mirrors keep what is purged, and nothing that the ring stil
   assertEquals(folderTexts(owner, "b"), { renewed: "new", changed: "new", away: "moved" });
 });
 
-testAsOwner("a purge during a long download counts", async (owner) => {
+testWithoutSite("a purge during a long download counts", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { a } = mirrors;
   const put = () => owner.send({ method: "PUT", target: "/plan.txt", body: "new" });
@@ -136,7 +136,7 @@ testAsOwner("a purge during a long download counts", async (owner) => {
   assertEquals([folderTexts(owner, "a"), asideTexts(a.name)], [{ "plan.txt": "new" }, ["plan.txt: old"]]);
 });
 
-testAsOwner("a save of another mirror is no proof if the server keeps no version of the file", async (owner) => {
+testWithoutSite("a save of another mirror is no proof if the server keeps no version of the file", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const [old, other] = ["1".repeat(9000), "2".repeat(9000)];
   owner.save({ "a/film": old });
@@ -153,7 +153,7 @@ const harms: Readonly<Record<string, (path: string) => void>> = {
 };
 
 for (const [harm, act] of Object.entries(harms)) {
-  testAsOwner(`a version whose body is ${harm} is no proof`, async (owner) => {
+  testWithoutSite(`a version whose body is ${harm} is no proof`, async (owner) => {
     const text = "photo".repeat(60_000);
     const sha256 = hash("sha256", text, "hex");
     await withServer(owner, "data", async () => {
@@ -168,7 +168,7 @@ for (const [harm, act] of Object.entries(harms)) {
   });
 }
 
-testAsOwner("a key that only reads gets no versions, so its mirror keeps three copies", async (owner) => {
+testWithoutSite("a key that only reads gets no versions, so its mirror keeps three copies", async (owner) => {
   const put = (body: string) => owner.send({ method: "PUT", target: "/docs/plan.txt", body });
   await put("1");
   owner.logIn(await owner.addKey({ name: "ada", write: [], read: ["docs/"] }));
@@ -182,7 +182,7 @@ testAsOwner("a key that only reads gets no versions, so its mirror keeps three c
 });
 
 for (const seconds of [-60, 60]) {
-  testAsOwner(`with a key that only reads, a change that is ${seconds} s newer loses`, async (owner) => {
+  testWithoutSite(`with a key that only reads, a change that is ${seconds} s newer loses`, async (owner) => {
     const put = (body: string) => owner.send({ method: "PUT", target: "/docs/plan.txt", body });
     await put("first");
     owner.logIn(await owner.addKey({ name: "ada", write: [], read: ["docs/"] }));
@@ -197,7 +197,7 @@ for (const seconds of [-60, 60]) {
   });
 }
 
-testAsOwner("a file that is moved out of a folder which the key only reads is sent", async (owner) => {
+testWithoutSite("a file that is moved out of a folder which the key only reads is sent", async (owner) => {
   await owner.send({ method: "PUT", target: "/shared/plan.txt", body: "plan" });
   await owner.mark("shared/");
   owner.logIn(await owner.addKey({ name: "ada", write: ["ada/"], read: ["shared/"] }));
@@ -209,7 +209,7 @@ testAsOwner("a file that is moved out of a folder which the key only reads is se
   await owner.assertFiles({ private: ["ada/plan.txt", "shared/plan.txt"] });
 });
 
-testAsOwner("a private mirror is told when it loses against one of the whole ring", async (owner) => {
+testWithoutSite("a private mirror is told when it loses against one of the whole ring", async (owner) => {
   owner.save({ "docs/plan.txt": "first" });
   await owner.mirrorOnce("~/docs --private");
   await owner.mirrorOnce("~/all --to /");

@@ -1,6 +1,6 @@
 /** Folders that are renamed, swapped, or gone in the ring. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
@@ -9,7 +9,7 @@ function move(owner: Owner, from: string, to: string): Promise<number> {
 }
 
 for (const where of ["on a machine", "while the mirrors are off", "in the ring"]) {
-  testAsOwner(`a folder that is renamed ${where} keeps its mode and its hidden files`, async (owner) => {
+  testWithoutSite(`a folder that is renamed ${where} keeps its mode and its hidden files`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
     const { a, b } = mirrors;
     owner.save({ "a/old/a.txt": "a", "a/old/sub/b.txt": "b" });
@@ -34,7 +34,7 @@ for (const where of ["on a machine", "while the mirrors are off", "in the ring"]
   });
 }
 
-testAsOwner("an empty folder that takes the name of a renamed one is mirrored", async (owner) => {
+testWithoutSite("an empty folder that takes the name of a renamed one is mirrored", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/inbox/a.txt": "a", "a/site/drafts/b.txt": "b", "b/site/.git/HEAD": "old" });
   await mirrors.pass(3000);
@@ -48,25 +48,28 @@ testAsOwner("an empty folder that takes the name of a renamed one is mirrored", 
   }
 });
 
-testAsOwner("a file that moves with its folder while it is sent leaves no copy under the old name", async (owner) => {
-  await using mirrors = await PlayedMirrors.start(owner);
-  const { b } = mirrors;
-  owner.save({ "a/old/a.txt": "a", "a/loose.txt": "loose", "a/other.txt": "other" });
-  await mirrors.pass(3000);
-  await b.stop();
-  Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
-  owner.save({ "b/old/added.txt": "added" });
-  Deno.renameSync(owner.path("b/loose.txt"), owner.path("b/old/loose.txt"));
-  await mirrors.pass(5000);
-  await b.start(0);
-  // The event of a renamed folder misses the files that are still being sent. The test ends before the next scan.
-  await Array.fromAsync(b.run({ ms: 4000, events: "never" }));
-  await mirrors.pass(1000);
-  const texts = { "new/a.txt": "a", "new/added.txt": "added", "new/loose.txt": "loose", "other.txt": "other" };
-  for (const name of ["a", "b"]) assertEquals(folderTexts(owner, name), texts);
-});
+testWithoutSite(
+  "a file that moves with its folder while it is sent leaves no copy under the old name",
+  async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    const { b } = mirrors;
+    owner.save({ "a/old/a.txt": "a", "a/loose.txt": "loose", "a/other.txt": "other" });
+    await mirrors.pass(3000);
+    await b.stop();
+    Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
+    owner.save({ "b/old/added.txt": "added" });
+    Deno.renameSync(owner.path("b/loose.txt"), owner.path("b/old/loose.txt"));
+    await mirrors.pass(5000);
+    await b.start(0);
+    // The event of a renamed folder misses the files that are still being sent. The test ends before the next scan.
+    await Array.fromAsync(b.run({ ms: 4000, events: "never" }));
+    await mirrors.pass(1000);
+    const texts = { "new/a.txt": "a", "new/added.txt": "added", "new/loose.txt": "loose", "other.txt": "other" };
+    for (const name of ["a", "b"]) assertEquals(folderTexts(owner, name), texts);
+  },
+);
 
-testAsOwner("a folder is not renamed if it stays, or if an ignored file would be sent", async (owner) => {
+testWithoutSite("a folder is not renamed if it stays, or if an ignored file would be sent", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/old/a.txt": "a", "a/stays/b.txt": "b", "a/stays/.git/HEAD": "" });
   owner.save({ "b/.ringignore": "/old/diary.txt", "b/old/diary.txt": "x", "b/stays/.env": "y" });
@@ -80,7 +83,7 @@ testAsOwner("a folder is not renamed if it stays, or if an ignored file would be
   assertMatch(mirrors.b.output, /old\/ was renamed to new\/\. Its files that are not mirrored stay in old\//);
 });
 
-testAsOwner("a deleted folder is not renamed to a new one that has one equal file", async (owner) => {
+testWithoutSite("a deleted folder is not renamed to a new one that has one equal file", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/old/LICENSE": "text", "a/old/a.txt": "a", "a/old/b.txt": "b", "b/old/.git/HEAD": "old" });
   owner.save({ "a/1": "1", "a/2": "2", "a/3": "3" });
@@ -95,7 +98,7 @@ testAsOwner("a deleted folder is not renamed to a new one that has one equal fil
   mirrors.assertTexts({ "b/old/.git/HEAD": "old", "b/new/.git/HEAD": undefined, "b/new/LICENSE": "text" });
 });
 
-testAsOwner("two folders that swap names are noticed, also with equal sizes and dates", async (owner) => {
+testWithoutSite("two folders that swap names are noticed, also with equal sizes and dates", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const texts = { "a/blue/sub/v.txt": "1", "a/green/sub/v.txt": "2" };
   owner.save(texts);
@@ -109,7 +112,7 @@ testAsOwner("two folders that swap names are noticed, also with equal sizes and 
 });
 
 for (const fate of ["moved", "deleted"]) {
-  testAsOwner(`a mirror whose folder is ${fate} in the ring waits, and says so`, async (owner) => {
+  testWithoutSite(`a mirror whose folder is ${fate} in the ring waits, and says so`, async (owner) => {
     owner.save({ "docs/a.txt": "a", "docs/sub/b.txt": "b" });
     await using mirror = await owner.mirror("~/docs --private");
     await (fate === "moved" ? move(owner, "docs/", "papers/") : owner.run("delete docs/ --yes"));
@@ -137,7 +140,7 @@ const meetings = [
 for (const [here, there, expected] of meetings) {
   const below = (folder: string, texts: Readonly<Record<string, string | undefined>>) =>
     Object.fromEntries(Object.entries(texts).map(([name, text]) => [`${folder}/${name}`, text]));
-  testAsOwner(
+  testWithoutSite(
     `${Deno.inspect(here)} and .git follow a folder that is renamed with ${Deno.inspect(there)}`,
     async (owner) => {
       await using mirrors = await PlayedMirrors.start(owner);
@@ -170,7 +173,7 @@ for (
     ["www/trip", "trip", "trip"],
   ]
 ) {
-  testAsOwner(`unsent changes are in ${unsentIn}/ after a move of ${from}/ to ${to}/`, async (owner) => {
+  testWithoutSite(`unsent changes are in ${unsentIn}/ after a move of ${from}/ to ${to}/`, async (owner) => {
     await owner.run("site www/ --yes");
     owner.save({ "_headers": "/members/*\n  Basic-Auth: ada:wonder\n/trip/*\n  ! Basic-Auth\n" });
     await owner.run("put ~/_headers --to www/");
@@ -190,7 +193,7 @@ for (
   });
 }
 
-testAsOwner("an edit is no conflict with a folder that was moved out and back", async (owner) => {
+testWithoutSite("an edit is no conflict with a folder that was moved out and back", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/work/plan": "old" });
   await mirrors.pass(3000);
@@ -205,7 +208,7 @@ testAsOwner("an edit is no conflict with a folder that was moved out and back", 
   for (const name of ["a", "b"]) assertEquals(folderTexts(owner, name), { "work/plan": "new" });
 });
 
-testAsOwner("a folder that is renamed here sends no file that was ignored or withheld in it", async (owner) => {
+testWithoutSite("a folder that is renamed here sends no file that was ignored or withheld in it", async (owner) => {
   await owner.send({ method: "PUT", target: "/old/purged", body: "password" });
   await owner.run("purge old/purged");
   owner.save({ "a/old/sent": "1", "a/old/purged": "password", "a/old/raw/1": "2", "a/.ringignore": "/old/raw/" });

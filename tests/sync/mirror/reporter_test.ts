@@ -1,6 +1,6 @@
 /** A mirror tells the ring how it is doing. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 
 function untilStatus(owner: Owner, text: RegExp): Promise<string> {
@@ -14,7 +14,7 @@ function filesIn(folder: string): Record<string, string> {
   return Object.fromEntries(Array.from({ length: 10 }, (_, index) => [`${folder}/${index}`, `${folder}${index}`]));
 }
 
-testAsOwner("ring status shows a mirror, its conflicts and its large deletions", async (owner) => {
+testWithoutSite("ring status shows a mirror, its conflicts and its large deletions", async (owner) => {
   owner.save({ "docs/plan.txt": "old", ...filesIn("docs/deleted"), ...filesIn("docs/moved") });
   // A mirror waits longer if most files are gone.
   owner.save({ ...filesIn("docs/a"), ...filesIn("docs/b") });

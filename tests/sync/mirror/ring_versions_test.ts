@@ -3,10 +3,10 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { findPurge } from "../../../lib/sync/mirror/ring_versions.ts";
 import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { replaceMethod } from "../../server/double.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 
 for (const who of ["the secret", "a key"]) {
-  testAsOwner(`a mirror with ${who} deletes a file that was purged while it was away`, async (owner) => {
+  testWithoutSite(`a mirror with ${who} deletes a file that was purged while it was away`, async (owner) => {
     const key = await owner.addKey({ name: "ada", write: ["ada/"], read: [] });
     const password = who === "a key" ? key : undefined;
     owner.save({ "a/password.txt": "password", "a/other.txt": "other" });
@@ -24,7 +24,7 @@ for (const who of ["the secret", "a key"]) {
   });
 }
 
-testAsOwner("a deleted file does not return after ring gc, even without a version", async (owner) => {
+testWithoutSite("a deleted file does not return after ring gc, even without a version", async (owner) => {
   owner.save({ "a/deleted.txt": "deleted", "a/changed.txt": "old", "a/same.txt": "same" });
   await owner.mirrorOnce("~/a --from a/");
   for (const name of ["deleted.txt", "changed.txt"]) {

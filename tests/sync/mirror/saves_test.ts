@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { withDatabaseLogs } from "../../../lib/sync/mirror/database_logs.ts";
 import { isDamaged } from "../../../lib/sync/mirror/doubted_files.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 
 Deno.test("a shorter file with its old date is damaged only if no program has changed it", () => {
   const before = { size: 100, modified: 1250, changed: 2000 };
@@ -21,7 +21,7 @@ Deno.test("a shorter file with its old date is damaged only if no program has ch
   }
 });
 
-testAsOwner("a file that a program shortens without changing its date is sent", async (owner) => {
+testWithoutSite("a file that a program shortens without changing its date is sent", async (owner) => {
   const save = (text: string) => {
     owner.save({ photo: text });
     Deno.utimeSync(owner.path("photo"), new Date(), new Date(1_700_000_000_250));
@@ -54,7 +54,7 @@ Deno.test("a database and its logs wait for each other, and a deleted log does n
   }
 });
 
-testAsOwner("a closed database never meets its old log in another folder", async (owner) => {
+testWithoutSite("a closed database never meets its old log in another folder", async (owner) => {
   owner.save({ "a/x.db": "no rows", "a/x.db-wal": "10 rows" });
   await using _ = await owner.mirror("~/a");
   await using b = await owner.mirror("~/b");

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { readableNames } from "../../../lib/runtime/system/files.ts";
 import { FolderWriter } from "../../../lib/sync/mirror/folder_writer.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
@@ -22,7 +22,7 @@ function stagedIn(owner: Owner): readonly string[] {
 }
 
 /** Only Linux stages folders. */
-const test: typeof testAsOwner = Deno.build.os === "linux" ? testAsOwner : () => {};
+const test: typeof testWithoutSite = Deno.build.os === "linux" ? testWithoutSite : () => {};
 
 test("a new folder arrives whole, with its dates and permissions, and is synced and watched", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);

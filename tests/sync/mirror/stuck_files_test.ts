@@ -1,7 +1,7 @@
 /** Nothing stays behind in silence. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { systemClock } from "../../../lib/runtime/clock.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 
 async function untilStatus(owner: Owner, text: RegExp): Promise<void> {
@@ -10,7 +10,7 @@ async function untilStatus(owner: Owner, text: RegExp): Promise<void> {
 
 const [composed, decomposed] = ["B\u00fcro", "Bu\u0308ro"];
 
-testAsOwner("a name in a second encoding replaces and deletes nothing", async (owner) => {
+testWithoutSite("a name in a second encoding replaces and deletes nothing", async (owner) => {
   owner.save({ [`a/${composed}/a.txt`]: "first", [`a/${composed}.txt`]: "first" });
   await owner.mirrorOnce("~/a");
   owner.save({ [`a/${decomposed}/b.txt`]: "second", [`a/${decomposed}.txt`]: "second" });
@@ -18,7 +18,7 @@ testAsOwner("a name in a second encoding replaces and deletes nothing", async (o
   assertEquals([json.put, json.deletedInRing], [[], []]);
 });
 
-testAsOwner("stuck files are named until the user has decided about each", async (owner) => {
+testWithoutSite("stuck files are named until the user has decided about each", async (owner) => {
   owner.save({ [`a/${composed}/a.txt`]: "1", [`a/${decomposed}/b.txt`]: "2", "a/engine.part": "3", "a/a\tb": "4" });
   Deno.utimeSync(owner.path("a/engine.part"), 1e9, 1e9);
   Deno.symlinkSync("engine.part", owner.path("a/link"));
@@ -46,7 +46,7 @@ testAsOwner("stuck files are named until the user has decided about each", async
   await untilStatus(owner, /: up to date$/m);
 });
 
-testAsOwner("a file that a program keeps writing is stuck until it is closed", async (owner) => {
+testWithoutSite("a file that a program keeps writing is stuck until it is closed", async (owner) => {
   let skipped = 0;
   await using mirror = await owner.mirror("~/a", { clock: { ...systemClock, now: () => performance.now() + skipped } });
   {

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { systemClock } from "../../../lib/runtime/clock.ts";
 import { batchBytesMax } from "../../../lib/sync/mirror/transfers.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { ip } from "../../server/ring.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
@@ -16,7 +16,7 @@ function photos(folder: string, count: number): Record<string, string> {
   );
 }
 
-testAsOwner("saves go ahead of photos, which are confirmed batch by batch", async (owner) => {
+testWithoutSite("saves go ahead of photos, which are confirmed batch by batch", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { a, b } = mirrors;
   a.slowLine = b.slowLine = { ms: 60_000, bytesMin: 1_000_000 };
@@ -34,7 +34,7 @@ testAsOwner("saves go ahead of photos, which are confirmed batch by batch", asyn
   mirrors.assertTexts({ "b/plan.txt": "second", "b/photos/0.jpg": undefined });
 });
 
-testAsOwner("the download of a conflict's loser holds up no save", async (owner) => {
+testWithoutSite("the download of a conflict's loser holds up no save", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   mirrors.b.slowLine = { ms: 60_000, bytesMin: 1_000_000 };
   owner.save({ ...photos("a", 1), "b/0.jpg": "small and newer" });
@@ -48,7 +48,7 @@ testAsOwner("the download of a conflict's loser holds up no save", async (owner)
   mirrors.assertTexts({ "a/0.jpg": "small and newer" });
 });
 
-testAsOwner("the first files are sent before the last are hashed", async (owner) => {
+testWithoutSite("the first files are sent before the last are hashed", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   await mirrors.a.stop();
   owner.save(manyTexts("a/many", 1200));
@@ -58,7 +58,7 @@ testAsOwner("the first files are sent before the last are hashed", async (owner)
   assertEquals(commands.map(({ put }) => put).sort(), [1000, 200]);
 });
 
-testAsOwner("a program that deletes a file every second holds up no deletion", async (owner) => {
+testWithoutSite("a program that deletes a file every second holds up no deletion", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ ...manyTexts("a/frames", 30), "a/letter.txt": "letter" });
   await mirrors.pass(1000);
@@ -71,7 +71,7 @@ testAsOwner("a program that deletes a file every second holds up no deletion", a
   mirrors.assertTexts({ "b/letter.txt": undefined });
 });
 
-testAsOwner("a start waits whichever connection a busy server closes", async (owner) => {
+testWithoutSite("a start waits whichever connection a busy server closes", async (owner) => {
   const [hostname = "", port] = owner.ring.server().address.split(":");
   using listener = Deno.listen({ hostname: ip, port: 0 });
   let [count, closedAt] = [0, 0];
@@ -98,7 +98,7 @@ testAsOwner("a start waits whichever connection a busy server closes", async (ow
   await Promise.all([accepting, ...passing]);
 });
 
-testAsOwner("a mirror whose named server is gone uses another that it knows", async (owner) => {
+testWithoutSite("a mirror whose named server is gone uses another that it knows", async (owner) => {
   await owner.mirrorOnce("~/a");
   {
     using listener = Deno.listen({ hostname: ip, port: 0 });
@@ -108,7 +108,7 @@ testAsOwner("a mirror whose named server is gone uses another that it knows", as
   assertMatch(await owner.mirrorOnce("~/a"), /put plan\.txt/);
 });
 
-testAsOwner("a mirror does not send its own output again and again", async (owner) => {
+testWithoutSite("a mirror does not send its own output again and again", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   for (let count = 0; count < 4; count++) {
     owner.save({ "a/mirror.log": mirrors.a.output });
@@ -118,7 +118,7 @@ testAsOwner("a mirror does not send its own output again and again", async (owne
 });
 
 for (const first of ["a", "b"]) {
-  testAsOwner(`chmod +x and an edit are no conflict if ${first} is first`, async (owner) => {
+  testWithoutSite(`chmod +x and an edit are no conflict if ${first} is first`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
     const second = first === "a" ? "b" : "a";
     owner.save({ "a/run.sh": "old" });

@@ -1,6 +1,6 @@
 /** A new line in `.ringignore` over files that the ring lacks is reported. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
@@ -21,7 +21,7 @@ const endings = {
 } as const;
 
 for (const [ending, [texts, inRing]] of Object.entries(endings)) {
-  testAsOwner(`ignored files that the ring lacks are reported until ${ending}`, async (owner) => {
+  testWithoutSite(`ignored files that the ring lacks are reported until ${ending}`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner);
     await ignoreUnsent(owner, mirrors);
     owner.save(texts);
@@ -31,7 +31,7 @@ for (const [ending, [texts, inRing]] of Object.entries(endings)) {
   });
 }
 
-testAsOwner("a restart, another line and a rename do not end the report", async (owner) => {
+testWithoutSite("a restart, another line and a rename do not end the report", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const { a } = mirrors;
   await ignoreUnsent(owner, mirrors);
@@ -47,7 +47,7 @@ testAsOwner("a restart, another line and a rename do not end the report", async 
   }
 });
 
-testAsOwner("a line over files that are sent, or that take no part, is not reported", async (owner) => {
+testWithoutSite("a line over files that are sent, or that take no part, is not reported", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/videos/1.mp4": "1", "a/videos/2.mp4": "2", "a/videos/.DS_Store": "3", "a/videos/.git/HEAD": "4" });
   await mirrors.pass(1000);
@@ -60,7 +60,7 @@ testAsOwner("a line over files that are sent, or that take no part, is not repor
   assert(mirrors.a.isCurrent && !mirrors.a.output.includes("leaves out"), mirrors.a.output);
 });
 
-testAsOwner("a mirror without a network says it at once, also of a changed file", async (owner) => {
+testWithoutSite("a mirror without a network says it at once, also of a changed file", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/work/plan.txt": "old", "a/.ringignore": "/*\n!/work/\n" });
   await mirrors.pass(1000);
@@ -71,16 +71,19 @@ testAsOwner("a mirror without a network says it at once, also of a changed file"
   assertMatch(mirrors.a.output, /not in the ring yet: "work\/plan.txt"/);
 });
 
-testAsOwner("ring status shows a line that came while the mirror was off, and none of a first start", async (owner) => {
-  owner.save({ "a/plan.txt": "1", "a/build/out": "2", "a/.ringignore": "build/\n" });
-  assertMatch(await owner.mirrorOnce("~/a"), /equal with the ring$/m);
-  owner.save({ "a/videos/1.mp4": "3", "a/.ringignore": "build/\nvideos/\n" });
-  await using _ = await owner.mirror("~/a");
-  const shown = /: up to date; 1 ignored file only there, never sent: videos\/1.mp4$/m;
-  await eventually(async () => shown.test((await owner.run("status")).output));
-});
+testWithoutSite(
+  "ring status shows a line that came while the mirror was off, and none of a first start",
+  async (owner) => {
+    owner.save({ "a/plan.txt": "1", "a/build/out": "2", "a/.ringignore": "build/\n" });
+    assertMatch(await owner.mirrorOnce("~/a"), /equal with the ring$/m);
+    owner.save({ "a/videos/1.mp4": "3", "a/.ringignore": "build/\nvideos/\n" });
+    await using _ = await owner.mirror("~/a");
+    const shown = /: up to date; 1 ignored file only there, never sent: videos\/1.mp4$/m;
+    await eventually(async () => shown.test((await owner.run("status")).output));
+  },
+);
 
-testAsOwner("one line ends the report of a stuck file", async (owner) => {
+testWithoutSite("one line ends the report of a stuck file", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   owner.save({ "a/film.part": "1" });
   await mirrors.pass(60_000);

@@ -6,7 +6,7 @@ import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { readFile } from "../../../lib/sync/ring_files.ts";
 import { type Mode, send } from "../../../lib/sync/send/send.ts";
 import { deletionOf, factsChangeOf, type Step, type Upload } from "../../../lib/sync/send/step.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { clientOf, portOf, secretKey, startS3Ring } from "../../web/s3/s3_ring.ts";
 import { Wire } from "../wire.ts";
 
@@ -167,16 +167,16 @@ async function checkRows(owner: Owner, kind: Kind): Promise<void> {
   }
 }
 
-testAsOwner("send: all kinds of steps in a ring", (owner) => checkRows(owner, "ring"));
+testWithoutSite("send: all kinds of steps in a ring", (owner) => checkRows(owner, "ring"));
 
-testAsOwner("send: all kinds of steps with an older server", (owner) => checkRows(owner, "older"));
+testWithoutSite("send: all kinds of steps with an older server", (owner) => checkRows(owner, "older"));
 
-testAsOwner("send: all kinds of steps with a key", async (owner) => {
+testWithoutSite("send: all kinds of steps with a key", async (owner) => {
   owner.logIn(await owner.addKey({ name: "ci", write: ["films/"], read: [] }));
   await checkRows(owner, "key");
 });
 
-testAsOwner("send: all kinds of steps in a bucket", async (owner) => {
+testWithoutSite("send: all kinds of steps in a bucket", async (owner) => {
   assert(owner.secret);
   await using store = await startS3Ring();
   await clientOf(store)({ method: "PUT", target: "/films" });

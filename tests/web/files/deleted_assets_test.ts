@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { brotliDecompressSync } from "node:zlib";
 import { sha256Of } from "../../../lib/storage/body.ts";
-import { testAsOwner } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { testWithNet } from "../../support/permission.ts";
 import type { HttpRequest } from "../exchange.ts";
 import { openSite } from "../open_site.ts";
@@ -129,7 +129,7 @@ testWithNet("programs do not see a deleted script in its folder", async () => {
 });
 
 for (const verb of ["undo", "restore / --at"]) {
-  testAsOwner(`ring ${verb} ends a picture at once, unless a deploy has put it`, async (owner) => {
+  testWithoutSite(`ring ${verb} ends a picture at once, unless a deploy has put it`, async (owner) => {
     const [deployed, mistake] = ["a.3f9a2c1b.jpg", "b.3f9a2c1b.jpg"];
     owner.save({ [`site/${deployed}`]: "a", [mistake]: "b" });
     await owner.run(`put ~/${mistake} --as index.html`);
@@ -145,7 +145,7 @@ for (const verb of ["undo", "restore / --at"]) {
 }
 
 for (const [closed, opened] of [["s/", "s/"], ["/", "s/"], ["/", "/"]]) {
-  testAsOwner(
+  testWithoutSite(
     `ring public ${opened} does not open a picture that was deleted in the private ${closed}`,
     async (owner) => {
       owner.save({ "site/index.html": "a", "site/kid.3f9a2c1b.jpg": "b" });
