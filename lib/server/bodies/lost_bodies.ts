@@ -129,14 +129,21 @@ export class LostBodies {
     // If a name is invalid, it is damaged itself. Then the digests show that the record is missing, and other servers
     // send it.
     this.#repairs++;
-    const lost = await driver.repair(damaged.filter((name) => nameError(name) === undefined));
+    const failed = await driver.repair(damaged.filter((name) => nameError(name) === undefined));
     this.#repairs--;
-    if (lost === undefined) return [];
+    if (failed === undefined) return [];
+    const lost: string[] = [];
     for (const name of damaged) {
-      const sha256 = lost.includes(name) ? store.look(name)?.sha256 : undefined;
+      const isLost = failed.includes(name);
+      const record = isLost ? store.look(name) : undefined;
+      // The file was deleted or replaced during its repair.
+      if (record !== undefined && (record.deleted || store.hasBody(record.sha256))) continue;
+      const sha256 = record?.sha256;
       if (sha256 !== undefined) this.#noteFailure(sha256);
-      this.damage.logFile(name, { isLost: lost.includes(name), hasRecord: sha256 !== undefined });
-      if (lost.includes(name)) await this.#options.onLost?.(name, sha256);
+      this.damage.logFile(name, { isLost, hasRecord: sha256 !== undefined });
+      if (!isLost) continue;
+      lost.push(name);
+      await this.#options.onLost?.(name, sha256);
     }
     return lost;
   }

@@ -5,7 +5,7 @@ import { Scrub } from "../../../lib/server/bodies/scrub.ts";
 import { StoreFailedError, StoreFullError } from "../../../lib/storage/store.ts";
 import type { ScanOptions, ScrubResult } from "../../../lib/storage/store.ts";
 import { testInDirectory, visit } from "../../storage/in_directory.ts";
-import { bytesOf, inline, recordOf } from "../../storage/sample.ts";
+import { bytesOf, inline, recordOf, tombstone } from "../../storage/sample.ts";
 import { eventually } from "../../support/eventually.ts";
 
 /** An interval so long that no pass begins during a test, in milliseconds. */
@@ -163,6 +163,24 @@ testInDirectory("verify() counts every file once, and no versions", async (direc
     const { checked, damagedCount } = await scrub.verify();
     assertEquals([checked, damagedCount], [150, 0]);
     await scrub.close();
+  });
+});
+
+testInDirectory("a file that is deleted or replaced during its repair is not lost", async (directory) => {
+  await visit(directory, async (store) => {
+    const repair = (names: readonly string[]) => {
+      store.write([tombstone("deleted", 2), inline("replaced", { stamp: 2, body: bytesOf(10) })]);
+      return Promise.resolve(names);
+    };
+    const driver = { repair, fail: () => {}, isCurrent: true, members: [] };
+    const reported: string[] = [];
+    const lost = new LostBodies({
+      store,
+      driver,
+      fetcher,
+      onLost: (name) => Promise.resolve(void reported.push(name)),
+    });
+    assertEquals([await lost.repairFiles(["deleted", "lost", "replaced"]), reported], [["lost"], ["lost"]]);
   });
 });
 
