@@ -231,5 +231,42 @@ const of0100: Scenes = {
   },
 };
 
+/** The commands of 0.10.0 are played again, as their JSON has more fields in 1.0.0. */
+const of100: Scenes = {
+  ...of0100,
+  async "deleted and moved files in reference/undo.md"(script) {
+    script.reader.save({ ...photos, ...documents, ...notes });
+    await script.inherit(
+      withSite,
+      "ring put photos Documents notes.txt",
+      "ring delete photos/",
+      "ring delete Documents/tax.txt",
+      "ring move notes.txt list.txt",
+    );
+    await script.type(
+      "ring list --deleted",
+      "ring restore photos/ --deleted --dry-run",
+      "ring restore photos/ --deleted",
+      "ring purge Documents/ --deleted --dry-run",
+      "ring purge Documents/ --deleted --yes",
+      "ring list --deleted Documents/",
+      "ring versions list.txt",
+      "ring purge list.txt",
+    );
+  },
+  async "a folder's own _headers in guides/password.md"(script) {
+    const { reader } = script;
+    reader.save({ ...site, "site/members/index.html": "Hi", "site/members/_headers": "/*\n  Basic-Auth: ada:secret" });
+    await script.inherit(withSite, "ring sync site/", "mv site/members site/club");
+    await script.type("ring sync site/", `${statusOf} -I ${web}/club/`, `curl -s -u ada:secret ${web}/club/`);
+    reader.save({ "site/club/_headers": "/*\n  ! Basic-Auth" });
+    await script.type("ring sync site/", `curl -s ${web}/club/`);
+  },
+  async "a stolen laptop in troubleshooting.md"(script) {
+    await script.inherit(withSite, "ring join $(cd ../attic; ring invite) --name laptop");
+    await script.type("ring list", "(cd ../attic; ring forget laptop) >/dev/null", "ring list");
+  },
+};
+
 /** The scenes, by the commits of their releases. */
-export const scenes = { "31be1fd9": of090, "bc8057f2": of0100 } as const;
+export const scenes = { "31be1fd9": of090, "bc8057f2": of0100, "c5a9f00d": of100 } as const;

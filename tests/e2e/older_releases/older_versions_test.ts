@@ -6,19 +6,19 @@ import { stampMillis } from "../../../lib/ring/stamp.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Machine, type ServerProcess, waitForRing } from "../ring_process.ts";
 import { sha256 } from "../sample.ts";
-import { testOnMachine } from "../test_on_machine.ts";
 import { webUrl } from "../web_front.ts";
 import { countDifferences, differenceCount, olderVersions } from "./older_versions.ts";
-import { programAt, unpack } from "./release.ts";
+import { programAt, type Release, testReleases, unpack } from "./release.ts";
 
-const release = "a824f753";
+/** The first release that stores differences, and 1.0.0. */
+const withDifferences = { only: ["a824f753", "c5a9f00d"] } as const;
 
 const expected = olderVersions();
 
-testOnMachine(
-  `every version of a release opens whole, also after a check and a crash (${release})`,
-  async (machine) => {
-    const start = await unpackOlder(machine);
+testReleases(
+  "every version of a release opens whole, also after a check and a crash",
+  async (machine, { release }) => {
+    const start = await unpackOlder(machine, release);
     const server = await start("older/data");
     await assertWhole(server);
     const verified = await machine.run(["verify", ...server.clientFlags]);
@@ -27,10 +27,11 @@ testOnMachine(
     await assertWhole(await start("older/data"));
     assertEquals(countDifferences(machine.path("older/data")), differenceCount);
   },
+  withDifferences,
 );
 
-testOnMachine(`a new server gets every version of a release (${release})`, async (machine) => {
-  const start = await unpackOlder(machine);
+testReleases("a new server gets every version of a release", async (machine, { release }) => {
+  const start = await unpackOlder(machine, release);
   const old = await start("older/data");
   const added = await start("added", "--prev-port", String(old.port));
   await waitForRing([old, added]);
@@ -41,10 +42,10 @@ testOnMachine(`a new server gets every version of a release (${release})`, async
   await old.stop("SIGKILL");
   await waitForRing([added]);
   await assertWhole(added);
-});
+}, withDifferences);
 
 /** Unpacks the data. Returns a function that starts today's server, at a time when the versions have not ended. */
-async function unpackOlder(machine: Machine) {
+async function unpackOlder(machine: Machine, release: Release) {
   await unpack("older", { directory: machine.directory, release });
   assertEquals(countDifferences(machine.path("older/data")), differenceCount);
   const made = Number(await Deno.readTextFile(machine.path("older/made")));
