@@ -5,14 +5,24 @@ export NO_COLOR=1 CI=true
 # With it Deno ends every failure in "Stack backtrace: 0: <unknown>", as if it had crashed.
 unset RUST_BACKTRACE
 
-# The names of the checks to run; none means all.
-chosen=("$@")
+# Whether `--all` was given, and the names of the checks to run; none means each one.
+is_all=false
+chosen=()
+for word; do
+  case $word in
+    --all) is_all=true ;;
+    -h | --help) exec sed -n '1d; /^#/!q; s/^# \?//p' .ci/run ;;
+    -*) echo "Unknown flag $word. See .ci/run --help" >&2 && exit 2 ;;
+    *) chosen+=("$word") ;;
+  esac
+done
 
 # Has the output of each check, and the file `results`: a line "passed|failed|skipped COUNT [WHAT]" for each finding.
 logs=${CI_LOGS:-.cache/ci}
 mkdir -p "$logs"
 rm -f "$logs"/*.log
 : >"$logs/results"
+: >"$logs/minutes"
 
 # The exit code with which a check says that this machine lacks a program for it. Its last line says which.
 skipped_code=77
@@ -23,11 +33,31 @@ may_skip=" ${CI_MAY_SKIP:-} "
 trap 'end_processes "$$:.*"' EXIT
 trap 'exit 130' INT TERM
 
+is_chosen() {
+  [[ ${#chosen[@]} -eq 0 || " ${chosen[*]} " == *" $1 "* ]]
+}
+
+# needs NAME THING…: tells a user without root what a check lacks. A thing is `root`, `namespaces`, or a program.
+needs() {
+  local name=$1 thing lacking=()
+  [[ $(id -u) -ne 0 ]] && is_chosen "$name" || return 0
+  for thing in "${@:2}"; do
+    case $thing in
+      root) false ;;
+      namespaces) unshare --map-root-user --net --mount true ;;
+      *) command -v "$thing" ;;
+    esac &>/dev/null || lacking+=("$thing")
+  done
+  [[ ${#lacking[@]} -gt 0 ]] || return 0
+  echo "Without root, the check $name cannot run in full. It needs: ${lacking[*]}"
+  [[ $may_skip == *" $name "* ]] || echo "  The run will fail, unless CI_MAY_SKIP names $name."
+}
+
 # check NAME MINUTES COMMAND…: runs a check for at most so long, and then ends all processes that it has started.
 check() {
   local name=$1 seconds=${CI_LIMIT_SECONDS:-$(($2 * 60))} log=$logs/$1.log began=$SECONDS process code
   shift 2
-  [[ ${#chosen[@]} -eq 0 || " ${chosen[*]} " == *" $name "* ]] || return 0
+  is_chosen "$name" || return 0
   echo "== $name: $*"
   : >"$log"
   # `timeout` makes a process group. The variable marks the processes that leave it, as Chromium does.
@@ -40,11 +70,24 @@ check() {
   end_processes "$$:$name"
   wait $!
   echo "== $name: exit code $code after $((SECONDS - began)) s"
+  minutes_line "$name" $((SECONDS - began)) >>"$logs/minutes"
   if [[ $code -ne 0 && $((SECONDS - began)) -ge $seconds ]]; then
     echo "failed 1 $name: did not finish in $seconds s"
   else
     results_of "$name" "$code"
   fi >>"$logs/results"
+}
+
+# minutes_line NAME SECONDS
+minutes_line() {
+  printf '%3d:%02d  %s\n' $(($2 / 60)) $(($2 % 60)) "$1"
+}
+
+# Prints how long each check has taken, and the whole run. Some checks run at the same time.
+print_minutes() {
+  wait
+  cat "$logs/minutes"
+  minutes_line "in all" $SECONDS
 }
 
 # Kills the processes whose variable CI_CHECK matches the pattern $1.
@@ -72,7 +115,7 @@ verdict() {
   local name
   wait
   for name in "${chosen[@]}"; do
-    [[ -f $logs/$name.log ]] || echo "failed 1 $name: there is no such check" >>"$logs/results"
+    [[ -f $logs/$name.log ]] || echo "failed 1 $name: there is no such check$($is_all || echo " without --all")" >>"$logs/results"
   done
   sed -nE 's/^skipped [0-9]+ ([^:]+):.*/\1/p' "$logs/results" | sort -u | while read -r name; do
     [[ $may_skip == *" $name "* ]] ||

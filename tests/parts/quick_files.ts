@@ -314,6 +314,7 @@ export const quickFiles = {
   "tools/chaos/history_test.ts": () => import("../tools/chaos/history_test.ts"),
   "tools/chaos/schedule_test.ts": () => import("../tools/chaos/schedule_test.ts"),
   "tools/chaos/usage_test.ts": () => import("../tools/chaos/usage_test.ts"),
+  "tools/ci/e2e_sample_test.ts": () => import("../tools/ci/e2e_sample_test.ts"),
   "tools/ci/verdict_test.ts": () => import("../tools/ci/verdict_test.ts"),
   "tools/lint/circles_test.ts": () => import("../tools/lint/circles_test.ts"),
   "tools/lint/fences_test.ts": () => import("../tools/lint/fences_test.ts"),

@@ -5,7 +5,7 @@ import { simulate } from "../../lib/simulator/simulation.ts";
 import { assertHolds, untraced } from "./assert_holds.ts";
 import { newSeeds } from "./seeds.ts";
 
-/** How many seeds are run here. `.ci/run` goes on from there. */
+/** How many seeds are run here. `.ci/run --all` goes on from there. */
 const plainSeeds = 20;
 /** The same for clients that change the same files. */
 const contestSeeds = 5;

@@ -1,5 +1,5 @@
 /**
- * Starts the files in `dist/`, as `.ci/run` does after `deno task release linux-x64 linux-arm64`:
+ * Starts the files in `dist/`, as `.ci/run --all` does after `deno task release linux-x64 linux-arm64`:
  *
  * ```sh
  * deno test -A tests/e2e/release_files/played.ts

@@ -93,6 +93,28 @@ Deno.test("CI ends the processes of a check, also those that left its group", op
 Deno.test("CI runs only the named checks, and fails for an unknown name", options, async () => {
   const list = "check good 5 true; check bad 5 false";
   const { code, verdict } = await runChecks(list, { names: ["good", "god"] });
-  assertEquals(verdict, ["FAILED god: there is no such check", "1 passed, 1 failed, 0 skipped"]);
+  assertEquals(verdict, ["FAILED god: there is no such check without --all", "1 passed, 1 failed, 0 skipped"]);
   assertEquals(code, 1);
+});
+
+Deno.test("CI tells a user without root what each check lacks", options, async () => {
+  const list = "needs format sh; needs service root; needs test sh no-such-program";
+  const as = async (user: number, names: readonly string[] = []) =>
+    (await runChecks(`id() { echo ${user}; }; ${list}`, { names, maySkip: "test" })).output;
+  assertEquals((await as(1000)).trimEnd().split("\n"), [
+    "Without root, the check service cannot run in full. It needs: root",
+    "  The run will fail, unless CI_MAY_SKIP names service.",
+    "Without root, the check test cannot run in full. It needs: no-such-program",
+  ]);
+  assertEquals([await as(0), await as(1000, ["format"])], ["", ""]);
+});
+
+Deno.test("CI takes --all beside names, and refuses other flags", options, async () => {
+  const codeOf = async (...names: string[]) => (await runChecks("check all 5 $is_all", { names })).code;
+  assertEquals([await codeOf("--all"), await codeOf("all", "--all"), await codeOf(), await codeOf("--al")], [
+    0,
+    0,
+    1,
+    2,
+  ]);
 });
