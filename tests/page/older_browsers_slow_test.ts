@@ -1,6 +1,6 @@
 /**
- * The built page and the lab use only what Safari 16.4 has. `tests/e2e/three_browsers/` also runs them without the later
- * functions.
+ * The built page and the lab use only what Safari 16.4 has. `tests/e2e/three_browsers/` also runs them without the
+ * later functions.
  */
 import { assertEquals } from "@std/assert";
 import { stop, transform } from "esbuild";

@@ -158,6 +158,8 @@ testOnMachine("ring upgrade suggests sudo if it cannot read the data", async (ma
   const limits = Deno.uid() === 0 ? ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] : [];
   const program = [...limits, ...ringCommand("upgrade")];
   const { stderr } = await machine.run(["upgrade", "--check", "--data", "data"], { program });
+  // Otherwise only root could clean up.
+  await Deno.chmod(machine.path("data"), 0o700);
   assertEquals(stderr, 'ring: Cannot read "data": permission denied; run this command with sudo\n');
 }, needsProgram("setpriv"));
 

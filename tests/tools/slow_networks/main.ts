@@ -1,7 +1,7 @@
 /**
  * `deno run -A tests/tools/slow_networks/main.ts [--servers N] [--delay MS] [--jitter MS] [--loss PERCENT]
- * [--rate MBIT/S] [--tcp NAME] [--work NAME] [--seconds S] [--ring PATH | --source] [--tls] [-v]`: measures real servers on simulated
- * machines that are far apart. Needs Linux, root, iproute2 and /dev/net/tun.
+ * [--rate MBIT/S] [--tcp NAME] [--work NAME] [--seconds S] [--ring PATH | --source] [--tls] [-v]`: measures
+ * real servers on simulated machines that are far apart. Needs Linux, root, iproute2 and /dev/net/tun.
  *
  * `--work` selects a task and may be repeated; by default all tasks run, each in a new ring. The servers run
  * `./ring`, the executable that `--ring` names, or the source with `--source`; with `-v` they log every message.
