@@ -378,7 +378,10 @@ export class SiteChanges {
       return withPrivate({ ...changeAnswer, status: 200 }, madePrivate);
     }
     const send = async (list: readonly ListedFile[]) => {
-      const answer = await this.#count(files, () => sendChange(this.#options.backend, list, { facts }));
+      const answer = await this.#count(
+        files,
+        () => sendChange(this.#options.backend, this.#withTombstones(list), { facts }),
+      );
       await this.#options.permissions.fetchRivals(closed);
       return withPrivate(answer, madePrivate);
     };
@@ -398,6 +401,18 @@ export class SiteChanges {
       await delay(retryMs);
     }
     return { ...changeAnswer, status: 503, error: "Others deploy at the same time; try again" };
+  }
+
+  /**
+   * Lets each line that needs a free name say which deletion has freed it. A full server may have missed that deletion,
+   * and would otherwise take its outdated file for a new one.
+   */
+  #withTombstones(lines: readonly ListedFile[]): readonly ListedFile[] {
+    if (this.#options.driver.node.full.size === 0) return lines;
+    return lines.map((line) => {
+      const last = line.replaces === "" ? this.#names.look(line.name) : undefined;
+      return last?.deleted ? { ...line, replaces: last.stamp } : line;
+    });
   }
 
   /** In a ring with a site folder, an older `ring sync` without `--to` would delete all other files. */

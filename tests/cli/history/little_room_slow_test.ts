@@ -1,6 +1,9 @@
 /** Commands at a server that has to drop versions. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { randomBytes } from "node:crypto";
+import { startServer } from "../../../lib/server/server.ts";
+import { ip, untilAlive } from "../../server/ring.ts";
+import { eventually } from "../../support/eventually.ts";
 import { SmallDisk } from "../../storage/small_disk.ts";
 import { type Owner, testWithoutSite } from "../owner.ts";
 
@@ -27,3 +30,13 @@ testWithoutSite("a full disk says how much room the deleted files have", async (
   using _ = new SmallDisk(owner.ring.directories[0] ?? "", { freeBytes: 0, isReported: true });
   await assertRejects(() => putRandom(owner, "film", 900_000), Error, "deleted files take 400 kB");
 }, { onDisk: true });
+
+testWithoutSite("a full server that has missed a move does not stop its undo", async (owner) => {
+  const { address } = owner.ring.server();
+  owner.ring.servers.push(await startServer({ ip, port: 0, previous: address, bytesMax: 50_000 }));
+  await untilAlive(address, 2);
+  for (const name of ["d/a", "d/b"]) await putRandom(owner, name, 40_000);
+  await eventually(async () => (await owner.context().status()).members.some(({ full }) => full));
+  for (const line of ["move d/ e/", "undo"]) await owner.run(line);
+  assertEquals(await owner.names(), ["d/a", "d/b"]);
+}, { hasSecret: false });
