@@ -154,10 +154,12 @@ export class Owner {
     this.save({ secret: password });
   }
 
-  /** Sends a request over HTTP with the secret, and returns its status. */
+  /** Sends a request over HTTP with the secret, to the address for programs, and returns its status. */
   async send({ headers, ...request }: HttpRequest): Promise<number> {
     const Authorization = `Bearer ${this.secret?.reveal()}`;
-    return (await ask(this.#port, { ...request, headers: { Authorization, ...headers } })).status;
+    const { page } = await this.context().status();
+    const port = page === undefined ? this.#port : Number(new URL(page).port);
+    return (await ask(port, { ...request, headers: { Authorization, ...headers } })).status;
   }
 
   /** The names of all files of the ring. */
