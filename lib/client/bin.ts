@@ -1,5 +1,5 @@
 /** Reads and empties the bin, page by page. */
-import type { DeletedFile, DeletedRequest, EmptyAnswer, EmptyRequest } from "../ring/bin_request.ts";
+import type { DeletedAnswer, DeletedRequest, EmptyAnswer, EmptyRequest } from "../ring/bin_request.ts";
 import type { ClientAnswer } from "../ring/request.ts";
 import { refusal } from "./answer.ts";
 import type { Pipeline } from "./pipeline.ts";
@@ -10,16 +10,16 @@ export type DeletedOptions = Omit<DeletedRequest, "type" | "after">;
 /** The options of `RingClient.emptyBin`. */
 export type EmptyOptions = Omit<EmptyRequest, "type" | "after">;
 
-/** See `RingClient.deleted`. */
-export async function* readDeleted(
+/** See `RingClient.binPages`. */
+export async function* readBinPages(
   pipeline: Pipeline,
   options: DeletedOptions,
-): AsyncGenerator<DeletedFile, void, void> {
+): AsyncGenerator<DeletedAnswer, void, void> {
   for (let after: string | undefined = ""; after !== undefined;) {
     const request: DeletedRequest = { type: "DELETED", ...options, after };
     const answer: ClientAnswer = await pipeline.ask(request);
     if (answer.type !== "DELETED") throw refusal(answer, request);
-    yield* answer.files;
+    yield answer;
     after = answer.next;
   }
 }

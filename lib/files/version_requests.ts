@@ -48,7 +48,7 @@ export async function restoreVersion(
   body?.close();
   const { sha256, size = 0, contentType = "", modified } = version;
   if (sha256 === undefined) return { ...version, type };
-  const refusal = backend.putRefusal(item, size);
+  const refusal = backend.putRefusal(item, size, { isStored: true });
   if (refusal !== undefined) return { type, item, ...refusal };
   const versions = backend.past.versions(item);
   const record = versions.find((record) => record.stamp === stamp);

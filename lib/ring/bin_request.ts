@@ -28,13 +28,18 @@ export interface DeletedFile {
   readonly until: number;
   /** Present, and true, if it would change how other files in its folder are served, and so comes back only by name. */
   readonly onlyByName?: true;
+  /** Its outermost folder below the `prefix` that was deleted with it, or has no files now. */
+  readonly folder?: string;
 }
 
 /** The answer to a DELETED. A page may be empty although more follow. */
 export interface DeletedAnswer {
   readonly type: "DELETED";
   readonly status: 200;
+  /** The files that a restore brings back. */
   readonly files: readonly DeletedFile[];
+  /** The deleted files whose names later files have taken. Older clients would try to restore them as `files`. */
+  readonly others?: readonly DeletedFile[];
   readonly next?: string;
 }
 
@@ -54,6 +59,8 @@ export interface PurgedName {
   readonly size: number;
   /** Present, and true, if it is an earlier name of a deleted file. */
   readonly isEarlier?: true;
+  /** The bytes of each further deleted file that has had this name. */
+  readonly otherSizes?: readonly number[];
 }
 
 /** The answer to an EMPTY. */
@@ -64,4 +71,9 @@ export interface EmptyAnswer {
   /** The names that keep their versions: another file needs them, or the name is too long for a mark. */
   readonly skipped: readonly string[];
   readonly next?: string;
+}
+
+/** The sizes of the deleted files that go with a name. */
+export function sizesOfPurged({ size, isEarlier, otherSizes = [] }: PurgedName): readonly number[] {
+  return isEarlier ? otherSizes : [size, ...otherSizes];
 }

@@ -13,12 +13,36 @@ export const lastingStates = ["behind", "full", "clock", "copies", "certificate"
 
 export type LastingState = typeof lastingStates[number];
 
-/** The deleted files that a server has dropped before their time, to make room. `names` has the latest few. */
+/** Of how many folders a server remembers the dropped files. */
+export const droppedFoldersMax = 100;
+
+/** The last copies that a server has dropped to make room (`lib/storage/versions/dropped_files.ts`). */
 export interface DroppedFiles {
   readonly since: number;
   readonly lastAt: number;
   readonly count: number;
+  /** The latest few. */
   readonly names: readonly string[];
+  /** How many of the files were overwritten, and not deleted. Older releases have none of the optional fields. */
+  readonly overwritten?: number;
+  /** The latest first. */
+  readonly folders?: readonly DroppedInFolder[];
+  /** When the problem last became worse, and whether the owner has dismissed it since. */
+  readonly newsAt?: number;
+  readonly isAccepted?: true;
+}
+
+/** A folder, and a number of its files. */
+export interface FolderCount {
+  readonly name: string;
+  readonly count: number;
+}
+
+/** The dropped files of one folder: `inDay` of them in the day since `dayAt`, and `usual` on other days. */
+export interface DroppedInFolder extends FolderCount {
+  readonly dayAt: number;
+  readonly inDay: number;
+  readonly usual: number;
 }
 
 /** The states of a webhook. A server without `--notify` has `none`. */
@@ -35,7 +59,7 @@ export interface WebhookState {
 export const flagsMax = 64;
 
 /** The lasting flags whose loss is a problem. */
-export const watchedFlags = ["domain", "notify", "keep-versions"] as const;
+export const watchedFlags = ["domain", "notify", "keep-versions", "keep-at-least"] as const;
 
 /** One of these, and the date of the first start without it. */
 export interface MissingFlag {
@@ -59,6 +83,8 @@ export interface Condition {
     readonly names: readonly string[];
   };
   readonly dropped?: DroppedFiles;
+  /** The bytes of the copies that `--keep-at-least` protects, if there are any. */
+  readonly protectedBytes?: number;
   /** When its database was last found to be damaged, and rebuilt from what was left. */
   readonly rebuiltAt?: number;
   /** How far its clock is from those of the others, if it refuses writes for that reason. */
@@ -109,7 +135,7 @@ export const problemKinds = [
 
 export type ProblemKind = typeof problemKinds[number];
 
-/** One thing that is wrong. Only `names` has names of files or folders, as others may read the rest. */
+/** One thing that is wrong. Only `names` and `folders` have names, as others may read the rest. */
 export interface Problem {
   /** Stays the same for as long as the problem lasts. */
   readonly key: string;
@@ -126,6 +152,7 @@ export interface Problem {
   /** The remedies. Commands are in backticks. */
   readonly steps: readonly string[];
   readonly names?: readonly string[];
+  readonly folders?: readonly FolderCount[];
   /** The ID for `ring status --dismiss`, if the owner may dismiss it. It changes when the problem gets worse. */
   readonly id?: string;
 }

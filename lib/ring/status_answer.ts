@@ -76,6 +76,8 @@ export interface StatusAnswer extends Privacy {
    * versions, or a live server is of an older release.
    */
   readonly undoBytes?: number;
+  /** How long this server keeps a version after its end, in milliseconds. Older releases omit it. */
+  readonly keepMs?: number;
   /** Present, and true, if the ring can change many files at one moment: no live server is of an older release. */
   readonly changes?: true;
   /**

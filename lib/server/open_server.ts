@@ -3,13 +3,13 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { privacyQuery } from "../files/access/ring_privacy.ts";
-import { optional } from "../protocol/field.ts";
 import { privacyOf } from "../protocol/own_files/privacy.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import { type Address, formatAddress, hideAddress } from "../ring/address.ts";
 import { startDelayMs } from "../ring/stamp.ts";
 import { logger } from "../runtime/log.ts";
 import type { Store } from "../storage/store.ts";
+import { keepMsDefault } from "../storage/versions/version_rules.ts";
 import { findFlagObstacle, linesOfSite } from "./access/site_setting.ts";
 import { HealthNotes } from "./health/health_notes.ts";
 import { LastingFlags } from "./health/lasting_flags.ts";
@@ -45,7 +45,8 @@ export async function openServer<Server>(
     web = await listenForWeb({ options, address, port });
     const folder = options.dataDirectory?.(port);
     const flags = new LastingFlags(folder, options);
-    options = { ...options, ...optional("keepVersionsMs", flags.keepVersionsMs) };
+    const { keepAtLeastMs = 0, keepVersionsMs = keepMsDefault } = flags;
+    options = { ...options, keepAtLeastMs, keepVersionsMs: Math.max(keepVersionsMs, keepAtLeastMs) };
     let hasLoss = false;
     store = openStore(options, { port, isDamaged, onLoss: () => hasLoss = true });
     const notes = new HealthNotes(folder);

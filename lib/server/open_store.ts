@@ -17,11 +17,11 @@ const log = logger("server");
  * @throws {ServerError} of kind `store` when that cannot be done.
  */
 export function openStore(
-  { dataDirectory, bytesMax, filesMax, keepVersionsMs }: ServerOptions,
+  { dataDirectory, bytesMax, filesMax, keepVersionsMs, keepAtLeastMs }: ServerOptions,
   { port, isDamaged, onLoss }: { port: number; isDamaged: boolean; onLoss?: () => void },
 ): Store {
   const quota = { bytesMax, filesMax };
-  const versions = { keepMs: keepVersionsMs };
+  const versions = { keepMs: keepVersionsMs, keepAtLeastMs };
   if (dataDirectory === undefined) return new MemoryStore(randomId(), { quota, versions });
   try {
     return openDiskStore(dataDirectory(port), {

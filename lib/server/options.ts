@@ -54,6 +54,8 @@ export interface ServerOptions {
   readonly filesMax?: number;
   /** How long replaced and deleted files are kept as versions, in milliseconds. 0 keeps none; 30 days if absent. */
   readonly keepVersionsMs?: number;
+  /** How long the last copy of a deleted or overwritten file gives way to no write, in milliseconds; 0 if absent. */
+  readonly keepAtLeastMs?: number;
   /** The limit of connections to the ring's port. The web front accepts the same number. */
   readonly connectionsMax?: number;
   /** The limit of connections from one address; 0 means no limit. Half of all if absent. */

@@ -14,8 +14,11 @@ import type { ListedMirror, MirrorList } from "../protocol/own_files/mirror_list
 import { localAddressOf } from "../ring/address.ts";
 import {
   type Condition,
+  type DroppedFiles,
+  type FolderCount,
   type Health,
   type Holding,
+  lostNamesMax,
   type MissingFlag,
   type Problem,
   type ProblemKind,
@@ -83,6 +86,7 @@ interface Found extends words.Words {
   readonly since?: number | undefined;
   readonly noticedAt?: number;
   readonly names?: readonly string[];
+  readonly folders?: readonly FolderCount[];
   /** Present if it can be dismissed. A problem with another mark is shown again. */
   readonly mark?: string | number;
 }
@@ -273,7 +277,8 @@ function findReportedProblems(about: Answered, { servers, now }: HealthFacts): F
   const { member, status: { condition, dropped, members, readOnly, id, bytes } } = about;
   if (id !== member.id) return [];
   const name = nameOf(member);
-  const { since = {}, lost, rebuiltAt, clock, minCopies, certificate, port, webhook, room } = condition ?? {};
+  const { since = {}, lost, rebuiltAt, clock, minCopies, certificate, port, webhook, room, protectedBytes = 0 } =
+    condition ?? {};
   const found: Found[] = [];
   if (lost !== undefined) {
     const isAnyGone = !servers.every(hasAnswered);
@@ -282,9 +287,14 @@ function findReportedProblems(about: Answered, { servers, now }: HealthFacts): F
   }
   if (readOnly) {
     const withRoom = servers.filter(({ status }) => status !== undefined && !status.readOnly).length;
-    found.push({ kind: "full", about, since: since.full, ...words.full({ name, withRoom, all: servers.length }) });
+    found.push({
+      kind: "full",
+      about,
+      since: since.full,
+      ...words.full({ name, withRoom, all: servers.length, protectedBytes }),
+    });
   } else if (room !== undefined && isLittle(room, bytes)) {
-    found.push({ kind: "room", about, mark: "", ...words.littleRoom(name, room.freeBytes) });
+    found.push({ kind: "room", about, mark: "", ...words.littleRoom(name, { ...room, protectedBytes }) });
   }
   if (clock !== undefined) {
     found.push({
@@ -310,8 +320,11 @@ function findReportedProblems(about: Answered, { servers, now }: HealthFacts): F
     found.push({ kind: "port", about, since: since.port, mark: port.used, ...words.port(name, port) });
   }
   if (condition?.dropped !== undefined) {
-    const { since, lastAt, count, names } = condition.dropped;
-    found.push({ kind: "dropped", about, since, names, mark: lastAt, ...words.droppedFiles(name, count) });
+    const { dropped, dropped: { since, names } } = condition;
+    const folders = dropped.folders?.slice(0, lostNamesMax).map(({ name, count }) => ({ name, count }));
+    const facts = { about, since, names, ...(folders && { folders }), mark: markOf(dropped) };
+    const protects = condition.flags?.includes("keep-at-least") ?? false;
+    found.push({ kind: "dropped", ...facts, ...words.droppedFiles(name, { ...dropped, protects }) });
   }
   for (const flag of condition?.missingFlags ?? []) {
     const facts = { about, part: flag.name, since: flag.since, mark: flag.since };
@@ -404,6 +417,15 @@ function findStuck(mirror: ListedMirror): Found {
 /** The ID by which the owner dismisses that a server lacks a flag. */
 export function idOfMissingFlag(server: MemberId, { name, since }: MissingFlag): string {
   return idOf({ kind: "flag", about: server, part: name, mark: since });
+}
+
+/** The ID by which the owner dismisses that a server has dropped last copies. */
+export function idOfDropped(server: MemberId, dropped: DroppedFiles): string {
+  return idOf({ kind: "dropped", about: server, mark: markOf(dropped) });
+}
+
+function markOf({ newsAt, lastAt }: DroppedFiles): number {
+  return newsAt ?? lastAt;
 }
 
 type Identity = Pick<Found, "kind" | "about" | "part" | "mark">;

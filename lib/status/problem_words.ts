@@ -6,6 +6,7 @@ import type { BackupTrouble, ListedBackup } from "../protocol/own_files/backup_s
 import type { ListedMirror } from "../protocol/own_files/mirror_list.ts";
 import {
   type Condition,
+  type DroppedFiles,
   type Holding,
   lostFilesMax,
   type Problem,
@@ -121,26 +122,38 @@ export function apart(name: string, others: readonly string[]): Words {
   };
 }
 
-const roomSteps = [
-  "Free room on that disk, or let ring use more of it: `--max-bytes 80GB`",
-  "Or delete what nobody needs: new files then take its room, and `ring purge / --deleted` frees it at once",
-];
+/** The advice for a server without room. It names no purge: the owner may be in the middle of a restore. */
+function roomSteps(protectedBytes: number): readonly string[] {
+  const enlarge = "Free room on that disk, or let ring use more of it: `--max-bytes 80GB`";
+  if (protectedBytes === 0) return [enlarge, "Or delete what nobody needs: new files then take its room"];
+  return [
+    `It protects ${formatSize(protectedBytes)} of deleted and overwritten files. If that surprises you: \`ring log\``,
+    enlarge,
+    "Or wait until their protection ends, or shorten it: `--keep-at-least 1d`",
+  ];
+}
 
-export function full({ name, withRoom, all }: { name: string; withRoom: number; all: number }): Words {
+export function full(
+  { name, withRoom, all, protectedBytes }: { name: string; withRoom: number; all: number; protectedBytes: number },
+): Words {
   return {
     title: `${name} is full, and takes no new files`,
     risk: withRoom === 0
       ? "Nothing can be uploaded until there is room."
       : `New files are on ${countText(withRoom, "server")} instead of ${all} until there is room.`,
-    steps: roomSteps,
+    steps: roomSteps(protectedBytes),
   };
 }
 
-export function littleRoom(name: string, freeBytes: number): Words {
+export function littleRoom(
+  name: string,
+  { freeBytes, protectedBytes }: { freeBytes: number; protectedBytes: number },
+): Words {
+  const displaced = protectedBytes === 0 ? " New files displace older versions and deleted files." : "";
   return {
     title: `${name} is almost full`,
-    risk: `It has room for ${formatSize(freeBytes)} more. New files displace older versions and deleted files.`,
-    steps: roomSteps,
+    risk: `It has room for ${formatSize(freeBytes)} more.${displaced}`,
+    steps: roomSteps(protectedBytes),
   };
 }
 
@@ -196,13 +209,22 @@ export function port(name: string, { usual, used }: NonNullable<Condition["port"
   };
 }
 
-export function droppedFiles(name: string, count: number): Words {
+export function droppedFiles(
+  name: string,
+  { count, overwritten = 0, protects }: DroppedFiles & { protects: boolean },
+): Words {
+  const kinds = [
+    ...count > overwritten ? [countText(count - overwritten, "deleted file")] : [],
+    ...overwritten > 0 ? [`the last copy of ${countText(overwritten, "overwritten file")}`] : [],
+  ];
   return {
-    title: `${name} has dropped ${countText(count, "deleted file")} early to make room`,
+    title: `${name} has dropped ${kinds.join(" and ")} early to make room`,
     risk: `This server cannot bring ${count === 1 ? "it" : "them"} back any more.`,
     steps: [
+      "If that surprises you, stop the program that changes them: `ring log` shows it",
       "A backup, or a server with more room, may still have a copy: `ring restore NAME --from BACKUP`",
-      "To keep deleted files for their whole time, give it a larger disk, or a higher `--max-bytes`",
+      "To keep such files, give it a larger disk or a higher `--max-bytes`" +
+      (protects ? "" : ", or add `--keep-at-least 7d`"),
     ],
   };
 }
@@ -211,6 +233,7 @@ const flagRisks: Readonly<Record<string, string>> = {
   "domain": "It no longer serves HTTPS for its domain, so the site and all links at that address are dead.",
   "notify": "It sends no alarms.",
   "keep-versions": "Until this is dismissed, it keeps versions for its former time, or for 30 days if that is longer.",
+  "keep-at-least": "Until this is dismissed, it protects deleted and overwritten files for its former time.",
 } satisfies Record<typeof watchedFlags[number], string>;
 
 export function missingFlag(name: string, flag: string): Words {

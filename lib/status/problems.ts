@@ -21,6 +21,11 @@ export function stateOfProblem({ kind, title, risk, steps, since }: Problem, now
   };
 }
 
+/** The lines with the folders and the files of a problem, for its owner. */
+export function namesOf({ folders = [], names = [] }: Problem): string[] {
+  return [...folders.map(({ name, count }) => `${countText(count, "file")} in ${name}`), ...names];
+}
+
 /** The sentence for a ring without problems. */
 export function describeWell({ servers: { length }, dismissed }: Health): string {
   if (dismissed > 0) return `All is well, apart from ${countText(dismissed, "problem")} that you have dismissed.`;

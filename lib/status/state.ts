@@ -7,7 +7,7 @@
  * least half of the ring is gone.
  */
 import { countText } from "../runtime/counts.ts";
-import { type Health, type Problem, stateOfProblem } from "./problems.ts";
+import { type Health, namesOf, type Problem, stateOfProblem } from "./problems.ts";
 import { formatMoment, formatPast, formatSize } from "./units.ts";
 
 /** A text, a heading, a command, a link, or a button. */
@@ -133,7 +133,7 @@ export function describeState(facts: RingFacts): PageState {
 }
 
 function describeProblem(problem: Problem, now: number): PageState {
-  return { ...stateOfProblem(problem, now), names: problem.names };
+  return { ...stateOfProblem(problem, now), names: problem.names && namesOf(problem) };
 }
 
 const alarmSteps: Part[][] = [

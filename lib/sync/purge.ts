@@ -4,6 +4,9 @@ import { assertFewEnough } from "../client/files_limit.ts";
 import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
 import { isHeadersFile, quoteText } from "../protocol/records/name.ts";
+import type { FileRecord } from "../ring/file_record.ts";
+import { type Stamp, stampMillis, stampZero } from "../ring/stamp.ts";
+import { type NamedFile, splitIntoFiles } from "../storage/versions/named_files.ts";
 import { deleteMarked, listMarked } from "./send/marked_folders.ts";
 
 /**
@@ -25,18 +28,51 @@ export async function listPurged(client: RingClient, folder: string): Promise<re
   throw new RingError("notFound", text);
 }
 
+/** A name under which a purged file keeps a copy. */
+export interface EarlierName {
+  readonly name: string;
+  /** Whether it also has a content of another file. */
+  readonly isShared: boolean;
+  /** When the file has left it, in milliseconds since 1970. */
+  readonly leftAt: number;
+}
+
 /** The earlier names of these files that have versions of them, and are not among the `names` themselves. */
-export async function listEarlierNames(remote: Remote, names: readonly string[]): Promise<readonly string[]> {
-  const found = new Set<string>();
-  try {
+export async function listEarlierNames(remote: Remote, names: readonly string[]): Promise<readonly EarlierName[]> {
+  const found = new Map<string, Set<Stamp>>();
+  const describe = async (client: RingClient, name: string): Promise<EarlierName> => {
+    const records = await Array.fromAsync(client.versions(name));
+    const isOwn = ({ stamp }: FileRecord) => found.get(name)?.has(stamp);
+    const isShared = splitIntoFiles(records).some(({ contents, end }) =>
+      end.type !== "moved" || !contents.every(isOwn)
+    );
+    return { name, isShared, leftAt: stampMillis(records[records.findIndex(isOwn) - 1]?.stamp ?? stampZero) };
+  };
+  return await unlessUnlisted(async () => {
     for await (const versions of remote.each(names, { act: (client, name) => client.earlierVersions(name) })) {
-      for (const { name } of versions) found.add(name);
+      for (const { name, stamp } of versions) found.getOrInsert(name, new Set()).add(stamp);
     }
+    for (const name of names) found.delete(name);
+    const earlier = await Array.fromAsync(remote.each([...found.keys()], { act: describe }));
+    return earlier.sort((a, b) => a.name < b.name ? -1 : 1);
+  });
+}
+
+/** The files that have had a name, the newest first. */
+export function listFilesOf(remote: Remote, name: string): Promise<readonly NamedFile[]> {
+  return unlessUnlisted(async () =>
+    splitIntoFiles(await remote.ask((client) => Array.fromAsync(client.versions(name))))
+  );
+}
+
+/** A server that cannot list versions yet can still purge. The purge reports all other failures. */
+async function unlessUnlisted<Item>(list: () => Promise<readonly Item[]>): Promise<readonly Item[]> {
+  try {
+    return await list();
   } catch (error) {
-    // A server that cannot list versions yet can still purge. The purge reports all other failures.
-    if (!(error instanceof RingError)) throw error;
+    if (error instanceof RingError) return [];
+    throw error;
   }
-  return [...found.difference(new Set(names))].sort();
 }
 
 /** Counts the contents of a file that the server has, with the current one, and their bytes. */

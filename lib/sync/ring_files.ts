@@ -4,7 +4,9 @@ import type { RingClient } from "../client/client.ts";
 import { RingError } from "../client/ring_error.ts";
 import { ownNames } from "../protocol/own_files/own_files.ts";
 import { legacyNameOf, objectAbout } from "../protocol/s3/object_key.ts";
-import type { FileRecord } from "../ring/file_record.ts";
+import { earlierNameOfFolder } from "../protocol/records/move.ts";
+import { type FileRecord, pageRecordsMax } from "../ring/file_record.ts";
+import { stampMillis } from "../ring/stamp.ts";
 
 /** The record of the file with exactly this name. */
 export async function findRecord(client: RingClient, name: string): Promise<FileRecord | undefined> {
@@ -53,4 +55,16 @@ export async function countLegacyObjects(client: RingClient, names: readonly str
     for await (const { name } of client.list(prefix)) if (objectAbout(name) !== undefined) count++;
   }
   return count;
+}
+
+/** The name of a folder before its rename, as far as its first files show that; with `since`, only a later rename. */
+export async function findEarlierFolder(
+  client: RingClient,
+  folder: string,
+  { since = 0 } = {},
+): Promise<string | undefined> {
+  if (!folder.endsWith("/") || folder === "/") return undefined;
+  const records: FileRecord[] = [];
+  for await (const record of client.list(folder)) if (records.push(record) === pageRecordsMax) break;
+  return earlierNameOfFolder(folder, records.filter(({ stamp }) => stampMillis(stamp) > since));
 }

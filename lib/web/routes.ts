@@ -170,15 +170,20 @@ export const routes: readonly Route[] = [
   },
 
   // Actions.
-  { path: "_ring/undo", ...action(actions.undo) },
+  { path: "_ring/undo", ...action(actions.undo, { hasDryRun: true }) },
   {
     path: "_ring/restore",
-    ...action(actions.restore),
+    ...action(actions.restore, { hasDryRun: true }),
     forKeys: (_, { url }) => !new URLSearchParams(queryOf(url)).has("at"),
   },
-  { path: "_ring/undelete", ...action(undelete), forKeys: (key) => !key.isLink },
+  { path: "_ring/undelete", ...action(undelete, { hasDryRun: true }), forKeys: (key) => !key.isLink },
   { path: "_ring/empty", ...action(empty) },
-  { path: "_ring/judge", ...action(judgeTransfer), needsSecret: true, forKeys: (key) => !key.isLink },
+  {
+    path: "_ring/judge",
+    ...action(judgeTransfer, { hasDryRun: true }),
+    needsSecret: true,
+    forKeys: (key) => !key.isLink,
+  },
   { path: "_ring/publish", ...action(actions.publish) },
   { path: "_ring/forget", ...action(actions.forget) },
   { path: "_ring/computers.json", ...action(actions.listComputers), methods: get },
@@ -232,6 +237,9 @@ function past(reply: PastHandler): Handle {
   return (routes, call) => routes.showPast(call, reply);
 }
 
-function action(act: actions.Action): Omit<Route, "path"> {
-  return { methods: post, right: "write", handle: (routes, call) => routes.act(call, act) };
+/** An action without a dry run refuses `dry-run`: its client expects that nothing changes. */
+function action(act: actions.Action, { hasDryRun = false } = {}): Omit<Route, "path"> {
+  const checked: actions.Action = (context) =>
+    hasDryRun || !context.query.has("dry-run") ? act(context) : { status: 400, detail: "This action has no dry run" };
+  return { methods: post, right: "write", handle: (routes, call) => routes.act(call, checked) };
 }

@@ -34,6 +34,8 @@ export interface Result {
   readonly lostInBackup?: readonly string[];
   /** The findings about versions that went for room, and about kept backups, in a new ring. */
   readonly wrongDrops?: readonly string[];
+  /** The last copies that are gone without a problem, or although they were protected. */
+  readonly silentLosses?: readonly string[];
   readonly wrongRotation?: readonly string[];
   /** The differences between a list of deleted files and the model. */
   readonly wrongBin?: readonly string[];

@@ -6,7 +6,7 @@
  */
 import { keptMs } from "./kept_contents.ts";
 import type { Model, Past, Version } from "./model.ts";
-import { isWithin, mountedFolder } from "./names.ts";
+import { isWithin, mountedFolder, parentOf } from "./names.ts";
 import type { Scene } from "./steps/step.ts";
 
 /** The bin at the server of a step. */
@@ -53,9 +53,21 @@ export class BinModel {
     }
     for (const version of gone) {
       this.#deleted.add(version);
-      if (kind === "race") this.unknown.add(version.name);
+      if (kind === "race" || this.#mayBeSave(version)) this.unknown.add(version.name);
     }
     for (const [name, version] of after) this.#last.set(name, version);
+  }
+
+  /** Whether a deleted file was moved aside and replaced by a rename. Only the seconds between the steps decide then. */
+  #mayBeSave(deleted: Version): boolean {
+    const [source] = this.#moves.entries().find(([, arrival]) => arrival === deleted) ?? [];
+    if (source === undefined || this.#moves.has(deleted) || parentOf(source.name) !== parentOf(deleted.name)) {
+      return false;
+    }
+    return this.#model.steps.values().some(({ intent: { writes = [] }, after }) =>
+      (after.get(source.name)?.stamp ?? "") > deleted.stamp &&
+      writes.some((one) => one.name === source.name && one.source)
+    );
   }
 
   /** The last version of a name, and of each name to which that was moved. */

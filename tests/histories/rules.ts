@@ -71,6 +71,9 @@ export const rules = {
   /** Older versions make room first; then deleted files and the newest version of each file, the oldest first. */
   room: ({ result }: Evidence) => result.wrongDrops ?? [],
 
+  /** A recent last copy can come back, or a problem has reported it. With `--keep-at-least`, it can come back. */
+  lastCopy: ({ result }: Evidence) => result.silentLosses ?? [],
+
   /** A backup deletes only the backups that the owner has chosen, and not the last one before a cleanup. */
   rotation: ({ result }: Evidence) => result.wrongRotation ?? [],
 

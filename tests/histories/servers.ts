@@ -421,6 +421,7 @@ export class Ring implements AsyncDisposable {
       withoutFlags?: readonly string[];
       isAlone?: boolean;
       bytesMax?: number;
+      keepAtLeastMs?: number;
       port?: number;
       stall?: Stall | undefined;
     } = {},
@@ -449,7 +450,7 @@ export class Ring implements AsyncDisposable {
   }
 
   async #startServer(
-    options: Partial<Pick<ServerOptions, "bytesMax" | "port">> = {},
+    options: Partial<Pick<ServerOptions, "bytesMax" | "keepAtLeastMs" | "port">> = {},
     { hasFlag = false, isAlone = false, stall, withoutFlags = [] }: {
       withoutFlags?: readonly string[];
       hasFlag?: boolean;

@@ -72,6 +72,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "recover", place: "bbb/", step: 4 },
   { do: "rebuild" },
   { do: "fillingDisk", percent: 92, days: ["delete", "edit", "film", "add"] },
+  { do: "reusedNames", protects: false, events: ["deleteScan", "fileScan", "save", "overwriteTwice", "add", "add"] },
   { do: "nights", nights: [{ keep: 1 }, { cleansUp: true }] },
   { do: "lackingBackup", bytesMax: 30, deleted: "bbb/y.txt", keeps: true, events: ["restart", "forget", "gc"] },
   { do: "download", place: "ddd/", to: "eee/" },

@@ -272,7 +272,7 @@ export function testVersions(testWithStore: StoreTest): void {
       return before.find((name, index) => name !== kept()[index]);
     });
     assertEquals(dropped, ["dump", "dump", "photo 1", "letter", "photo 2"]);
-    assertEquals(store.removals.deletedFiles?.names, ["photo 2", "photo 1"]);
+    assertEquals(store.removals.lastCopies?.names, ["photo 2", "letter", "photo 1"]);
   });
 
   for (
@@ -286,7 +286,7 @@ export function testVersions(testWithStore: StoreTest): void {
       files.delete("photo");
       for (let count = 0; count < 9; count++) night(files);
       assert(files.keptNames.includes("photo") && store.removals.countOf("room").versions > 0);
-      assertEquals(store.removals.deletedFiles, undefined);
+      assertEquals(store.removals.lastCopies, undefined);
     });
   }
 
@@ -301,6 +301,26 @@ export function testVersions(testWithStore: StoreTest): void {
       assertEquals(["photo", "log"].map((name) => store.versions({ name, limit: 9 }).length), [1, 2]);
     },
   );
+
+  let date = now;
+  testWithStore("protects a last copy only for its time, and drops it silently after a week", (store) => {
+    const files = new Writer(store, date = now);
+    for (let count = 0; count < 2; count++) files.put("photo", 54_000);
+    date += 6 * dayMs;
+    assertEquals([store.lacksRoomFor("new", 30_000), store.isFull], ["protection", true]);
+    assertEquals(store.write([inline("new", { stamp: date, body: bytesOf(30_000) })]), [{ outcome: "full" }]);
+    date += 2 * dayMs;
+    assertEquals(store.isFull, false);
+    files.put("new", 30_000);
+    assertEquals([files.keptNames, store.removals.lastCopies], [[], undefined]);
+  }, { versions: { date: () => date, keepAtLeastMs: 7 * dayMs }, quota: { bytesMax: 100_000 } });
+
+  testWithStore("protects a file if it has missed the write before its move", (store) => {
+    const files = new Writer(store, now);
+    files.put("a", 60_000);
+    files.restore({ ...tombstone("a", 0).record, more: '{"moved":{"from":"a","to":"b"}}' });
+    assertEquals(store.lacksRoomFor("b", 60_000), "protection");
+  }, { versions: { date: () => now, keepAtLeastMs: dayMs }, quota: { bytesMax: 100_000 } });
 
   /** Writes both records of a move. */
   function move(files: Writer, { record, to }: { readonly record: FileRecord; readonly to: string }): void {
@@ -327,7 +347,7 @@ export function testVersions(testWithStore: StoreTest): void {
       return ["dump", "photo"].map((name) => store.versions({ name, limit: 9 }).length);
     });
     assertEquals(counts, [[3, 1], [2, 1], [2, 0]]);
-    assertEquals(store.removals.deletedFiles?.names, ["photo"]);
+    assertEquals(store.removals.lastCopies?.names, ["photo"]);
   });
 
   testWithQuota("reports a dropped deleted file whose name another file has had since", (store, files) => {
@@ -335,14 +355,14 @@ export function testVersions(testWithStore: StoreTest): void {
     files.delete("scan");
     move(files, { record: files.put("scan", 1000), to: "rent" });
     files.put("new", 60_000);
-    assertEquals(store.removals.deletedFiles?.names, ["scan"]);
+    assertEquals(store.removals.lastCopies?.names, ["scan"]);
   });
 
   testWithQuota("does not report the dropped version of a moved file as a deleted file", (store, files) => {
     files.put("a", 60_000);
     files.restore({ ...tombstone("a", 0).record, more: '{"moved":{"from":"a","to":"b"}}' });
     files.put("b", 60_000);
-    assertEquals([files.keptNames, store.removals.deletedFiles], [[], undefined]);
+    assertEquals([files.keptNames, store.removals.lastCopies], [[], undefined]);
   });
 
   testWithQuota("keeps the last other content of a file that was saved again unchanged", (_, files) => {

@@ -1,69 +1,65 @@
 /** `ring list --deleted`: lists the files that can come back (`lib/files/bin/bin.ts`). */
-import type { RingClient } from "../../client/client.ts";
-import { assertFewEnough } from "../../client/files_limit.ts";
-import { isFolderName } from "../../protocol/records/name.ts";
+import { optional } from "../../protocol/field.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { DeletedFile } from "../../ring/bin_request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { countText } from "../../runtime/counts.ts";
+import { formatTime } from "../../sync/past_time.ts";
+import { findEarlierFolder } from "../../sync/ring_files.ts";
 import { dateText, shellWord, sizeText } from "../../sync/words.ts";
-import type { CommandContext, Outcome } from "../context.ts";
-import { columns } from "../history/log.ts";
+import type { CommandContext, JsonFields, Outcome } from "../context.ts";
+import type { PastTime } from "../flags/flag_value.ts";
+import { columns, resolveTime } from "../history/log.ts";
+import { downloadCommand, findPlace, readBin } from "./read_bin.ts";
 import { wayOfKeys } from "./whereabouts.ts";
 
-/** Lists the deleted files at a place: a file, a folder, or empty for all. */
-export async function listDeleted(context: CommandContext, given: string): Promise<Outcome> {
-  await context.useStandIn();
-  const prefix = await context.askPast((client) => findPlace(client, given));
-  const found = await readBin(context, { prefix });
-  const files = found.map(({ record: { name, size, sha256, contentType, stamp }, deletion, until }) => {
-    const { command: id, ...origin } = originOf(deletion);
-    const deleted = new Date(stampMillis(deletion.stamp));
-    return { name, size, sha256, contentType, stamp, deleted, until: new Date(until), id, ...origin };
-  });
-  const rows = files.map(({ name, size, deleted, until, by, computer }) => [
-    sizeText(size),
-    `deleted ${dateText(deleted)}`,
-    by === undefined ? "" : `by ${computer ?? by}`,
-    `until ${dateText(until)}`,
-    name,
-  ]);
-  for (const line of columns(rows)) context.print(line);
-  const bytes = files.reduce((sum, { size }) => sum + size, 0);
-  const { secret } = await context.connectOptions();
-  const way = secret?.user === undefined ? `ring restore ${shellWord(prefix || "/")} --deleted` : wayOfKeys;
-  const renamed = "Those from before a rename are under the old name";
-  context.remark(
-    files.length === 0
-      ? `There are no deleted files ${prefix === "" ? "in the ring" : `at ${prefix}. ${renamed}`}`
-      : `${countText(files.length, "deleted file")}, ${sizeText(bytes)}; to get all back: ${way}`,
-  );
-  return { json: { prefix, files } };
-}
-
-/** The place that a name stands for: without a slash it is a folder, if only that has deleted files. */
-export async function findPlace(client: RingClient, name: string): Promise<string> {
-  if (name === "" || name === "/") return "";
-  const hasDeleted = async (prefix: string) => !(await client.deleted({ prefix }).next()).done;
-  return isFolderName(name) || await hasDeleted(name) || !await hasDeleted(`${name}/`) ? name : `${name}/`;
-}
-
-/** Reads all deleted files at a place, and shows how many have arrived. */
-export function readBin(
+/** Lists the deleted files at a place: a file, a folder, or empty for all. With `at`, those deleted since. */
+export async function listDeleted(
   context: CommandContext,
-  query: Parameters<RingClient["deleted"]>[0],
-): Promise<readonly DeletedFile[]> {
-  return context.askPast(async (client) => {
-    const progress = context.progress("find", { totalBytes: 0, totalFiles: Infinity });
-    const files: DeletedFile[] = [];
-    try {
-      for await (const file of client.deleted(query)) {
-        assertFewEnough(files.push(file));
-        progress.addFile();
-      }
-    } finally {
-      progress.end();
-    }
-    return files;
-  });
+  { prefix: given, at }: { readonly prefix: string; readonly at?: PastTime },
+): Promise<Outcome> {
+  await context.useStandIn();
+  const { prefix, since } = await context.askPast(async (client) => ({
+    prefix: await findPlace(client, given),
+    since: at === undefined ? undefined : await resolveTime(client, at),
+  }));
+  const { files, others } = await readBin(context, { command: "list", prefix, ...optional("since", since) });
+  const rows = [
+    ...files.map((file) => [...describe(file), file.record.name]),
+    ...others.map((file) => [...describe(file), `${file.record.name} (name used again: ${downloadCommand(file)})`]),
+  ];
+  for (const line of columns(rows)) context.print(line);
+  if (files.length > 0) {
+    const bytes = files.reduce((sum, { record }) => sum + record.size, 0);
+    const { secret } = await context.connectOptions();
+    const time = since === undefined ? "" : ` --at ${new Date(since).toISOString()}`;
+    const way = secret?.user === undefined ? `ring restore ${shellWord(prefix || "/")} --deleted${time}` : wayOfKeys;
+    const [free, all] = others.length === 0 ? ["", "all"] : [" with a free name", "those"];
+    context.remark(`${countText(files.length, "deleted file")}${free}, ${sizeText(bytes)}; to get ${all} back: ${way}`);
+  } else if (others.length === 0) {
+    const earlier = await context.ask((client) => findEarlierFolder(client, prefix));
+    const time = since === undefined ? "" : ` since ${formatTime(since)}`;
+    const hint = earlier === undefined ? "" : `. Those from before its rename are under the old name, ${earlier}`;
+    context.remark(`There are no deleted files ${prefix === "" ? "in the ring" : `at ${prefix}`}${time}${hint}`);
+  }
+  return { json: { prefix, files: files.map(deletedJson), others: others.map(deletedJson) } };
+}
+
+/** A deleted file for `--json`. `written` is its time for `ring get --at`. */
+export function deletedJson(
+  { record: { name, size, sha256, contentType, stamp }, deletion, until }: DeletedFile,
+): JsonFields {
+  const { command: id, ...origin } = originOf(deletion);
+  const [written, deleted] = [stamp, deletion.stamp].map((stamp) => new Date(stampMillis(stamp)));
+  return { name, size, sha256, contentType, stamp, written, deleted, until: new Date(until), id, ...origin };
+}
+
+function describe({ record, deletion, until }: DeletedFile): readonly string[] {
+  const { by, computer } = originOf(deletion);
+  return [
+    sizeText(record.size),
+    `deleted ${dateText(new Date(stampMillis(deletion.stamp)))}`,
+    by === undefined ? "" : `by ${computer ?? by}`,
+    `until ${dateText(new Date(until))}`,
+  ];
 }

@@ -1,45 +1,55 @@
 /** `ring purge --deleted`: purges deleted files, and never deletes one (`lib/files/bin/empty_bin.ts`). */
 import type { EmptyOptions } from "../../client/bin.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
-import type { PurgedName } from "../../ring/bin_request.ts";
+import { type PurgedName, sizesOfPurged } from "../../ring/bin_request.ts";
 import { countText } from "../../runtime/counts.ts";
 import { namesText, sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { confirmDeletion } from "../files/delete.ts";
 import { noteLastCommand } from "../history/last_command.ts";
 import type { PurgeOptions } from "../history/purge.ts";
-import { findPlace } from "./list_deleted.ts";
+import { deletedJson } from "./list_deleted.ts";
+import { findPlace, readBin } from "./read_bin.ts";
 
-/** Purges a deleted file. Asks before it purges those of a folder. */
+/** Purges a deleted file. Asks before it purges those of a folder, and at a terminal several of one name. */
 export async function purgeDeleted(context: CommandContext, { name, yes, dryRun }: PurgeOptions): Promise<Outcome> {
   context.beginCommand(`purge ${name} --deleted`);
   const prefix = await context.askPast((client) => findPlace(client, name));
   let result = await emptyAll(context, { prefix, totalFiles: Infinity });
+  const { others } = await readBin(context, { command: "purge", prefix });
   // Files that are deleted during the question stay in the bin.
   const upTo = result.purged.map(({ stamp }) => stamp).sort().at(-1);
   if (upTo !== undefined && !dryRun) {
     const names = result.purged.filter(({ isEarlier }) => !isEarlier).map(({ name }) => name);
-    if (!yes && (prefix === "" || prefix.endsWith("/"))) {
-      confirmDeletion(`${countDeleted(names.length)}${namesText(names)} with all older versions, for good`, "purged");
+    const count = result.purged.flatMap(sizesOfPurged).length;
+    if (!yes && (prefix === "" || prefix.endsWith("/") || (count > names.length && Deno.stdin.isTerminal()))) {
+      confirmDeletion(`${countDeleted(count)}${namesText(names)} with all older versions, for good`, "purged");
     }
     result = await emptyAll(context, { prefix, upTo, totalFiles: result.purged.length });
     await noteLastCommand(context, `purge ${name} --deleted`);
   }
   const { purged, skipped } = result;
-  for (const { name, size, isEarlier } of purged) {
+  for (const { name, size, isEarlier, otherSizes } of purged) {
+    const more = otherSizes ? `, and ${countText(otherSizes.length, "older file")} of this name` : "";
     context.print(
-      `${dryRun ? "would purge" : "purged"} ${name}${isEarlier ? ", an earlier name" : ` ${sizeText(size)}`}`,
+      `${dryRun ? "would purge" : "purged"} ${name}${isEarlier ? ", an earlier name" : ` ${sizeText(size)}`}${more}`,
     );
   }
-  const deleted = purged.filter(({ isEarlier }) => !isEarlier);
-  const bytes = deleted.reduce((sum, { size }) => sum + size, 0);
-  context.print(`${countDeleted(deleted.length)} ${dryRun ? "to purge" : "purged"}, ${sizeText(bytes)}`);
+  const sizes = purged.flatMap(sizesOfPurged);
+  const bytes = sizes.reduce((sum, size) => sum + size, 0);
+  context.print(`${countDeleted(sizes.length)} ${dryRun ? "to purge" : "purged"}, ${sizeText(bytes)}`);
+  const named = new Set([...purged.map(({ name }) => name), ...skipped]);
+  const left = others.filter(({ record }) => !named.has(record.name));
+  if (left.length > 0) {
+    const names = namesText([...new Set(left.map(({ record }) => record.name))]);
+    context.warn(`Not purged: ${countDeleted(left.length)} whose name was used again${names}`);
+  }
   if (skipped.length > 0) {
     context.warn(`Not purged${namesText(skipped)}`);
     context.warn("Such a name also has versions of another file, which `ring versions NAME` shows, or is too long");
   }
   const files = purged.map(({ stamp: _, ...file }) => file);
-  return { json: { name, ...(dryRun && { dryRun }), files, skipped } };
+  return { json: { name, ...(dryRun && { dryRun }), files, skipped, others: left.map(deletedJson) } };
 }
 
 function countDeleted(count: number): string {

@@ -4,7 +4,9 @@ import { planUndelete } from "../../files/bin/bin_steps.ts";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { isLog } from "../../protocol/records/sqlite_files.ts";
+import type { DeletedFile } from "../../ring/bin_request.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
+import { countText } from "../../runtime/counts.ts";
 import { formatTime } from "../../sync/past_time.ts";
 import { namesText, shellWord } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -12,8 +14,12 @@ import { resolveTime } from "../history/log.ts";
 import { type BinSource, carryOut, confirmPublic, possibleSteps, printSteps } from "../history/restore.ts";
 import { showUndoEstimate } from "../history/undo_progress.ts";
 import { filesText, judge, mergeFiles } from "../../sync/send/judge.ts";
-import { findPlace, readBin } from "./list_deleted.ts";
+import { deletedJson } from "./list_deleted.ts";
+import { downloadCommand, findPlace, readBin } from "./read_bin.ts";
 import { wayOfKeys, withWhereabouts } from "./whereabouts.ts";
+
+/** How many commands for downloads are printed. */
+const namedMax = 10;
 
 /** Brings back a deleted file, or those of a folder. */
 export async function restoreDeleted(
@@ -27,7 +33,11 @@ export async function restoreDeleted(
     time: since === undefined ? undefined : await resolveTime(client, since),
     status: await client.status(),
   }));
-  const files = await readBin(context, { prefix, ...optional("since", time) });
+  const { files, others } = await readBin(context, { command: "restore", prefix, ...optional("since", time) });
+  nameOthers(context, { prefix, others });
+  if (files.length === 0 && others.length > 0) {
+    throw new RingError("notFound", `Cannot restore ${quoteText(name)}: no deleted file there has a free name`);
+  }
   if (files.length === 0) throw await explainNone(context, { name, time });
   const planMs = performance.now() - began;
   const { steps, skipped } = planUndelete(files, prefix);
@@ -37,8 +47,10 @@ export async function restoreDeleted(
         `To get one back: ring restore ${shellWord(skipped[0])} --deleted`,
     );
   }
-  const json = { name, skipped };
-  if (dryRun) return await printSteps(context, { steps, json, opensNew: true });
+  const json = { name, skipped, others: others.map(deletedJson) };
+  // A database and its logs come back together, or not at all.
+  const mode = steps.some(({ item }) => isLog(item)) ? "whole" : "together";
+  if (dryRun) return await printSteps(context, { steps, json, opensNew: true, skipsRefused: mode === "together" });
   if ((await context.connectOptions()).secret?.user !== undefined) {
     throw new RingError("forbidden", `Cannot restore ${quoteText(name)} with a key: use ${wayOfKeys}`);
   }
@@ -50,9 +62,18 @@ export async function restoreDeleted(
   }
   context.beginCommand(`restore ${prefix || "/"} --deleted`);
   using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs, "restore") : undefined;
-  // A database and its logs come back together, or not at all.
-  const mode = steps.some(({ item }) => isLog(item)) ? "whole" : "together";
   return await carryOut(context, { steps, json, status, mode, opensNew: true });
+}
+
+/** Names the deleted files that stay in the bin, each with the command that downloads it. */
+function nameOthers(
+  context: CommandContext,
+  { prefix, others }: { prefix: string; others: readonly DeletedFile[] },
+): void {
+  if (others.length === 0) return;
+  context.warn(`Not restored: ${countText(others.length, "deleted file")} whose name was used again. To download:`);
+  for (const file of others.slice(0, namedMax)) context.warn(`  ${downloadCommand(file)}`);
+  if (others.length > namedMax) context.warn(`For the rest: ring list ${shellWord(prefix || "/")} --deleted`);
 }
 
 function explainNone(

@@ -4,10 +4,16 @@ import { RingError } from "../../client/ring_error.ts";
 import { followedMovesMax } from "../../files/moves/earlier_names.ts";
 import { movedTo } from "../../protocol/records/move.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
+import { type Address, localAddressOf } from "../../ring/address.ts";
 import { shellWord } from "../../sync/words.ts";
 
 /** Where a key restores deleted files. The server refuses its `ring restore`. */
 export const wayOfKeys = '"Deleted files" on the page';
+
+/** The flags with which a command asks one server. */
+export function flagsOfServer(address: Address): string {
+  return `--ip ${localAddressOf(address).replace(/:(\d+)$/, " --port $1")}`;
+}
 
 /** Adds a hint to the error for a missing name, if that was deleted or moved. Returns other errors as they are. */
 export async function withWhereabouts<Failure>(

@@ -3,6 +3,7 @@ import type { RingClient } from "../../client/client.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { ownerText, type PlacedLock, readLocks } from "../../files/lock_file.ts";
+import { optional } from "../../protocol/field.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { foldersAbove, isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
@@ -15,6 +16,8 @@ import { dateText, sizeText } from "../../sync/words.ts";
 import { withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
+import { atFlag } from "../flags/common_flags.ts";
+import type { PastTime } from "../flags/flag_value.ts";
 import { readPrefix } from "../flags/ring_names.ts";
 
 /** The width of a size, such as `1.23 kB`. */
@@ -44,16 +47,18 @@ export const listCommand: Command<ListOptions> = {
       help: "show deleted files: when, by whom, and until when they stay",
       excludes: ["locks"],
     },
+    { ...atFlag, help: "with --deleted: only files that were deleted since then", needs: ["deleted"] },
   ],
   ring: "reads",
   read: (given) => ({
     prefix: readPrefix(given.argument),
     locks: given.has("locks"),
     ...(given.has("deleted") && { deleted: true }),
+    ...optional("at", given.value("at")?.pastTime()),
     long: given.has("long") || Deno.stdout.isTerminal(),
   }),
   async run(context, options) {
-    if (options.deleted) return await (await import("../bin/list_deleted.ts")).listDeleted(context, options.prefix);
+    if (options.deleted) return await (await import("../bin/list_deleted.ts")).listDeleted(context, options);
     return await (options.locks ? listLocks : listFiles)(context, options);
   },
 };
@@ -63,6 +68,7 @@ type ListOptions = {
   readonly locks: boolean;
   readonly long: boolean;
   readonly deleted?: boolean;
+  readonly at?: PastTime;
 };
 
 /** Lists files: on a terminal or with `--long` with size, date and total; otherwise only their names, for programs. */

@@ -1,15 +1,24 @@
 /** `ring purge`: deletes a file, or the files of a folder, with all versions (`lib/sync/purge.ts`). */
 import type { ListedMirror } from "../../protocol/own_files/mirror_list.ts";
-import { isFolderName, isWithin } from "../../protocol/records/name.ts";
+import { isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
 import { isLive } from "../../ring/membership/member.ts";
+import { stampMillis } from "../../ring/stamp.ts";
 import { countText } from "../../runtime/counts.ts";
 import { nameMirror } from "../../status/mirrors.ts";
+import { keepMsDefault } from "../../storage/versions/version_rules.ts";
 import { asideDays, asideFolder } from "../../sync/mirror/aside_files.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
-import { countVersions, listEarlierNames, listPurged, purgeFolder } from "../../sync/purge.ts";
+import {
+  countVersions,
+  type EarlierName,
+  listEarlierNames,
+  listFilesOf,
+  listPurged,
+  purgeFolder,
+} from "../../sync/purge.ts";
 import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import type { Deletion } from "../../sync/send/step.ts";
-import { namesText, shellWord, sizeText } from "../../sync/words.ts";
+import { dateText, namesText, shellWord, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { confirmDeletion } from "../files/delete.ts";
@@ -19,8 +28,8 @@ import { readNames } from "../flags/ring_names.ts";
 /** Names the copies that a purge does not reach. */
 const copiesElsewhere =
   "Copies outside the ring remain: downloads, caches, backups, .ring/ in mirrors, and files with the name " +
-  "ring.db.damaged-… in the servers' folders. If a file was renamed or copied, purge its other " +
-  "names, too. If it had a password or a key, change that";
+  "ring.db.damaged-… in the servers' folders. If a file was copied, purge the " +
+  "copy, too. If it had a password or a key, change that";
 
 /** `ring purge`. */
 export const purgeCommand: Command<PurgeOptions> = {
@@ -61,7 +70,7 @@ export type PurgeOptions = {
   readonly deleted?: boolean;
 };
 
-/** Purges a file. Asks before it purges a folder. */
+/** Purges a file. Asks before it purges a folder, and at a terminal a name that has had several files. */
 export async function purge(
   context: CommandContext,
   { name, yes, dryRun }: PurgeOptions,
@@ -71,10 +80,10 @@ export async function purge(
   const names = isFolder ? await context.askPast((client) => listPurged(client, name)) : [name];
   const mirrors = await findMirrors(context, names);
   const noteMirrors = () => mirrorLines(mirrors, name).forEach((line) => context.warn(line));
-  const earlierNames = await listEarlierNames(context, names);
-  if (earlierNames.length > 0) {
-    context.warn(`Earlier names keep a copy until you purge them, too${namesText(earlierNames)}`);
-  }
+  const earlier = await listEarlierNames(context, names);
+  await warnOfEarlierNames(context, earlier);
+  const earlierNames = earlier.map(({ name }) => name);
+  if (!isFolder && (dryRun || (!yes && Deno.stdin.isTerminal()))) await confirmSeveral(context, { name, dryRun });
   const remaining = {
     mirrors: mirrors.map(({ machine, path, folder }) => ({ machine, path, folder })),
     ...(earlierNames.length > 0 && { earlierNames }),
@@ -107,6 +116,38 @@ export async function purge(
   context.warn(copiesElsewhere);
   const json = { name, ...(isFolder ? { files } : files[0]), away, ...remaining };
   return { json };
+}
+
+/** Advises purging only those earlier names that no other file has had. */
+async function warnOfEarlierNames(context: CommandContext, earlier: readonly EarlierName[]): Promise<void> {
+  const { own, shared } = Object.groupBy(earlier, ({ isShared }) => isShared ? "shared" : "own");
+  if (own) context.warn(`Earlier names keep a copy until you purge them, too${namesText(own.map(({ name }) => name))}`);
+  if (shared === undefined) return;
+  const { keepMs = keepMsDefault } = await context.status();
+  const until = new Date(keepMs + shared.reduce((last, { leftAt }) => Math.max(last, leftAt), 0));
+  context.warn(
+    `A copy stays until ${dateText(until)} under an earlier name${namesText(shared.map(({ name }) => name))}. ` +
+      "Purging such a name would destroy another file that has had it",
+  );
+}
+
+/** Lists the files of a name if it has had several, and asks unless this is a dry run. */
+async function confirmSeveral(
+  context: CommandContext,
+  { name, dryRun }: { readonly name: string; readonly dryRun: boolean | undefined },
+): Promise<void> {
+  const files = await listFilesOf(context, name);
+  if (files.length < 2) return;
+  context.warn(`${files.length} files have had the name ${quoteText(name)}:`);
+  for (const { contents: [{ size, stamp }], end } of files) {
+    const state = end.type === "moved"
+      ? `stays as ${quoteText(end.to)}, without its versions from before the move`
+      : end.type === "there"
+      ? "has it now"
+      : "deleted";
+    context.warn(`  ${sizeText(size)} of ${dateText(new Date(stampMillis(stamp)))}, ${state}`);
+  }
+  if (!dryRun) confirmDeletion(`all that ${quoteText(name)} has of these ${files.length} files, for good`, "purged");
 }
 
 /** The mirrors, running or not, whose folders have one of these names. */

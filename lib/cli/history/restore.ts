@@ -9,7 +9,6 @@ import { isCommandIdStart } from "../../protocol/records/command_id.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
 import { logsOf } from "../../protocol/records/sqlite_files.ts";
-import { localAddressOf } from "../../ring/address.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { PlanAnswer, PlannedStep } from "../../ring/request.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
@@ -18,12 +17,13 @@ import { askReaders, findNewLinks, ruledFolders } from "../../sync/access/reader
 import { LocalError } from "../../sync/local_error.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { formatAgo, formatTime, timeExamples } from "../../sync/past_time.ts";
+import { findEarlierFolder } from "../../sync/ring_files.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
 import { judge, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
 import type { Step } from "../../sync/send/step.ts";
-import { sizeText } from "../../sync/words.ts";
-import { withWhereabouts } from "../bin/whereabouts.ts";
+import { shellWord, sizeText } from "../../sync/words.ts";
+import { flagsOfServer, withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { describeFailure, failureJson } from "../failure.ts";
@@ -165,14 +165,14 @@ async function undo(
   if (rival !== undefined) await confirmChoice(context, { command, rival, asks: !yes && !dryRun });
   const json = { id: command };
   const planMs = performance.now() - began;
-  if (dryRun) return await printSteps(context, { steps, json });
+  if (dryRun) return await printSteps(context, { steps, json, moved: undone?.moved });
   // If the user repeats `ring undo` too often, it would take back the first upload, and so delete the whole site.
   if (id === "" && !yes) await assertSiteStays(context, steps);
   // The server parses this text to find out which command was undone.
   context.beginCommand(`undo ${command}`);
   // A smaller plan is quick, even if the connection was slow.
   using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs) : undefined;
-  return await carryOut(context, { steps, json });
+  return await carryOut(context, { steps, json, moved: undone?.moved });
 }
 
 /**
@@ -315,6 +315,12 @@ async function assertExisted(
     if (!isFolderName(name) && file.name !== prefix) break;
     if (++count > deletions) return;
   }
+  const earlier = await findEarlierFolder(client, name, { since: time });
+  if (earlier !== undefined) {
+    const way = `ring restore ${shellWord(earlier)} --at ${new Date(time).toISOString()}`;
+    const reason = `its files were moved here later, from ${quoteText(earlier)}. To restore that folder: ${way}`;
+    throw new RingError("notFound", `Cannot restore ${quoteText(name)}: ${reason}`);
+  }
   const hint = deletions === 0 ? "" : `; to delete it, use ring delete ${name}`;
   const reason = !isFolderName(name) && await isFolder(client, { name, time })
     ? `it is a folder; use ring restore ${name}/`
@@ -331,10 +337,20 @@ async function isFolder(client: RingClient, { name, time }: { name: string; time
   return false;
 }
 
+/** A plan, and how to report it. */
+interface PlanOutput {
+  readonly steps: readonly PlannedStep[];
+  readonly json: Record<string, unknown>;
+  /** How many files the undone command has moved. Each has two steps. */
+  readonly moved?: number | undefined;
+  /** Present to name new public files even in a ring without a site folder. */
+  readonly opensNew?: true;
+}
+
 /** Prints the steps that would be done, and the server's verdict. */
 export async function printSteps(
   context: CommandContext,
-  { steps, json, opensNew }: { steps: readonly PlannedStep[]; json: Record<string, unknown>; opensNew?: true },
+  { steps, json, moved, opensNew, skipsRefused }: PlanOutput & { readonly skipsRefused?: boolean },
 ): Promise<Outcome> {
   const counts = { restored: 0, deleted: 0 };
   const files = steps.map((step) => {
@@ -348,9 +364,14 @@ export async function printSteps(
     context.print(to === undefined ? `would delete ${name}` : `would restore ${name} ${sizeText(to.size)}`);
     return to === undefined ? { name, deleted: true } : { name, size: to.size, stamp: to.stamp };
   });
-  context.print(summary({ ...counts, isPlan: true }));
+  context.print(summary({ ...counts, moved, isPlan: true }));
   const status = await context.status();
   const verdict = await judge(context, possibleSteps(steps), { mode: "together", status });
+  const { refusal } = verdict;
+  if (skipsRefused && refusal !== undefined) {
+    context.warn(`The ring would skip some files, and restore any others, also into public folders. ${refusal}`);
+    return { json: { ...json, dryRun: true, files, refusal } };
+  }
   const foreseen = reportVerdict(context, { ...verdict, opensNew: opensNew ?? status.site !== undefined });
   return { json: { ...json, dryRun: true, files, ...foreseen } };
 }
@@ -376,15 +397,18 @@ async function suggestOtherServers(context: CommandContext): Promise<void> {
   const { id, members } = await context.status();
   const others = members.filter((member) => member.id !== id && member.status === "alive");
   if (others.length === 0) return;
-  const flags = others.map(({ address }) => `--ip ${localAddressOf(address).replace(/:(\d+)$/, " --port $1")}`);
+  const flags = others.map(({ address }) => flagsOfServer(address));
   context.warn(`A server with more room may still have that version. To ask it, add ${flags.join(", or ")}`);
 }
 
 function summary(
-  { restored, deleted, isPlan = false }: { restored: number; deleted: number; isPlan?: boolean },
+  { isPlan = false, ...counts }: Pick<PlanOutput, "moved"> & { restored: number; deleted: number; isPlan?: boolean },
 ): string {
+  const moved = Math.min(counts.moved ?? 0, counts.restored, counts.deleted);
+  const [restored, deleted] = [counts.restored - moved, counts.deleted - moved];
   const [toRestore, toDelete] = isPlan ? ["to restore", "to delete"] : ["restored", "deleted"];
   const parts = [
+    ...(moved === 0 ? [] : [`${countText(moved, "file")} ${isPlan ? "to move" : "moved"} back`]),
     ...(restored === 0 ? [] : [`${countText(restored, "file")} ${toRestore}`]),
     ...(deleted === 0 ? [] : [`${countText(deleted, "file")} ${toDelete}`]),
   ];
@@ -403,18 +427,15 @@ function stepOf({ item: name, replaces, to, more }: PlannedStep): Step {
     : { type: "restore", name, replaces, version: to };
 }
 
-const fullText = "Nothing was changed, and the older versions stay: delete or purge other files, " +
+const fullText = "Nothing was changed, and the older versions stay: delete other files, " +
   "or give the server more room (--max-bytes, or a larger disk), and run this again";
 
 /** Carries out the steps of a plan. Files that others have changed since then stay, and are named. */
 export async function carryOut(
   context: CommandContext,
-  { steps, json, mode = "together", ...options }: Partial<Pick<SendOptions, "status" | "deploy" | "mode">> & {
-    steps: readonly PlannedStep[];
-    json: Record<string, unknown>;
-    /** Present to name new public files even in a ring without a site folder. */
-    opensNew?: true;
-  },
+  { steps, json, moved, mode = "together", ...options }:
+    & Partial<Pick<SendOptions, "status" | "deploy" | "mode">>
+    & PlanOutput,
 ): Promise<Outcome> {
   const tally = new Tally(context);
   const { files, failures } = tally;
@@ -451,7 +472,7 @@ export async function carryOut(
     throw error;
   }
   const hasChanged = counts.restored + counts.deleted > 0;
-  if (hasChanged || steps.length === 0) context.print(summary(counts));
+  if (hasChanged || steps.length === 0) context.print(summary({ ...counts, moved }));
   if (!hasChanged) {
     context.warn(
       failures.some(lacksRoom)

@@ -9,7 +9,7 @@ import type { Health, Problem } from "../../ring/health_answer.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { countText } from "../../runtime/counts.ts";
 import { healthOfOlder, withoutDismissed } from "../../status/health.ts";
-import { describeWell } from "../../status/problems.ts";
+import { describeWell, namesOf } from "../../status/problems.ts";
 import { formatMoment, formatSize } from "../../status/units.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 
@@ -77,12 +77,13 @@ export function verdictLines(health: Health): string[] {
   return [`${countText(problems.length, "problem")}:`, ...problems.flatMap(problemLines)];
 }
 
-function problemLines({ title, since, risk, names = [], steps }: Problem): string[] {
+function problemLines(problem: Problem): string[] {
+  const { title, since, risk, steps } = problem;
   return [
     "",
     `${title} (since ${formatMoment(since)})`,
     `  ${risk}`,
-    ...names.map((name) => `    ${name}`),
+    ...namesOf(problem).map((name) => `    ${name}`),
     ...steps.map((step) => `  - ${step.replaceAll("`", "")}`),
   ];
 }

@@ -31,7 +31,14 @@ import { keepRingsApart } from "./former_ring.ts";
 import { hostNameAt } from "./host_name.ts";
 import { findRingSecret, type NewSecret } from "./ring_secret.ts";
 import { sandboxed } from "./sandbox.ts";
-import { isNewcomer, readServerFlags, type ServeCommand, serverFlags, serverOptions } from "./server_flags.ts";
+import {
+  isNewcomer,
+  readServerFlags,
+  type ServeCommand,
+  serverFlags,
+  serverOptions,
+  warningsAboutMinutes,
+} from "./server_flags.ts";
 import { ipDefaults, secretPathIn } from "./server_folder.ts";
 import { startAtHome, withSavedFlags } from "./server_home.ts";
 import { assertNoDataLeft } from "./service_data.ts";
@@ -83,6 +90,7 @@ Exit codes
   async run(context, command) {
     const { verbose, logFormat: format } = command;
     configureLog({ verbose, format, quiet: context.isQuiet, isJournal: writesToJournal() });
+    for (const warning of warningsAboutMinutes(command.lastingFlags)) log.warn(warning);
     try {
       const canAsk = !context.json && Deno.stdin.isTerminal() && Deno.stdout.isTerminal();
       await serve(context, withSavedFlags(canAsk ? askForFormerFlags(command) : command));

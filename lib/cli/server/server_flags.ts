@@ -303,6 +303,13 @@ const limitFlags: readonly Flag<ServerOptions>[] = [
     sets: (value) => ({ keepVersionsMs: value.milliseconds(keepVersionsMs) }),
   },
   {
+    name: "keep-at-least",
+    isLasting: true,
+    value: "TIME",
+    help: "refuse uploads rather than drop deleted or replaced files sooner (0)",
+    sets: (value) => ({ keepAtLeastMs: value.milliseconds(keepVersionsMs) }),
+  },
+  {
     name: "max-connections",
     value: "N",
     help: `accept at most N connections on each port (${connectionsDefault})`,
@@ -409,6 +416,14 @@ export function parseServerCommand(args: readonly string[], variables: Variables
   return readServerFlags(parseFlags(args, serverFlags, variables), variables);
 }
 
+/** Warns of `--keep-versions 6m`: in restic and borg, that is half a year. */
+export function warningsAboutMinutes({ given }: StartFlags): readonly string[] {
+  return given.filter(({ name }) => name.startsWith("keep-")).flatMap(({ name, texts: [text = ""] }) => {
+    const count = Number(/^(\d+)m$/i.exec(text)?.[1]);
+    return count > 0 ? [`--${name} ${text} means minutes. If you mean months, use --${name} ${30 * count}d`] : [];
+  });
+}
+
 /** As {@linkcode parseServerCommand}, for arguments that are parsed already. */
 export function readServerFlags(given: GivenFlags, variables: Variables): ServeCommand {
   const web = given.has("no-http") ? undefined : given.options(httpFlags);
@@ -416,7 +431,10 @@ export function readServerFlags(given: GivenFlags, variables: Variables): ServeC
     ...given.options([...ringFlags, ...networkFlags, ...limitFlags, notifyFlag]),
     ...optional("web", web),
   };
-  const { ip, advertise } = options;
+  const { ip, advertise, keepAtLeastMs = 0, keepVersionsMs = Infinity } = options;
+  if (keepAtLeastMs > keepVersionsMs) {
+    throw given.error(`${given.spelling("keep-at-least")} cannot be longer than ${given.spelling("keep-versions")}`);
+  }
   if (ip !== undefined && isWildcard(ip) && advertise === undefined) {
     throw new UsageError(
       `${given.spelling("ip")} ${ip} listens on all addresses of this machine, so say which one ` +

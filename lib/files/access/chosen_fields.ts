@@ -4,7 +4,7 @@
  * choice for each new one. Guests get even fewer (`guest_view.ts`).
  */
 import { movedFrom, movedTo } from "../../protocol/records/move.ts";
-import type { DeletedAnswer } from "../../ring/bin_request.ts";
+import type { DeletedAnswer, DeletedFile } from "../../ring/bin_request.ts";
 import type { RingEvent } from "../../status/traffic/activity.ts";
 import { commandKindOf, conflictText, hasWonConflict } from "../../protocol/records/command_kind.ts";
 import { factOf, type Facts, factsOf, withFacts } from "../../protocol/records/facts.ts";
@@ -28,6 +28,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   condition: false,
   health: false,
   undoBytes: true,
+  keepMs: false,
   changes: true,
   withPrivateFlag: true,
   older: true,
@@ -154,9 +155,12 @@ export function chooseRecord(record: FileRecord, key: Key): FileRecord {
 
 /** A page of the bin for a key. */
 export function chooseDeleted(page: DeletedAnswer, key: Key): DeletedAnswer {
-  const choose = (record: FileRecord) => chooseRecord(record, key);
-  const files = page.files.map((file) => ({ ...file, record: choose(file.record), deletion: choose(file.deletion) }));
-  return { ...page, files };
+  const choose = (file: DeletedFile) => ({
+    ...file,
+    record: chooseRecord(file.record, key),
+    deletion: chooseRecord(file.deletion, key),
+  });
+  return { ...page, files: page.files.map(choose), ...(page.others && { others: page.others.map(choose) }) };
 }
 
 function withoutComputer(record: FileRecord): FileRecord {

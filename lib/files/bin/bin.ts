@@ -1,23 +1,27 @@
 /**
  * The bin: the deleted files that can come back.
  *
- * Nothing is stored for it. A name is in the bin if it has no file, and this server has the content that its last
- * deletion has ended. A move is no deletion. A list reads only the versions in its folder.
+ * Nothing is stored for it. It has each deleted file (`lib/storage/versions/named_files.ts`) whose last content this
+ * server has. A restore brings back the last one of a free name; the **others** can be downloaded. A list reads only the
+ * versions in its folder.
  */
+import { factOf } from "../../protocol/records/facts.ts";
 import { isRuleName } from "../../protocol/records/guest_files.ts";
-import { movedTo } from "../../protocol/records/move.ts";
-import { folderAbove, isFolderName } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, isFolderName } from "../../protocol/records/name.ts";
+import { isOneCommand } from "../../protocol/records/origin.ts";
+import { depthOf } from "../../protocol/records/removal.ts";
 import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
 import type { BinQuery, DeletedAnswer, DeletedFile, DeletedRequest } from "../../ring/bin_request.ts";
 import { type FileRecord, ownFolder, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { compareName } from "../../storage/store_rules.ts";
+import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_files.ts";
 import { hasVersions } from "../../storage/versions/version_rules.ts";
 import { nameForms, searchedForms } from "../file_request.ts";
 import { endOf } from "../folder.ts";
 import type { History, HistoryStore } from "../history/history.ts";
-import { endsFile, isOneCommand } from "../moves/earlier_names.ts";
 import { isDatabase } from "../history/past_databases.ts";
 import { hasReplaced } from "../history/past_steps.ts";
 
@@ -28,6 +32,8 @@ const compressedEnding = /\.(?:br|gz)$/;
 export class Bin {
   readonly #past: History;
   readonly #read: <Value>(read: (store: HistoryStore) => Value) => Value;
+  /** Whether folders have files, as a cache for the pages of one list: each answer may skip many tombstones. */
+  #usedFolders = new BoundedMap<string, boolean>(pageRecordsMax);
 
   constructor(past: History, read: <Value>(read: (store: HistoryStore) => Value) => Value) {
     this.#past = past;
@@ -37,16 +43,40 @@ export class Bin {
   /** Answers a DELETED. */
   async list({ since = 0, ...query }: Omit<DeletedRequest, "type">): Promise<DeletedAnswer> {
     const page = await this.readNames(query);
-    const found: DeletedFile[] = [];
+    if (query.after === "") this.#usedFolders = new BoundedMap(pageRecordsMax);
+    const found: { name: string; files: readonly DeletedFile[]; others: readonly DeletedFile[] }[] = [];
     const turns = new Turns();
     for (const name of page.names) {
-      const file = await this.find(name, since);
-      if (file !== undefined) found.push(this.#affectsOthers(name) ? { ...file, onlyByName: true } : file);
+      const { file, others } = await this.findAll(name, since);
+      const files = file === undefined ? [] : [this.#describe(file, query.prefix)];
+      // The files of one name have to fit into one page.
+      found.push({ name, files, others: others.length < 2 ? others : pageOf(others) });
       await turns.share();
     }
-    const files = pageOf(found);
-    const next = files.length < found.length ? files.at(-1)?.record.name : page.next;
-    return { type: "DELETED", status: 200, files, ...(next !== undefined && { next }) };
+    const shown = pageOf(found);
+    const [files, others] = [shown.flatMap(({ files }) => files), shown.flatMap(({ others }) => others)];
+    const next = shown.length < found.length ? shown.at(-1)?.name : page.next;
+    return {
+      type: "DELETED",
+      status: 200,
+      files,
+      ...(others.length > 0 && { others }),
+      ...(next !== undefined && { next }),
+    };
+  }
+
+  /** Adds the facts that depend on the files around a deleted one. */
+  #describe(file: DeletedFile, prefix: string): DeletedFile {
+    const [{ name }, depth] = [file.record, factOf(file.deletion, "removes")];
+    const isGone = (folder: string) => depth ? depthOf(folder) >= depth : !this.#isUsed(folder);
+    const folder = foldersAbove(name).slice(depthOf(prefix)).find(isGone);
+    return { ...file, ...(folder && { folder }), ...(this.#affectsOthers(name) && { onlyByName: true }) };
+  }
+
+  #isUsed(folder: string): boolean {
+    const isUsed = this.#usedFolders.get(folder) ?? this.#hasFiles(folder);
+    this.#usedFolders.set(folder, isUsed);
+    return isUsed;
   }
 
   /** The next names that may be in the bin, in their order. */
@@ -68,37 +98,50 @@ export class Bin {
     return { names };
   }
 
-  /**
-   * The file of this name, if it is in the bin, and was deleted since a time. For a log, that of its database counts.
-   */
+  /** The file of this name that a restore brings back. */
   async find(name: string, since = 0): Promise<DeletedFile | undefined> {
-    const file = this.#findAlone(name);
-    if (file === undefined) return undefined;
-    if (await this.isLog(name)) {
-      const database = await this.find(databaseOf(name), since);
-      return database && belongsTo(file, database) ? file : undefined;
-    }
-    if (stampMillis(file.deletion.stamp) < since) return undefined;
-    for (const log of logsOf(name)) {
-      // A later log would corrupt the database, and a restore from the bin deletes nothing.
-      if ((this.liveFile(log)?.stamp ?? "") > file.deletion.stamp && await this.isLog(log)) return undefined;
-    }
-    return file;
+    return (await this.findAll(name, since)).file;
   }
 
-  #findAlone(name: string): DeletedFile | undefined {
-    if (this.liveFile(name) !== undefined) return undefined;
-    const records = this.#past.versions(name);
-    const index = findLastDeleted(records);
-    const [record, deletion] = [records[index], records[index - 1]];
-    if (record === undefined || deletion === undefined) return undefined;
-    // Of several forms of Unicode, only the last one is listed.
-    if (record.name !== name && records.some((other) => other.name === name)) return undefined;
+  /** The files of a name that were deleted since a time, the newest first. A log counts only with its database. */
+  async findAll(name: string, since = 0): Promise<{ file: DeletedFile | undefined; others: readonly DeletedFile[] }> {
+    const files = this.filesOf(name);
+    const kept = files.map((file) => this.#keptCopyOf(file));
+    const index = files.findIndex(({ end }) => end.type === "deleted" && !end.isReplacedAtOnce);
+    const last = kept[index] && this.liveFile(name) === undefined ? kept[index] : undefined;
+    if (await this.isLog(name)) {
+      const database = last && await this.find(databaseOf(name), since);
+      return { file: last && database && belongsTo(last, database) ? last : undefined, others: [] };
+    }
+    const all = kept.filter((one) => one !== undefined).filter(({ record, deletion }) =>
+      stampMillis(deletion.stamp) >= since &&
+      // Each form of Unicode lists its own files.
+      (record.name === name || this.#past.versions(name).every((other) => other.name !== name))
+    );
+    const file = last && all.includes(last) && !await this.#hasLaterLog(last) ? last : undefined;
+    return { file, others: all.filter((one) => one !== file) };
+  }
+
+  /** All files that have had a name, the newest first. */
+  filesOf(name: string): readonly NamedFile[] {
+    return splitIntoFiles(this.#past.versions(name), (other) => this.#past.versions(other));
+  }
+
+  #keptCopyOf({ contents: [record], end }: NamedFile): DeletedFile | undefined {
+    if (end.type !== "deleted") return undefined;
     return this.#read((store) => {
-      const end = store.endOf(record) ?? 0;
-      const isKept = end > store.versionsExpired && hasReplaced(store, deletion, record);
-      return isKept ? { record, deletion, until: Math.floor(end + store.keepMs) } : undefined;
+      const ended = store.endOf(record) ?? 0;
+      const isKept = ended > store.versionsExpired && hasReplaced(store, end.tombstone, record);
+      return isKept ? { record, deletion: end.tombstone, until: Math.floor(ended + store.keepMs) } : undefined;
     });
+  }
+
+  /** A later log would corrupt a database, and a restore from the bin deletes nothing. */
+  async #hasLaterLog({ record, deletion }: DeletedFile): Promise<boolean> {
+    for (const log of logsOf(record.name)) {
+      if ((this.liveFile(log)?.stamp ?? "") > deletion.stamp && await this.isLog(log)) return true;
+    }
+    return false;
   }
 
   /** The file that has this name now. */
@@ -126,26 +169,15 @@ export class Bin {
   /** Whether a file has rules, or is the compressed twin of another one, and its folder still has files. */
   #affectsOthers(name: string): boolean {
     const isTwin = compressedEnding.test(name) && this.#past.versions(name.replace(compressedEnding, "")).length > 0;
-    if (!isTwin && !isRuleName(name)) return false;
-    const query = { prefix: folderAbove(name), limit: 1, tombstones: false };
+    return (isTwin || isRuleName(name)) && this.#hasFiles(folderAbove(name));
+  }
+
+  #hasFiles(folder: string): boolean {
+    const query = { prefix: folder, limit: 1, tombstones: false };
     return this.#read((store) =>
       ["", endOf(ownFolder)].some((after) => store.scan({ ...query, after }).some((file) => hasVersions(file.name)))
     );
   }
-}
-
-/**
- * The index of the last content that was deleted, among a name's records, the newest first; -1 if there is none. Later
- * files may have been moved away: a scanner calls every new file `scan.pdf`.
- */
-function findLastDeleted(records: readonly FileRecord[]): number {
-  let start = 0;
-  for (const [index, { deleted }] of records.entries()) {
-    if (deleted) continue;
-    if (!records.slice(start, index).some(movedTo) && endsFile(records, start)) return index;
-    start = index + 1;
-  }
-  return -1;
 }
 
 /** Whether a log is that of the last content of a database. A slow deletion may have taken the log first. */

@@ -9,7 +9,7 @@ import { isLongerThan } from "../../protocol/records/name.ts";
 import type { DeletedFile, EmptyAnswer, EmptyRequest, PurgedName } from "../../ring/bin_request.ts";
 import { nameBytesMax, pageOf, purgedFolder } from "../../ring/file_record.ts";
 import type { ErrorAnswer } from "../../ring/request.ts";
-import { stampLast } from "../../ring/stamp.ts";
+import { type Stamp, stampLast } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { forEachFile } from "../change.ts";
 import { nameForms } from "../file_request.ts";
@@ -24,6 +24,8 @@ interface Purge {
   readonly skipped: string[];
 }
 
+type Purged = Pick<DeletedFile, "record" | "deletion"> & Pick<PurgedName, "isEarlier">;
+
 /** Answers an EMPTY. */
 export async function emptyBin(backend: PastBackend, request: EmptyRequest): Promise<EmptyAnswer | ErrorAnswer> {
   const lack = await backend.past.findLack();
@@ -32,7 +34,8 @@ export async function emptyBin(backend: PastBackend, request: EmptyRequest): Pro
   const planned: Purge[] = [];
   const turns = new Turns();
   for (const name of page.names) {
-    planned.push(await planPurge(backend.past, { ...request, name }));
+    const purge = await planPurge(backend.past, { ...request, name });
+    planned.push({ ...purge, purged: await Promise.all(purge.purged.map((one) => withOthers(backend.past, one))) });
     await turns.share();
   }
   const purges = pageOf(planned);
@@ -61,7 +64,7 @@ async function planPurge(
   const { bin } = past;
   const purge: Purge = { name, purged: [], skipped: [] };
   if (bin.liveFile(name) !== undefined || await bin.isLog(name)) return purge;
-  const file = await bin.find(name);
+  const file = await bin.find(name) ?? await findSaved(past, { name, upTo });
   const isAskedFor = file !== undefined || name === prefix;
   if (isAskedFor && holdsLivePast(past, name)) return { ...purge, skipped: [name] };
   if (file === undefined || file.deletion.stamp > upTo) return purge;
@@ -73,21 +76,37 @@ async function planPurge(
   return purge;
 }
 
+/** The temporary file of a save, if its document is deleted. It would be in the bin after the purge of that. */
+async function findSaved({ bin }: History, { name, upTo }: { name: string; upTo: Stamp }): Promise<Purged | undefined> {
+  const [last] = bin.filesOf(name);
+  if (last?.end.type !== "saved") return undefined;
+  const document = await bin.find(last.end.document);
+  if (document === undefined || document.deletion.stamp > upTo) return undefined;
+  return { record: last.contents[0], deletion: last.end.tombstone, isEarlier: true };
+}
+
+/** Adds the further deleted files that go with a name. */
+async function withOthers({ bin }: History, purged: PurgedName): Promise<PurgedName> {
+  const { others } = await bin.findAll(purged.name);
+  return others.length === 0 ? purged : { ...purged, otherSizes: others.map(({ record }) => record.size) };
+}
+
 /** Adds a deleted file, and those of its earlier names that have nothing else. */
-function addFile({ purged, skipped }: Purge, { past, file }: { past: History; file: DeletedFile }): void {
-  const { record: { name, size }, deletion } = file;
+function addFile({ purged, skipped }: Purge, { past, file }: { past: History; file: Purged }): void {
+  const { record: { name, size }, deletion, isEarlier } = file;
   // A later file may have been moved away from this name, and deleted.
   const [last] = past.versions(name);
   const { stamp } = last?.deleted ? last : deletion;
   if (!mayPurge(past, name)) return void skipped.push(name);
-  for (const [earlier, own] of Map.groupBy(earlierVersions(past, name).toReversed(), (version) => version.name)) {
+  const versions = isEarlier ? [] : earlierVersions(past, name);
+  for (const [earlier, own] of Map.groupBy(versions.toReversed(), (version) => version.name)) {
     const [newest, ...older] = past.versions(earlier);
     const hasNothingElse = newest?.deleted && older.filter(({ deleted }) => !deleted).length === own.length;
     if (hasNothingElse && mayPurge(past, earlier)) {
       purged.push({ name: earlier, stamp: newest.stamp, size: own.at(-1)?.size ?? 0, isEarlier: true });
     } else skipped.push(earlier);
   }
-  purged.push({ name, stamp, size });
+  purged.push({ name, stamp, size, ...(isEarlier && { isEarlier }) });
 }
 
 function mayPurge(past: History, name: string): boolean {

@@ -5,9 +5,9 @@
  * names. Other files that had those names before or afterwards are no part of it.
  */
 import { movedFrom, movedTo } from "../../protocol/records/move.ts";
-import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_files.ts";
 import { compareStamps } from "../../storage/versions/version_rules.ts";
 import type { History } from "../history/history.ts";
 import type { PastFile } from "../history/past_steps.ts";
@@ -27,6 +27,7 @@ export interface Stay {
 /** The stays of a file under earlier names, the nearest first. */
 function findStays(past: Pick<History, "versions">, name: string): readonly Stay[] {
   const stays: Stay[] = [];
+  const read = (name: string) => past.versions(name);
   const keyOf = ({ stamp, name }: FileRecord) => stamp + name;
   const records = new Map(past.versions(name).map((record) => [keyOf(record), record]));
   // The loop also visits the records that it adds.
@@ -34,8 +35,8 @@ function findStays(past: Pick<History, "versions">, name: string): readonly Stay
     const from = movedFrom(arrival);
     if (from === undefined) continue;
     const all = past.versions(from);
-    // While servers were apart, one side may have deleted the file that the other has moved. The move takes that back.
-    const versions = lastStayIn([arrival, ...all.filter(({ stamp }) => stamp < arrival.stamp)]).slice(1);
+    const files = splitIntoFiles(all.filter(({ stamp }) => stamp <= arrival.stamp), read);
+    const versions = files[0]?.end.tombstone?.stamp === arrival.stamp ? pastOf(files) : [];
     const isCopiedFact = !all.some(({ stamp }) => stamp === arrival.stamp) &&
       all.some(({ stamp }) => stamp < arrival.stamp);
     if (isCopiedFact) continue;
@@ -45,22 +46,10 @@ function findStays(past: Pick<History, "versions">, name: string): readonly Stay
   return stays;
 }
 
-/** The contents of the last file of a name. */
-function lastStayIn(records: readonly FileRecord[]): readonly FileRecord[] {
-  const end = records.findIndex((_, index) => endsFile(records, index));
-  return records.slice(0, end === -1 ? undefined : end).filter(({ deleted }) => !deleted);
-}
-
-/** Whether one of a name's records, the newest first, is a tombstone that was neither part of a save nor taken back. */
-export function endsFile(records: readonly FileRecord[], index: number): boolean {
-  const [after, record, before] = [records[index - 1], records[index], records[index + 1]];
-  return record?.deleted === true && !(after && (isOneCommand(record, after) || after.sha256 === before?.sha256));
-}
-
-/** Whether one command has written both records. */
-export function isOneCommand(a: FileRecord, b: FileRecord): boolean {
-  const { command } = originOf(a);
-  return command !== undefined && command === originOf(b).command;
+/** The contents of the first of these files. A deletion that may have been part of a save does not end its past. */
+function pastOf(files: readonly NamedFile[]): readonly FileRecord[] {
+  const other = files.findIndex(({ end }, index) => index > 0 && !(end.type === "deleted" && end.isReplacedAtOnce));
+  return files.slice(0, other === -1 ? undefined : other).flatMap(({ contents }) => contents);
 }
 
 /** The versions that a file has under other names, the newest first. */

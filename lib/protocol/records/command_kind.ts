@@ -42,6 +42,11 @@ export function undoneBy(origin: { readonly what?: string | undefined }): string
   return kind.type === "undo" ? kind.id : undefined;
 }
 
+/** Whether a command is an undo or a restore. The text of a restore from a backup begins with `restored`. */
+export function bringsBack({ what = "" }: { readonly what?: string | undefined }): boolean {
+  return /^(?:undo|restored?) /.test(what);
+}
+
 /** In the text of a mirror, this precedes the names of the files whose change has won over another one. */
 export const conflictText = ": conflict in ";
 

@@ -27,3 +27,12 @@ export function movedFrom(record: Named): string | undefined {
   const move = record.deleted ? undefined : factOf(record, "moved");
   return move && record.name.startsWith(move.to) ? move.from + record.name.slice(move.to.length) : undefined;
 }
+
+/** The folder from which files were moved to `folder`, if one of these records in it shows that. */
+export function earlierNameOfFolder(folder: string, records: readonly Named[]): string | undefined {
+  for (const record of records) {
+    const move = record.deleted ? undefined : factOf(record, "moved");
+    if (move?.from.endsWith("/") && folder.startsWith(move.to)) return move.from + folder.slice(move.to.length);
+  }
+  return undefined;
+}

@@ -110,3 +110,9 @@ export function mirrorSaveText(id: string): string {
     "Taking it back would delete the files that it has added, in every mirrored folder, also the originals. " +
     `If you want that, or it has only changed or deleted files, type \`ring undo ${id}\``;
 }
+
+/** Whether one command has written both records. */
+export function isOneCommand(a: FileRecord, b: FileRecord): boolean {
+  const { command } = originOf(a);
+  return command !== undefined && command === originOf(b).command;
+}

@@ -25,14 +25,21 @@ export const requestReaders: readonly [string, Reader<DeletedRequest | EmptyRequ
   ["EMPTY", objectOf({ type: oneOf(["EMPTY"]), ...query }, { upTo: readStamp, ...inCommand })],
 ];
 
-const readDeleted = objectOf({ record: readRecord, deletion: readRecord, until: readCount }, { onlyByName: readTrue });
-const readPurged = objectOf({ name: readName, stamp: readStamp, size: readCount }, { isEarlier: readTrue });
+const readDeleted = objectOf({ record: readRecord, deletion: readRecord, until: readCount }, {
+  onlyByName: readTrue,
+  folder: readPlace,
+});
+const readPurged = objectOf({ name: readName, stamp: readStamp, size: readCount }, {
+  isEarlier: readTrue,
+  otherSizes: listOf(readCount, pageBytesMax),
+});
 
 /** The readers of answers, by message type. A file may have many earlier names, so only their bytes limit them. */
 export const answerReaders: readonly [string, Reader<DeletedAnswer | EmptyAnswer>][] = [
   [
     "DELETED",
     objectOf({ type: oneOf(["DELETED"]), status: oneOf([200]), files: listOf(readDeleted, pageRecordsMax) }, {
+      others: listOf(readDeleted, pageBytesMax),
       next: readPlace,
     }),
   ],

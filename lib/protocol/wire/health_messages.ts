@@ -2,6 +2,7 @@
 import { nameBytesMax } from "../../ring/file_record.ts";
 import {
   type Condition,
+  droppedFoldersMax,
   flagsMax,
   type Health,
   lostNamesMax,
@@ -22,8 +23,16 @@ const readSentence = textUpTo(64 * 1024);
 const readFlags = listOf(readSentence, flagsMax);
 const readNames = listOf(textUpTo(4 * nameBytesMax), 4 * lostNamesMax);
 
-/** Reads the files that a server has lost or dropped. */
-export const readNamedFiles = objectOf({ since: readDate, lastAt: readDate, count: readCount, names: readNames });
+const namedFiles = { since: readDate, lastAt: readDate, count: readCount, names: readNames };
+const folderCount = { name: textUpTo(nameBytesMax), count: readCount };
+
+/** Reads the files that a server has dropped. */
+export const readDroppedFiles = objectOf(namedFiles, {
+  overwritten: readCount,
+  folders: listOf(objectOf({ ...folderCount, dayAt: readDate, inDay: readCount, usual: readCount }), droppedFoldersMax),
+  newsAt: readDate,
+  isAccepted: readTrue,
+});
 
 export const readCondition: Reader<Condition> = objectOf(
   {
@@ -40,8 +49,9 @@ export const readCondition: Reader<Condition> = objectOf(
   {
     progress: objectOf({ files: readCount, ms: readCount }),
     isRepairing: readTrue,
-    lost: readNamedFiles,
-    dropped: readNamedFiles,
+    lost: objectOf(namedFiles),
+    dropped: readDroppedFiles,
+    protectedBytes: readCount,
     rebuiltAt: readDate,
     clock: objectOf({ seconds: readCount, side: oneOf(["ahead of", "behind"]) }),
     minCopies: readCount,
@@ -63,7 +73,7 @@ const readProblem = objectOf(
     risk: readSentence,
     steps: listOf(readSentence, stepsMax),
   },
-  { server: readId, names: readNames, id: readSentence },
+  { server: readId, names: readNames, folders: listOf(objectOf(folderCount), droppedFoldersMax), id: readSentence },
 );
 
 export const readHealth: Reader<Health> = objectOf(

@@ -560,6 +560,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         certifiedFrom: readCount,
         certifiedUntil: readCount,
         undoBytes: readCount,
+        keepMs: readCount,
         changes: readTrue,
         isPrivate: readTrue,
         published: listOf(textUpTo(nameBytesMax), publishedMax),

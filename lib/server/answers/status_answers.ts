@@ -79,6 +79,7 @@ export class StatusAnswers {
       ...(validFrom === undefined ? {} : { certifiedFrom: validFrom.getTime() }),
       ...(validTo === undefined ? {} : { certifiedUntil: validTo.getTime() }),
       ...this.#totals(),
+      keepMs: Math.ceil(this.#store.keepMs),
       pastBytes: { versions: this.#store.storedVersionBytes, log: this.#store.logBytes },
       ...optional("dropped", droppedEarlyIn(this.#store)),
     };

@@ -20,19 +20,16 @@ import { type FileRecord, inlineBytesMax, modifiedAt, ownFolder } from "../../ri
 import type { ClientAnswer, StoreHabits } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { FileRequest } from "../../ring/step.ts";
-import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
 import {
   type Answered,
   type BodyReader,
-  FileTooLargeError,
   type SearchOptions,
   type SearchPage,
   type Store,
   StoreFailedError,
-  StoreFullError,
 } from "../../storage/store.ts";
-import { formatSize } from "../../status/units.ts";
 import { Turns } from "../../runtime/turn.ts";
+import { describeProtection, refusalForLack } from "../answers/room_refusals.ts";
 import type { ServerBackend, ServerBackendOptions } from "../backend.ts";
 import { askOn } from "../peers/dialler.ts";
 import { type KeptObject, MountedFolder } from "./mounted_folder.ts";
@@ -220,7 +217,8 @@ export class RingFiles implements ServedFolder {
   async request(asked: FileRequest, options?: NameOptions): Promise<Answered> {
     const ask = this.#backend.withOrigin(asked, options);
     const { type, item } = ask;
-    if (type === "GET" || type === "CHANGE") return await requestForms(this.#options.driver, ask);
+    if (type === "GET") return await requestForms(this.#options.driver, ask);
+    if (type === "CHANGE") return this.#explain(await requestForms(this.#options.driver, ask));
     const write = () => this.#write(ask, options);
     // Most files have the key of their object as their name, and are not in the index.
     if (isAscii(item) && placeOf(item) === item) return await write();
@@ -236,10 +234,16 @@ export class RingFiles implements ServedFolder {
     if (refusal !== undefined) return { answer: { type, item, ...refusal } };
     this.#puts.add(ask);
     try {
-      return await requestForms(this.#options.driver, ask);
+      return this.#explain(await requestForms(this.#options.driver, ask));
     } finally {
       this.#puts.delete(ask);
     }
+  }
+
+  /** The core knows only that no server had room. */
+  #explain(answered: Answered): Answered {
+    const error = answered.answer.status === 507 ? describeProtection(this.#options.driver) : undefined;
+    return error === undefined ? answered : { answer: { ...answered.answer, error } };
   }
 
   putRefusal(name: string, size = 0, options?: NameOptions): Refusal | undefined {
@@ -247,10 +251,10 @@ export class RingFiles implements ServedFolder {
     // `request` refuses a small file early enough.
     const conflict = size > inlineBytesMax ? this.#conflict(name, options) : undefined;
     if (conflict !== undefined) return conflict;
-    const lack = driver.read((store) => store.lacksRoomFor(name, size));
+    const lack = driver.read((store) => store.lacksRoomFor(name, size, options));
     if (lack !== undefined) {
       activity.refusals.note("room");
-      return lack === "disk" ? diskFull(driver) : quotaReached;
+      return refusalForLack(lack, driver);
     }
     const error = driver.node.putRefusal;
     return error === undefined ? undefined : { status: 503, error };
@@ -391,29 +395,4 @@ async function listAt(
     next = page.next;
   }
   return files.slice(0, limit);
-}
-
-/** The answer to a PUT when the disk is full. */
-function diskFull(driver: FolderParts["driver"]): Refusal {
-  const bytes = driver.read((store) => store.deletedBytes);
-  const deleted = `; deleted files take ${
-    formatSize(bytes)
-  }, and make room only for an upload of known size that fits then; \`ring purge / --deleted\` removes them`;
-  return { status: 507, error: `There is no room left on this server's disk${bytes > 0 ? deleted : ""}` };
-}
-
-/** The answer to a PUT when the server has reached its quota. */
-const quotaReached = {
-  status: 507,
-  error: "This server has no room left: it has reached its limit (--max-bytes, --max-files)",
-} as const;
-
-/** The answer if the store cannot take a body now, but works; `undefined` for other errors. */
-export function storeRefusal(error: unknown, driver: FolderParts["driver"]): Refusal | undefined {
-  if (error instanceof FileTooLargeError) {
-    return { status: 507, error: "The file is larger than any that this server's disk can hold" };
-  }
-  if (error instanceof StoreFullError) return diskFull(driver);
-  if (!isTooManyOpenFiles(error)) return undefined;
-  return { status: 503, error: "This server has too many open files; try again" };
 }

@@ -15,7 +15,7 @@ import {
   readName,
   textUpTo,
 } from "../../protocol/field.ts";
-import { readNamedFiles } from "../../protocol/wire/health_messages.ts";
+import { readDroppedFiles } from "../../protocol/wire/health_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type DroppedFiles, lostFilesMax } from "../../ring/health_answer.ts";
 import { ifFound, replaceFile } from "../../storage/disk/data_directory.ts";
@@ -31,7 +31,7 @@ const readNotes = objectOf(
     ports: listOf(objectOf({ key: readKey, port: readCount }), entriesMax),
     lost: listOf(objectOf({ name: readName, at: readDate }, { sha256: readDigest }), lostFilesMax),
   },
-  { lostAt: readDate, rebuiltAt: readDate, wasPrivate: readBoolean, dropped: readNamedFiles },
+  { lostAt: readDate, rebuiltAt: readDate, wasPrivate: readBoolean, dropped: readDroppedFiles },
 );
 
 const log = logger("server");

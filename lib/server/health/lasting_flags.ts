@@ -8,7 +8,7 @@
  * 4. The owner ends a flag by a dismissal, by an answer at the terminal, or with `ring service --install`.
  */
 import { existsSync } from "node:fs";
-import { listOf, objectOf, optional, readCount, readDate, readLabel, textUpTo } from "../../protocol/field.ts";
+import { listOf, objectOf, readCount, readDate, readLabel, textUpTo } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type Condition, flagsMax, type MissingFlag, watchedFlags } from "../../ring/health_answer.ts";
 import { logger } from "../../runtime/log.ts";
@@ -33,8 +33,9 @@ export interface StartFlags {
 interface NotedFlags {
   /** `missingSince` is the date of the first start without the flag. */
   readonly flags: readonly (LastingFlag & { readonly missingSince?: number })[];
-  /** The value of `--keep-versions`, if that is among them. */
+  /** The values of `--keep-versions` and `--keep-at-least`, if these are among them. */
   readonly keepVersionsMs?: number;
+  readonly keepAtLeastMs?: number;
 }
 
 /** The most values of a flag, and the longest one in bytes: Linux passes no longer argument. */
@@ -44,7 +45,10 @@ const textBytesMax = 128 * 1024;
 const readFlag = objectOf({ name: readLabel, texts: listOf(textUpTo(textBytesMax), textsMax) }, {
   missingSince: readDate,
 });
-const readNotedFlags = objectOf({ flags: listOf(readFlag, flagsMax) }, { keepVersionsMs: readCount });
+const readNotedFlags = objectOf({ flags: listOf(readFlag, flagsMax) }, {
+  keepVersionsMs: readCount,
+  keepAtLeastMs: readCount,
+});
 
 const log = logger("server");
 
@@ -72,6 +76,8 @@ export class LastingFlags implements Job {
   readonly #folder: string | undefined;
   readonly #given: readonly LastingFlag[];
   readonly #notedMs: number | undefined;
+  /** The value of `--keep-at-least` at this start, and at the last one that had it. */
+  readonly #atLeastMs: Readonly<Record<"given" | "former", number | undefined>>;
   #missing: readonly (LastingFlag & { readonly missingSince: number })[];
   /** The text of the file. */
   #saved: string;
@@ -81,7 +87,9 @@ export class LastingFlags implements Job {
   /** Compares a start with the last one. Without a `folder` or `lastingFlags`, nothing is read or written. */
   constructor(
     folder: string | undefined,
-    { lastingFlags: start, keepVersionsMs }: { readonly lastingFlags?: StartFlags; readonly keepVersionsMs?: number },
+    { lastingFlags: start, keepVersionsMs, keepAtLeastMs }: Omit<NotedFlags, "flags"> & {
+      readonly lastingFlags?: StartFlags;
+    },
   ) {
     this.#folder = start && folder;
     const noted = this.#folder === undefined ? { flags: [] } : readNoted(this.#folder);
@@ -94,8 +102,14 @@ export class LastingFlags implements Job {
     const formerMs = this.#missing.some(isKeepVersions) ? noted.keepVersionsMs : undefined;
     this.#notedMs = keepVersionsMs ?? formerMs;
     this.keepVersionsMs = formerMs === undefined ? keepVersionsMs : Math.max(formerMs, keepMsDefault);
+    this.#atLeastMs = { given: keepAtLeastMs, former: noted.keepAtLeastMs };
     if (this.#missing.length === 0) return;
     log.warn(`This server runs without flags that it had before: ${describeFlags(this.#missing)}`);
+  }
+
+  /** The value of `--keep-at-least`. A lost one stays in force until the owner ends it. */
+  get keepAtLeastMs(): number | undefined {
+    return this.#missing.some(({ name }) => name === "keep-at-least") ? this.#atLeastMs.former : this.#atLeastMs.given;
   }
 
   /** The part of the server's condition. */
@@ -131,7 +145,8 @@ export class LastingFlags implements Job {
   run(): void {
     const flags = [...this.#given, ...this.#watched.length > 0 ? this.#missing : []];
     const keepVersionsMs = flags.some(isKeepVersions) ? Math.ceil(this.#notedMs ?? 0) : undefined;
-    const text = JSON.stringify({ flags, ...optional("keepVersionsMs", keepVersionsMs) });
+    const keepAtLeastMs = this.keepAtLeastMs && Math.ceil(this.keepAtLeastMs);
+    const text = JSON.stringify({ flags, keepVersionsMs, keepAtLeastMs });
     if (this.#folder !== undefined && text !== this.#saved) replaceFile(flagsPathIn(this.#folder), `${text}\n`);
     this.#saved = text;
     this.#isChanged = false;

@@ -10,8 +10,9 @@ import {
   type WebhookState,
 } from "../../ring/health_answer.ts";
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
-import { idOfMissingFlag } from "../../status/health.ts";
+import { idOfDropped, idOfMissingFlag } from "../../status/health.ts";
 import type { Store } from "../../storage/store.ts";
+import { acceptDropped, expireDropped } from "../../storage/versions/dropped_files.ts";
 import type { Scrub } from "../bodies/scrub.ts";
 import type { Driver } from "../driver.ts";
 import type { Job } from "../jobs.ts";
@@ -65,7 +66,7 @@ export class OwnCondition implements Job {
 
   constructor(options: OwnConditionOptions) {
     this.#options = options;
-    options.store.removals.deletedFiles ??= options.notes.dropped;
+    options.store.removals.lastCopies ??= options.notes.dropped;
     this.#notes = options.notes;
     this.pauseMs = options.pauseMs ?? pauseMsDefault;
   }
@@ -104,13 +105,14 @@ export class OwnCondition implements Job {
 
   /** The condition at this moment. */
   read(): Condition {
-    const { bytesLeft, bytesInAll } = this.#options.store;
+    const { bytesLeft, bytesInAll, protection: { bytes: protectedBytes } } = this.#options.store;
     // Some file systems report a size that no message can have.
     const room = { freeBytes: Math.max(0, Math.round(bytesLeft ?? Infinity)), bytesInAll: Math.round(bytesInAll) };
     return {
       ...this.#readStates(),
       ...this.#options.flags.condition,
       ...(Object.values(room).every(Number.isSafeInteger) && { room }),
+      ...(protectedBytes > 0 && { protectedBytes }),
     };
   }
 
@@ -118,6 +120,7 @@ export class OwnCondition implements Job {
   #readStates(): Condition {
     const { driver, store, flags, backend, minCopies = 1 } = this.#options;
     flags.endDismissed((flag) => isDismissedAt(backend, idOfMissingFlag(store.id, flag)));
+    store.protection.ms = flags.keepAtLeastMs ?? 0;
     const { isCurrent, node } = driver;
     const { since: dates, rebuiltAt } = this.#notes;
     const [lost, certificate, port] = [this.#readLost(), this.#readCertificate(), this.#readPort()];
@@ -175,12 +178,13 @@ export class OwnCondition implements Job {
     };
   }
 
-  /** The deleted files that were dropped early, until all of them would have expired anyway. */
+  /** The last copies that were dropped early, until all of them would have expired anyway. */
   #readDropped(): Condition["dropped"] {
-    const { removals, versionsExpired } = this.#options.store;
-    if ((removals.deletedFiles?.lastAt ?? Infinity) <= versionsExpired) removals.deletedFiles = undefined;
-    if (this.#notes.dropped !== removals.deletedFiles) this.#notes.noteChange();
-    return this.#notes.dropped = removals.deletedFiles;
+    const { backend, store: { id, removals, versionsExpired } } = this.#options;
+    let dropped = removals.lastCopies && expireDropped(removals.lastCopies, versionsExpired);
+    if (dropped !== undefined && isDismissedAt(backend, idOfDropped(id, dropped))) dropped = acceptDropped(dropped);
+    if (this.#notes.dropped !== dropped) this.#notes.noteChange();
+    return this.#notes.dropped = removals.lastCopies = dropped;
   }
 
   #noteBehind(isBehind: boolean): void {

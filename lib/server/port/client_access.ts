@@ -5,6 +5,7 @@
  */
 import { chooseDeleted, chooseLog, chooseRecord } from "../../files/access/chosen_fields.ts";
 import type { Key } from "../../files/access/key.ts";
+import { endOf } from "../../files/folder.ts";
 import { keyFiles } from "../../files/access/key_files.ts";
 import type { Refused } from "../../files/change.ts";
 import type { Backend } from "../../files/server_backend.ts";
@@ -15,6 +16,8 @@ import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
 import { type Incoming, isBetweenServers } from "../../protocol/wire/messages.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import type { ClientAnswer } from "../../ring/request.ts";
+import type { DeletedRequest } from "../../ring/bin_request.ts";
+import { compareName } from "../../storage/store_rules.ts";
 import { isStaged } from "../../storage/versions/version_rules.ts";
 
 /** Returns why a client may not change a file; `undefined` if it may. */
@@ -85,6 +88,25 @@ export function answerFor({ key }: ClientAccess, answer: ClientAnswer): ClientAn
   }
 }
 
+/** Answers a DELETED. For a key, the whole bin is that of the folders that it may write, one after the other. */
+export async function listDeletedFor(
+  { key }: ClientAccess,
+  { request, ask }: {
+    readonly request: DeletedRequest;
+    readonly ask: (request: DeletedRequest) => Promise<ClientAnswer>;
+  },
+): Promise<ClientAnswer> {
+  if (key === undefined || key.mayWrite(request.prefix)) return await ask(request);
+  const prefix = key.written.toSorted(compareName).find((folder) => compareName(endOf(folder), request.after) > 0);
+  if (prefix === undefined) return { type: "DELETED", status: 200, files: [] };
+  const answer = await ask({ ...request, prefix });
+  // A mounted bucket has no bin.
+  if (answer.type === "ERROR" && answer.status < 500) {
+    return { type: "DELETED", status: 200, files: [], next: endOf(prefix) };
+  }
+  return answer.type === "DELETED" ? { ...answer, next: answer.next ?? endOf(prefix) } : answer;
+}
+
 function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {
   if (!key.isCurrent) return refused(`The key ${key.name} was removed or replaced`);
   switch (message.type) {
@@ -115,8 +137,11 @@ function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {
       const { item } = message;
       return refuseFile(key, item.startsWith(purgedFolder) ? item.slice(purgedFolder.length) : item, "write");
     }
-    case "DELETED":
-      return key.mayWrite(message.prefix) && !key.isLink ? undefined : refused(refusalToWrite(key, message.prefix));
+    case "DELETED": {
+      // `listDeletedFor` limits the whole bin to the folders of the key.
+      const isAllowed = message.prefix === "" ? key.written.length > 0 : key.mayWrite(message.prefix);
+      return isAllowed && !key.isLink ? undefined : refused(refusalToWrite(key, message.prefix));
+    }
     case "LOG":
       if (key.mayWrite("")) return undefined;
   }

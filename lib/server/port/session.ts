@@ -63,7 +63,7 @@ import type { ServerBackend } from "../backend.ts";
 import type { BodyTransfers } from "../bodies/body_transfers.ts";
 import { PageBodies } from "../bodies/page_bodies.ts";
 import type { Scrub } from "../bodies/scrub.ts";
-import { storeRefusal } from "../buckets/folders.ts";
+import { storeRefusal } from "../answers/room_refusals.ts";
 import type { Guest } from "../computers/computer_keeper.ts";
 import type { Driver } from "../driver.ts";
 import type { HealthWatch } from "../health/health_watch.ts";
@@ -72,7 +72,7 @@ import type { Switchboard } from "../hidden/switchboard.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { describeMessage, post } from "../peers/peers.ts";
 import { AnswerQueue, type QueuedAnswer } from "./answer_queue.ts";
-import { accessOfComputer, accessWith, answerFor, type ClientAccess } from "./client_access.ts";
+import { accessOfComputer, accessWith, answerFor, type ClientAccess, listDeletedFor } from "./client_access.ts";
 import { PieceRequests } from "./piece_requests.ts";
 import type { RefusedHostLog } from "./ring_port.ts";
 import { readSmallBodies } from "./small_bodies.ts";
@@ -402,12 +402,17 @@ export class Session {
         serverLog.info(`${remote} has asked this server to leave the ring`);
         return leave();
       }
+      case "DELETED": {
+        const ask = (request: typeof message) => backend.historyAnswers.answer(request, this.#client);
+        return await this.#answers.add(
+          this.#shown(this.#handle(message, () => listDeletedFor(this.#access, { request: message, ask }))),
+        );
+      }
       case "LOG":
       case "VERSIONS":
       case "PLAN":
       case "RESTORE":
       case "PURGE":
-      case "DELETED":
       case "EMPTY":
       case "ENDED":
         return await this.#answers.add(

@@ -59,9 +59,7 @@ export class VersionDropper {
         "drop versions",
         (changes) => chosen.slice(first, first + dropStep).filter((one) => this.#versions.dropChosen(one, changes)),
       );
-      for (const { record, isDeletedFile } of dropped) {
-        if (isDeletedFile) this.#writer.removals.noteDeletedFile(record.name);
-      }
+      for (const one of dropped) this.#writer.removals.noteDropped(one);
       this.#space.noteTransaction();
     }
   }

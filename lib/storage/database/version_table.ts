@@ -14,7 +14,8 @@ import { keptBody, type RecordChange, type RecordTotals } from "../store_rules.t
 import { ExpiryClock, type JumpFile } from "../versions/expiry_clock.ts";
 import { HeldBodies } from "../versions/held_bodies.ts";
 import type { Removal, RemovalReason } from "../versions/removals.ts";
-import type { BodyUse, Droppable, KeptVersions } from "../versions/version_choice.ts";
+import { surplusOf } from "../versions/thinning.ts";
+import { type BodyUse, type Droppable, isAsCounted, type KeptVersions } from "../versions/version_choice.ts";
 import { Gaps, MissingVersions } from "../versions/version_gaps.ts";
 import {
   fileNameOf,
@@ -24,7 +25,6 @@ import {
   type LogSize,
   purgedBefore,
   receivedAt,
-  surplusOf,
   type VersionOptions,
   versionsMax,
 } from "../versions/version_rules.ts";
@@ -81,6 +81,7 @@ export class VersionTable implements KeptVersions {
   readonly #records: RecordTable;
   readonly #bodies: BodyFiles | undefined;
   readonly keepMs: number;
+  keepAtLeastMs: number;
   readonly #date: () => number;
   readonly #expiry: ExpiryClock;
   /** When `expire` last looked for versions that are too old, in milliseconds since 1970. */
@@ -92,6 +93,7 @@ export class VersionTable implements KeptVersions {
     this.#records = records;
     this.#bodies = options.bodies;
     this.keepMs = options.keepMs ?? keepMsDefault;
+    this.keepAtLeastMs = options.keepAtLeastMs ?? 0;
     this.#date = options.date ?? Date.now;
     this.#expiry = new ExpiryClock(options, jumpFile);
     this.rows = new VersionRows(database, records);
@@ -105,6 +107,11 @@ export class VersionTable implements KeptVersions {
     this.#gapTable = new GapTable(database);
     this.#missing = new MissingVersions(this.#gapTable.load(records.totals().versionsFrom));
     this.purges = new PurgeMarks(records);
+  }
+
+  /** Milliseconds since 1970. */
+  get date(): number {
+    return this.#date();
   }
 
   /** Whether versions are kept at all. */
@@ -221,6 +228,10 @@ export class VersionTable implements KeptVersions {
     return this.#records.look(name);
   }
 
+  recordsOf(name: string): readonly FileRecord[] {
+    return this.rows.recordsOf([name]).get(name) ?? [];
+  }
+
   useOf(version: FileRecord): BodyUse {
     const { sha256, size } = version;
     const { versions, first, last } = this.rows.usersOf(sha256);
@@ -236,7 +247,8 @@ export class VersionTable implements KeptVersions {
   /**
    * Drops versions that `chooseVersions` has chosen. A body leaves the staging area, too. Returns whether a body went.
    */
-  dropChosen({ record, hasBody }: Droppable, changes: Changes): boolean {
+  dropChosen(chosen: Droppable, changes: Changes): boolean {
+    const { record, hasBody } = chosen;
     const how = { reason: "room", changes } as const;
     if (!hasBody) {
       const version = this.rows.find(record);
@@ -244,7 +256,7 @@ export class VersionTable implements KeptVersions {
       return false;
     }
     // An undo may have begun since it was chosen.
-    if (this.isHeld(record.sha256) || this.useOf(record).user !== "versions") return false;
+    if (this.isHeld(record.sha256) || !isAsCounted(chosen, this)) return false;
     return this.loseAll(record.sha256, how).length > 0;
   }
 
@@ -352,7 +364,7 @@ export class VersionTable implements KeptVersions {
   /** Drops some versions of a file if it has more than `max`. */
   thin(file: string, { max, changes }: { readonly max: number; readonly changes: Changes }): void {
     if (this.rows.countOf(file) <= max) return;
-    for (const surplus of surplusOf(this.rows.of(file))) {
+    for (const surplus of surplusOf(this.rows.of(file), this.look(file))) {
       const { sha256 } = surplus.record;
       // Keeps the version if the current change restores it, and no other row has its body yet.
       const isNeeded = this.held.ofChange?.has(sha256) && this.#records.withBody(sha256).length === 1;

@@ -2,7 +2,8 @@
  * Says before a write whether it would fit on the disk, and into the quota. No version is dropped here:
  * `../space/room.ts` does that during the write.
  */
-import type { NewBody } from "../store.ts";
+import { inlineBytesMax } from "../../ring/file_record.ts";
+import type { Lack, LackOptions, NewBody } from "../store.ts";
 import { type Amount, growthOf, isContent, isOutsideQuota, isPart } from "../store_rules.ts";
 import { attempt } from "./disk_error.ts";
 import type { StoreParts } from "./store_parts.ts";
@@ -16,7 +17,7 @@ export class Capacity {
   }
 
   get isFull(): boolean {
-    return this.#isDiskFull || this.#parts.quota.isReached(this.#parts.writer.totals);
+    return this.#isDiskFull || this.#parts.quota.isReached(this.#parts.writer.totals) || this.#parts.protection.isFull;
   }
 
   get bytesInAll(): number {
@@ -24,23 +25,28 @@ export class Capacity {
   }
 
   get bytesLeft(): number | undefined {
-    const { gauge, quota, space, writer } = this.#parts;
+    const { gauge, protection, quota, space, writer } = this.#parts;
     if (this.#isDiskFull) return 0;
     const disk = (space.bytesLeft ?? Infinity) + gauge.bytes;
-    const bytes = Math.min(disk, quota.bytesLeft(writer.totals));
+    const bytes = Math.min(disk, protection.bytesLeft, quota.bytesLeft(writer.totals));
     return bytes === Infinity ? undefined : bytes;
   }
 
-  lacksRoomFor(name: string, size: number): "disk" | "quota" | undefined {
-    const { changes, quota, writer } = this.#parts;
+  lacksRoomFor(name: string, size: number, { isStored }: LackOptions = {}): Lack | undefined {
+    const { changes, protection, quota, writer } = this.#parts;
     if (isOutsideQuota({ name })) return undefined;
     const isFull = () => this.#isDiskFull && (!this.#checkDiskAgain() || this.#isDiskFull);
-    if (isContent({ name }) && isFull()) return "disk";
+    const isNew = !isStored && isContent({ name });
+    if (isNew && isFull()) return "disk";
     if (isPart({ name }) && !this.canHold({ size, isInParts: true })) return "disk";
     // The size of the replaced file matters only near the quota. In all other cases this saves a lookup.
-    if (quota.allows(writer.totals, growthOf({ size }, undefined))) return undefined;
-    const growth = growthOf({ size }, changes.look(name));
-    return quota.accepts(writer.totals, growth) ? undefined : "quota";
+    const isAllowed = quota.allows(writer.totals, growthOf({ size }, undefined)) ||
+      quota.accepts(writer.totals, growthOf({ size }, changes.look(name)));
+    if (!isAllowed) return "quota";
+    // `canHold` checks the disk for a large body: a part of it may have arrived.
+    return isNew && !protection.admits({ inQuota: size, onDisk: Math.min(size, inlineBytesMax) })
+      ? "protection"
+      : undefined;
   }
 
   hasRoomFor(growth: Amount): boolean {
@@ -49,7 +55,9 @@ export class Capacity {
 
   canHold(body: NewBody): boolean {
     const fits = () => attempt("look for room", () => this.#parts.room.canHold(body));
-    return fits() || (this.#checkDiskAgain() && fits());
+    const { isList, size = inlineBytesMax, following = 0 } = body;
+    const onDisk = isList ? 0 : size + (following < Infinity ? following : 0);
+    return this.#parts.protection.admits({ inQuota: 0, onDisk }) && (fits() || (this.#checkDiskAgain() && fits()));
   }
 
   /**

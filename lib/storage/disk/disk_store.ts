@@ -25,6 +25,8 @@ import type {
   CompareOptions,
   EndedVersion,
   HistoryOptions,
+  Lack,
+  LackOptions,
   LogPage,
   LostBody,
   LostPage,
@@ -76,8 +78,12 @@ export class DiskStore implements Store {
     return this.#parts.writer.removals;
   }
 
-  lacksRoomFor(name: string, size: number): "disk" | "quota" | undefined {
-    return this.#parts.capacity.lacksRoomFor(name, size);
+  get protection(): Store["protection"] {
+    return this.#parts.protection;
+  }
+
+  lacksRoomFor(name: string, size: number, options?: LackOptions): Lack | undefined {
+    return this.#parts.capacity.lacksRoomFor(name, size, options);
   }
 
   hasRoomFor(growth: Amount): boolean {

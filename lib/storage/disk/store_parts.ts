@@ -21,6 +21,7 @@ import { DiskSpace } from "../space/disk_space.ts";
 import { Room } from "../space/room.ts";
 import { type Store, StoreFailedError } from "../store.ts";
 import { Quota, type QuotaOptions } from "../store_rules.ts";
+import { Protection } from "../versions/protection.ts";
 import { bytesOf } from "../versions/version_choice.ts";
 import { VersionGauge } from "../versions/version_gauge.ts";
 import { logRoom, type VersionOptions } from "../versions/version_rules.ts";
@@ -88,6 +89,7 @@ export class StoreParts {
   readonly dropper: VersionDropper;
   readonly trimmer: VersionTrimmer;
   readonly gauge: VersionGauge;
+  readonly protection: Protection;
   readonly batches: BatchWriter;
   readonly quota: Quota;
   readonly scrubber: Scrubber;
@@ -174,7 +176,19 @@ export class StoreParts {
       onSized: () => this.trimming.afterCompaction(),
     });
     opened.defer(() => this.compaction.close());
-    this.gauge = new VersionGauge({ kept: this.versions, versionBytes: () => this.versionBytes, now, signal: closed });
+    this.gauge = new VersionGauge({
+      kept: this.versions,
+      versionBytes: () => this.versionBytes,
+      digest: () => this.writer.totals.digest,
+      now,
+      signal: closed,
+    });
+    this.protection = new Protection({
+      versions: this.versions,
+      gauge: this.gauge,
+      measure: () => this.room.measure(),
+      versionBytes: () => this.versionBytes,
+    });
     const unmeasured = this.gauge.failed.then((cause) =>
       new StoreFailedError(`Cannot read the older versions: ${String(cause)}`, { cause })
     );
@@ -213,6 +227,7 @@ export class StoreParts {
       room: this.room,
       cleaner: this.cleaner,
       trimmer: this.trimmer,
+      protection: this.protection,
     });
   }
 

@@ -163,7 +163,7 @@ export class MemoryRecords {
     const isPurged = mark !== undefined && !mark.deleted && purgedBefore(mark) > record.stamp;
     const isWhole = keptBody(record) === undefined || hasBody(record);
     if (isPurged) this.#versions?.dropContent(record);
-    else if (isWhole) this.#versions?.add(ended, max);
+    else if (isWhole) this.#versions?.add(ended, { max, current: this.#records.get(record.name) });
   }
 
   /** See {@linkcode Store.history}. */

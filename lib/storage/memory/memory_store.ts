@@ -9,6 +9,7 @@ import type { RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../../rin
 import { BodyCleaner, BytesReader, chunkBytesMax, sha256Of } from "../body.ts";
 import { MemoryRecords } from "./memory_records.ts";
 import { MemoryVersions } from "./memory_versions.ts";
+import { Protection } from "../versions/protection.ts";
 import type { Removals } from "../versions/removals.ts";
 import {
   type BodyReader,
@@ -16,6 +17,8 @@ import {
   type CompareOptions,
   type EndedVersion,
   type HistoryOptions,
+  type Lack,
+  type LackOptions,
   type LogPage,
   type LostBody,
   type LostPage,
@@ -74,6 +77,7 @@ export interface MemoryStoreOptions {
 export class MemoryStore implements Store {
   readonly failed = new Promise<never>(() => {});
   onDamage: Store["onDamage"] = () => {};
+  readonly protection: Protection;
   readonly #versions: MemoryVersions;
   readonly #records: MemoryRecords;
   readonly #bodies: Map<string, Uint8Array>;
@@ -89,7 +93,7 @@ export class MemoryStore implements Store {
 
   constructor(readonly id: MemberId = randomId(), options: MemoryStoreOptions = {}) {
     const now = options.now ?? (() => performance.now());
-    this.#versions = new MemoryVersions({ now, ...options.versions });
+    const versions = this.#versions = new MemoryVersions({ now, ...options.versions });
     this.#records = new MemoryRecords(undefined, this.#versions);
     this.#bytesMax = options.bytesMax ?? Infinity;
     this.#quota = new Quota(options.quota);
@@ -100,6 +104,13 @@ export class MemoryStore implements Store {
       now,
     });
     this.#kept = {
+      get date() {
+        return versions.date;
+      },
+      get keepAtLeastMs() {
+        return versions.keepAtLeastMs;
+      },
+      recordsOf: (name) => this.recordsOf([name]).get(name) ?? [],
       page: (options) => this.#versions.page(options),
       has: (version) => this.endOf(version) !== undefined,
       look: (name) => this.look(name),
@@ -110,7 +121,18 @@ export class MemoryStore implements Store {
       isHeld: () => false,
       dependentsOf: () => [],
     };
-    this.#gauge = new VersionGauge({ kept: this.#kept, versionBytes: () => this.#versions.bytes, now });
+    this.#gauge = new VersionGauge({
+      kept: this.#kept,
+      versionBytes: () => versions.bytes,
+      digest: () => this.#records.totals.digest,
+      now,
+    });
+    this.protection = new Protection({
+      versions,
+      gauge: this.#gauge,
+      measure: () => ({ ...this.#room, quota: this.#quota.bytesMax }),
+      versionBytes: () => versions.bytes,
+    });
     this.#trimmer = new VersionTrimmer({
       kept: this.#kept,
       measure: () => this.#room,
@@ -120,19 +142,21 @@ export class MemoryStore implements Store {
   }
 
   get isFull(): boolean {
-    return this.#isMemoryFull() || this.#quota.isReached(this.#records.totals);
+    return this.#isMemoryFull() || this.#quota.isReached(this.#records.totals) || this.protection.isFull;
   }
 
   get removals(): Removals {
     return this.#versions.removals;
   }
 
-  lacksRoomFor(name: string, size: number): "disk" | "quota" | undefined {
+  lacksRoomFor(name: string, size: number, { isStored }: LackOptions = {}): Lack | undefined {
     if (isOutsideQuota({ name })) return undefined;
-    if (isContent({ name }) && this.#isMemoryFull()) return "disk";
+    const isNew = !isStored && isContent({ name });
+    if (isNew && this.#isMemoryFull()) return "disk";
     if (isPart({ name }) && !this.canHold({ size, isInParts: true })) return "disk";
     const growth = growthOf({ size }, this.look(name));
-    return this.#quota.accepts(this.#records.totals, growth) ? undefined : "quota";
+    if (!this.#quota.accepts(this.#records.totals, growth)) return "quota";
+    return isNew && !this.protection.admits({ inQuota: size, onDisk: size }) ? "protection" : undefined;
   }
 
   hasRoomFor(growth: Amount): boolean {
@@ -145,7 +169,7 @@ export class MemoryStore implements Store {
 
   get bytesLeft(): number | undefined {
     const left = this.#memoryLeft() + this.#versions.bytes;
-    const bytes = Math.min(left, this.#quota.bytesLeft(this.#records.totals));
+    const bytes = Math.min(left, this.protection.bytesLeft, this.#quota.bytesLeft(this.#records.totals));
     return bytes === Infinity ? undefined : Math.max(0, bytes);
   }
 
@@ -361,11 +385,17 @@ export class MemoryStore implements Store {
   /** Writes one record. Adds the body of the record that it replaces to `replaced`. */
   #writeOne(write: RecordWrite, replaced: Set<string>, isDecided = false): WriteOutcome {
     const { record, body, listed } = write;
+    const isAdmitted = isDecided ||
+      this.protection.admitsAll(
+        listed?.map((record) => ({ record })) ?? [write],
+        (one) => this.#records.isNewContent(one),
+      );
     if (listed !== undefined) {
+      if (!isAdmitted) return { outcome: "full" };
       for (const record of listed) this.#writeOne({ record }, replaced, true);
       return { outcome: "stored" };
     }
-    const isRefused = this.#isFull && this.#bringsContent(record);
+    const isRefused = !isAdmitted || (this.#isFull && this.#bringsContent(record));
     const isNew = this.#records.isNewContent(record);
     const outcome = this.#records.write(write, {
       hasBody: ({ sha256, size }) => isDecided || this.#bodies.get(sha256)?.length === size,

@@ -7,6 +7,7 @@ import { type RemovalReason, Removals } from "../versions/removals.ts";
 import { SortedList, SortedNames } from "../sorted_list.ts";
 import type { EndedVersion, VersionsOptions } from "../store.ts";
 import { compareName, keptBody } from "../store_rules.ts";
+import { surplusOf } from "../versions/thinning.ts";
 import type { BodyUse, Droppable } from "../versions/version_choice.ts";
 import { Gaps, MissingVersions } from "../versions/version_gaps.ts";
 import {
@@ -20,7 +21,6 @@ import {
   readEndCursor,
   receivedAt,
   stagedMs,
-  surplusOf,
   type VersionOptions,
   versionsMax,
 } from "../versions/version_rules.ts";
@@ -34,6 +34,7 @@ interface NumberedVersion extends EndedVersion {
 export class MemoryVersions {
   readonly removals = new Removals(() => this.#date());
   readonly keepMs: number;
+  keepAtLeastMs: number;
   readonly #date: () => number;
   readonly #expiry: ExpiryClock;
   /** In the order of their ends. */
@@ -58,6 +59,7 @@ export class MemoryVersions {
 
   constructor(options: VersionOptions = {}) {
     this.keepMs = options.keepMs ?? keepMsDefault;
+    this.keepAtLeastMs = options.keepAtLeastMs ?? 0;
     this.#date = options.date ?? Date.now;
     this.#expiry = new ExpiryClock(options);
     this.#missing = new MissingVersions(new Gaps({ until: this.#date() }));
@@ -88,6 +90,11 @@ export class MemoryVersions {
     return this.#bytes;
   }
 
+  /** Milliseconds since 1970. */
+  get date(): number {
+    return this.#date();
+  }
+
   /** Whether versions are kept at all. */
   get areKept(): boolean {
     return this.keepMs > 0;
@@ -116,7 +123,10 @@ export class MemoryVersions {
   /**
    * Keeps a version, unless it is too old or here already, and up to `max` of its name. Returns whether it was kept.
    */
-  add({ record, ended }: EndedVersion, max = versionsMax): boolean {
+  add(
+    { record, ended }: EndedVersion,
+    { max = versionsMax, current }: { max?: number | undefined; current: FileRecord | undefined },
+  ): boolean {
     const { name, stamp } = record;
     const others = this.#byName.get(name) ?? [];
     if (this.keepMs === 0 || !hasVersions(name) || ended <= this.oldest) return false;
@@ -131,7 +141,7 @@ export class MemoryVersions {
     }
     others.splice(older === -1 ? others.length : older, 0, version);
     this.#refer(version, +1);
-    for (const surplus of others.length > max ? surplusOf(others) : []) this.#drop(surplus, "number");
+    for (const surplus of others.length > max ? surplusOf(others, current) : []) this.#drop(surplus, "number");
     return true;
   }
 
@@ -172,13 +182,14 @@ export class MemoryVersions {
   }
 
   /** Drops versions that `chooseVersions` has chosen. A body leaves the staging area, too. */
-  dropChosen({ record, hasBody, isDeletedFile }: Droppable): void {
+  dropChosen(chosen: Droppable): void {
+    const { record, hasBody } = chosen;
     const isChosen = (version: EndedVersion) => version.record.stamp === record.stamp;
     for (const version of hasBody ? this.withBody(record.sha256) : this.of(record.name).filter(isChosen)) {
       this.#lose(version, "room");
     }
     if (hasBody) this.dropContent(record);
-    if (hasBody && isDeletedFile) this.removals.noteDeletedFile(record.name);
+    this.removals.noteDropped(chosen);
   }
 
   /** Drops a version, and notes that it is missing. */

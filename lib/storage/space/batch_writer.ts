@@ -10,6 +10,7 @@ import type { DiskSpace } from "./disk_space.ts";
 import type { RecordWriter, WriteOptions, Written } from "../database/record_writer.ts";
 import type { Room } from "./room.ts";
 import { isPart } from "../store_rules.ts";
+import type { Protection } from "../versions/protection.ts";
 import { lastGroupFor } from "../versions/version_choice.ts";
 import { bytesOfName } from "../versions/version_rules.ts";
 import type { VersionTrimmer } from "../versions/version_trimmer.ts";
@@ -35,6 +36,7 @@ export interface BatchWriterParts {
   readonly room: Room;
   readonly cleaner: BodyCleaner;
   readonly trimmer: VersionTrimmer;
+  readonly protection: Protection;
 }
 
 /** Writes the batches and the changes of one store. */
@@ -46,6 +48,7 @@ export class BatchWriter {
   readonly #room: Room;
   readonly #cleaner: BodyCleaner;
   readonly #trimmer: VersionTrimmer;
+  readonly #protection: Protection;
 
   constructor(parts: BatchWriterParts) {
     this.#writer = parts.writer;
@@ -53,11 +56,15 @@ export class BatchWriter {
     this.#room = parts.room;
     this.#cleaner = parts.cleaner;
     this.#trimmer = parts.trimmer;
+    this.#protection = parts.protection;
   }
 
   /** Writes a batch in one transaction. On a full disk, only the writes that bring content may drop versions. */
   write(batch: readonly RecordWrite[]): readonly WriteOutcome[] {
     const write = (isFull: boolean) => ifRoom("write records", () => this.#commit(batch, { isFull }))?.outcomes;
+    if (!this.#isAdmitted(batch)) {
+      return (batch.length === 1 ? write(true) : undefined) ?? this.#writeHalves(batch);
+    }
     const quickly = this.#space.isFull ? undefined : write(false);
     if (quickly !== undefined) return quickly;
     const { contents = [], rest = [] } = Object.groupBy(
@@ -74,8 +81,14 @@ export class BatchWriter {
     if (contents.length > 0) this.#space.noteRefusal();
     const fits = others.length === 0 || this.#space.borrow(bytesOfRows(others)) ||
       others.every((record) => this.#writer.makesRoom(record));
-    const outcomes = fits ? write(true) : undefined;
-    if (outcomes !== undefined) return outcomes;
+    return (fits ? write(true) : undefined) ?? this.#writeHalves(batch);
+  }
+
+  #isAdmitted(writes: readonly RecordWrite[]): boolean {
+    return this.#protection.admitsAll(writes, (record) => this.#writer.bringsContent(record));
+  }
+
+  #writeHalves(batch: readonly RecordWrite[]): readonly WriteOutcome[] {
     if (batch.length === 1) return [{ outcome: "full" }];
     const middle = batch.length >> 1;
     return [...this.write(batch.slice(0, middle)), ...this.write(batch.slice(middle))];
@@ -83,6 +96,7 @@ export class BatchWriter {
 
   /** Whether the disk has room for the rows of a change. Only a change that brings content drops versions for them. */
   findRoomFor(records: readonly FileRecord[]): boolean {
+    if (!this.#isAdmitted(records.map((record) => ({ record })))) return false;
     const bytes = bytesOfRows(records);
     const lacking = () => bytes - (this.#space.bytesLeft ?? Infinity);
     if (!this.#space.isFull && lacking() < 0) return true;

@@ -5,7 +5,7 @@
  * 2. Leftovers go first: the parts of interrupted uploads, bodies whose records have not come, and small pictures.
  * 3. Versions go last, in the order of `version_choice.ts`. They go only for new content, and only if that is known to
  *    fit then. They go in steps, while the upload needs them: it may still be cancelled. An upload of unknown size
- *    takes only the first group.
+ *    takes no last copy.
  * 4. A write without new content uses the reserve instead (`disk_space.ts`).
  *
  * A question whether there is room drops nothing, and neither does a disk that others have filled.
@@ -21,12 +21,14 @@ import type { NewBody } from "../store.ts";
 import type { RecordTotals } from "../store_rules.ts";
 import {
   bytesIn,
+  bytesOf,
   type Census,
   chooseForFullDisk,
   type Droppable,
   type Group,
   groups,
   groupsBefore,
+  hasProtectionEnded,
   lastGroupFor,
   takeCensusNow,
 } from "../versions/version_choice.ts";
@@ -96,8 +98,9 @@ export class Room {
   #census: KnownCensus | undefined;
   /** The last measure of the disk, as a cache: each write needs one. */
   #disk = { at: -Infinity, usedBytes: 0, free: 0, inAll: 0 };
-  /** How often versions were dropped. */
-  #drops = 0;
+  /** The bytes of all versions that were dropped, and that number at the beginning of each upload. */
+  #droppedBytes = 0;
+  readonly #droppedBefore = new WeakMap<NewBody, number>();
   /** The bytes of the rows of unfinished uploads, as a cache; absent if they may have changed. */
   #unfinished: { staged?: number; parts?: number } = {};
 
@@ -136,13 +139,13 @@ export class Room {
    */
   *attempts(needOf: () => Need): Generator<void> {
     const { space } = this.#options;
-    let drops = this.#drops;
+    let dropped = this.#droppedBytes;
     yield* this.#attemptsWithLeftovers();
     // The log may have taken the room, or an earlier write the reserve.
     if (space.shrinkLog() && !space.isFull) yield;
     // Another upload may have made room since the last attempt began.
-    while (drops !== this.#drops || this.#dropVersions(needOf())) {
-      drops = this.#drops;
+    while (dropped !== this.#droppedBytes || this.#dropVersions(needOf())) {
+      dropped = this.#droppedBytes;
       if (!space.isFull) yield;
     }
   }
@@ -162,6 +165,7 @@ export class Room {
   /** The attempts of a large body; with a `writer`, of its next bytes. */
   attemptsOf(body: NewBody, writer?: FileWriter): Generator<void> {
     if (body.isList) return this.attemptsInReserve(() => writer?.missingBytes ?? body.size ?? 0);
+    this.#droppedBefore.getOrInsert(body, this.#droppedBytes);
     return this.attempts(() => this.#needOf(body, writer));
   }
 
@@ -172,7 +176,9 @@ export class Room {
     const writers = [...this.#options.bodies.writers].filter(({ isInterrupted }) => !isInterrupted);
     // The other uploads have to fit, too: they might take the room.
     const others = writers.filter((other) => other !== writer && other.missingBytes < Infinity);
-    const rest = Math.max(following, sumOf(others.map(({ missingBytes }) => missingBytes)));
+    // Files that follow this one may have overtaken it, and have their room already.
+    const overtaken = this.#droppedBytes - (this.#droppedBefore.get(body) ?? 0) - writer.writtenBytes;
+    const rest = Math.max(following - Math.max(0, overtaken), sumOf(others.map(({ missingBytes }) => missingBytes)));
     // Its record needs room, too.
     return { bytes: writer.missingBytes + writeBytesMin, besides: rest, upTo };
   }
@@ -241,7 +247,7 @@ export class Room {
     const hasDropped = drop(chosen);
     const census = this.#census;
     if (census === undefined || chosen.length === 0) return hasDropped;
-    this.#drops++;
+    this.#droppedBytes += bytesOf(chosen);
     for (const group of groups) census[group].remove(new Set(chosen));
     census.versionBytes -= before - totals().versionBytes;
     return hasDropped;
@@ -277,7 +283,9 @@ export class Room {
   /** Whether nothing has changed since a census, or it is too early for the next one. */
   #isCurrent(known: KnownCensus): boolean {
     const { bytes, versionBytes } = this.#options.totals();
-    return (known.versionBytes === versionBytes && known.fileBytes === bytes) || this.#options.now() < known.until;
+    const isSame = known.versionBytes === versionBytes && known.fileBytes === bytes;
+    return (isSame && !hasProtectionEnded(known.protected, this.#options.versions)) ||
+      this.#options.now() < known.until;
   }
 
   #takeCensus(wantedBytes: number): KnownCensus {

@@ -1,6 +1,8 @@
 /** The reasons for which a store gives up the content of an older version. Each removal names one, and is counted. */
 import type { FileRecord } from "../../ring/file_record.ts";
-import { type DroppedFiles, lostNamesMax } from "../../ring/health_answer.ts";
+import type { DroppedFiles } from "../../ring/health_answer.ts";
+import { withDropped } from "./dropped_files.ts";
+import type { Droppable } from "./version_choice.ts";
 import { isStaged } from "./version_rules.ts";
 
 /**
@@ -29,8 +31,8 @@ export interface RemovalCount {
 
 /** Counts the removals of a store since it was opened. */
 export class Removals {
-  /** The deleted files whose last content was dropped for room. */
-  deletedFiles: DroppedFiles | undefined;
+  /** The last copies of deleted and recently overwritten files that were dropped for room. */
+  lastCopies: DroppedFiles | undefined;
   readonly #counts = new Map<RemovalReason, RemovalCount>();
   readonly #date: () => number;
 
@@ -46,11 +48,9 @@ export class Removals {
     this.#counts.set(reason, { versions: versions + 1, bytes: bytes + size, lastAt: this.#date() });
   }
 
-  /** Notes that the last content of a deleted file was dropped for room. */
-  noteDeletedFile(name: string): void {
-    const lastAt = this.#date();
-    const { since = lastAt, count = 0, names = [] } = this.deletedFiles ?? {};
-    this.deletedFiles = { since, lastAt, count: count + 1, names: [name, ...names].slice(0, lostNamesMax) };
+  /** Notes that a body was dropped for room. */
+  noteDropped({ name, loss }: Droppable): void {
+    if (loss !== undefined) this.lastCopies = withDropped(this.lastCopies, { name, loss, at: this.#date() });
   }
 
   countOf(reason: RemovalReason): RemovalCount {

@@ -3,25 +3,40 @@
  * (`version_trimmer.ts`).
  *
  * The size of a version does not say what it frees: the versions that a renamed folder leaves share their bodies with
- * the files. So a **census** reads all versions, counts each body once, and sorts them into three groups. **They go in
- * this order, whatever is short:**
+ * the files. So a **census** reads all versions, counts each body once, and sorts them into groups. **They go in this
+ * order, whatever is short:**
  *
  * 1. **Older versions**, except the newest of each file. Files that have many lose theirs first.
- * 2. **Last copies**, which the undo of a recent mistake needs: deleted files, and the newest version of each file. The
- *    oldest go first. A name has one deleted file, as in the bin: the content that its last deletion has ended. So a
- *    log that is deleted and made again every day has older versions like any file. A move is no deletion.
- * 3. **Rows**: tombstones, empty files, and versions whose body a file has. They free next to nothing, and an undo
+ * 2. **Originals**: older versions that had stood for a month, and were replaced recently. A program that overwrites a
+ *    photo twice leaves such a one.
+ * 3. **Last copies**, which the undo of a recent mistake needs: deleted files, and the newest version of each file. The
+ *    oldest go first. Only the last deleted file of a name counts (`named_files.ts`). So a log that is deleted and made
+ *    again every day has older versions like any file.
+ * 4. **Rows**: tombstones, empty files, and versions whose body a file has. They free next to nothing, and an undo
  *    needs them. So they count for no limit, and go only on a full disk.
+ *
+ * With `--keep-at-least`, the recent ones of the last three groups are **protected**, and never go (`protection.ts`).
  */
+import { bringsBack } from "../../protocol/records/command_kind.ts";
 import { movedTo } from "../../protocol/records/move.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
+import { stampMillis } from "../../ring/stamp.ts";
 import type { EndedVersion, NewBody } from "../store.ts";
 import { keptBody } from "../store_rules.ts";
+import type { DroppedCopy } from "./dropped_files.ts";
+import { type ReadRecords, splitIntoFiles, withCurrent } from "./named_files.ts";
 import { bytesOfVersion, versionsMax } from "./version_rules.ts";
 
 /** The groups of versions, in the order in which they go. */
-export const groups = ["older", "lastCopies", "rows"] as const;
+export const groups = ["older", "originals", "lastCopies", "rows"] as const;
 export type Group = typeof groups[number];
+
+/** A version is recent for so many milliseconds after its end. */
+const recentMs = 7 * 86_400_000;
+
+/** How long an original has stood, in milliseconds. */
+const originalMsMin = 30 * 86_400_000;
 
 /** How many versions a census reads in one step, which takes some milliseconds. */
 const censusStep = 512;
@@ -45,6 +60,12 @@ export interface BodyUse {
 
 /** The versions of one store. */
 export interface KeptVersions {
+  /** Milliseconds since 1970. */
+  readonly date: number;
+  /** See `VersionOptions.keepAtLeastMs`. */
+  readonly keepAtLeastMs: number;
+  /** The current record of a name and its versions, the newest first. */
+  recordsOf(name: string): readonly FileRecord[];
   /** At least `limit` versions after a name, if there are so many: by name, and all of each name, the newest first. */
   page(options: { readonly after: string; readonly limit: number }): readonly EndedVersion[];
   has(version: FileRecord): boolean;
@@ -57,24 +78,42 @@ export interface KeptVersions {
   dependentsOf(sha256: string): readonly string[];
 }
 
-/** Something that a store can drop: a body with all its versions, or one version that takes only its row. */
-export interface Droppable {
+/** A body with all its versions, or one version that takes only its row. Times are in milliseconds since 1970. */
+interface Counted {
   /** The version; of several, the one that ended last. */
   readonly record: FileRecord;
+  /** The record that follows it. */
+  readonly next: FileRecord | undefined;
+  /** The name by which its owner knows it. */
+  readonly name: string;
   readonly hasBody: boolean;
+  /** How many versions have the body. */
+  readonly versions: number;
   readonly bytes: number;
-  /** Whether the last deletion of a name has ended any of its versions. */
+  /** Whether any of its versions is the last deleted file of a name. */
   readonly isDeleted: boolean;
-  /** Whether `record` is such a version, and its name has no file. */
-  readonly isDeletedFile: boolean;
   /** How many newer versions its file has. Those with the content of the file do not count. */
   readonly depth: number;
-  /** In milliseconds since 1970. */
+  readonly began: number;
   readonly ended: number;
+  /** The same as `ended`, without moves; 0 if it has had no other end. */
+  readonly removedAt: number;
+  /** The same, also without restores and undos. */
+  readonly harmedAt: number;
+}
+
+/** Something that a store can drop. */
+export interface Droppable extends Counted {
+  readonly group: Group;
+  /** Present if dropping it is a problem. */
+  readonly loss: DroppedCopy["loss"] | undefined;
 }
 
 /** The versions of a store at one moment. */
-export type Census = Readonly<Record<Group, Ranking>>;
+export interface Census extends Readonly<Record<Group, Ranking>> {
+  /** The protected versions, and the earliest of their ends. The bytes are only those of bodies. */
+  readonly protected: { count: number; bytes: number; deletedBytes: number; firstEnded: number };
+}
 
 /** Options of {@linkcode takeCensus}. */
 export interface CensusOptions {
@@ -88,12 +127,15 @@ export interface CensusOptions {
 export function* takeCensus(kept: KeptVersions, { wantedBytes, unsized }: CensusOptions): Generator<void, Census> {
   const census: Census = {
     older: new Ranking((a, b) => b.depth - a.depth || a.ended - b.ended, wantedBytes + spareBytes),
+    originals: new Ranking((a, b) => a.ended - b.ended, wantedBytes + spareBytes),
     lastCopies: new Ranking((a, b) => a.ended - b.ended, wantedBytes + spareBytes),
     rows: new Ranking((a, b) => a.ended - b.ended, Math.min(wantedBytes, spareBytes) + spareBytes / 16),
+    protected: { count: 0, bytes: 0, deletedBytes: 0, firstEnded: Infinity },
   };
-  const rank = (one: Droppable) => census[groupOf(one)].add(one);
+  const times = { date: kept.date, keepAtLeastMs: kept.keepAtLeastMs };
+  const rank = (one: Counted) => addTo(census, one.hasBody ? withMissedWrite(one, kept) : one, times);
   /** The bodies of several versions. The version that has the best reason to stay decides. */
-  const shared = new Map<string, { readonly use: BodyUse; best?: Droppable }>();
+  const shared = new Map<string, { readonly use: BodyUse; best?: Counted }>();
   for (const version of versionsOf(kept)) {
     if (version === undefined) {
       yield;
@@ -104,7 +146,10 @@ export function* takeCensus(kept: KeptVersions, { wantedBytes, unsized }: Census
     if (body !== undefined && body.use.versions > 1) shared.set(sha256, body);
     if (body === undefined || body.use.user === "file") rank(version);
     else if (body.use.user === "versions" && !unsized?.has(sha256)) {
-      body.best = merge(version, body.best ?? { ...version, hasBody: true, bytes: body.use.bytes });
+      body.best = merge(
+        version,
+        body.best ?? { ...version, hasBody: true, versions: body.use.versions, bytes: body.use.bytes },
+      );
       if (body.use.versions <= 1) rank(body.best);
     }
   }
@@ -112,14 +157,50 @@ export function* takeCensus(kept: KeptVersions, { wantedBytes, unsized }: Census
   return census;
 }
 
-function groupOf({ hasBody, isDeleted, depth }: Droppable): Group {
+/**
+ * Takes a body for a last copy if only moves have ended it, but it has not arrived. A full server misses the write that
+ * overwrites a file, and then gets the tombstone of its move.
+ */
+function withMissedWrite(body: Counted, kept: KeptVersions): Counted {
+  const { next, ended } = body;
+  const to = body.removedAt === 0 ? movedTo(next) : undefined;
+  if (next === undefined || to === undefined || kept.look(purgedFolder + to) !== undefined) return body;
+  const first = kept.recordsOf(to).findLast(({ stamp, deleted }) => !deleted && stamp >= next.stamp);
+  // A later content shows that the arrival was thinned out.
+  if (first !== undefined && (first.stamp > next.stamp || first.sha256 === body.record.sha256)) return body;
+  return { ...body, depth: 0, removedAt: ended, harmedAt: ended };
+}
+
+/** Adds a body or a row to its group. */
+function addTo(census: Census, one: Counted, { date, keepAtLeastMs }: { date: number; keepAtLeastMs: number }): void {
+  const isRecent = one.removedAt > date - Math.max(recentMs, keepAtLeastMs);
+  const group = groupOf(one, { isRecent });
+  const end = one.hasBody ? one.harmedAt : one.ended;
+  if (group === "older" || keepAtLeastMs === 0 || end <= date - keepAtLeastMs) {
+    const isLast = group === "originals" || group === "lastCopies";
+    const loss = !isLast ? undefined : one.isDeleted ? "deleted" : isRecent ? "overwritten" : undefined;
+    return census[group].add({ ...one, group, loss });
+  }
+  census.protected.count++;
+  census.protected.firstEnded = Math.min(census.protected.firstEnded, end);
+  if (one.hasBody) census.protected.bytes += one.bytes;
+  if (one.hasBody && one.isDeleted) census.protected.deletedBytes += one.bytes;
+}
+
+function groupOf({ hasBody, isDeleted, depth, began, ended }: Counted, { isRecent }: { isRecent: boolean }): Group {
   if (!hasBody) return "rows";
-  return isDeleted || depth === 0 ? "lastCopies" : "older";
+  if (isDeleted || depth === 0) return "lastCopies";
+  return isRecent && ended - began >= originalMsMin ? "originals" : "older";
+}
+
+/** Whether the protection of some version in a census has ended since. */
+export function hasProtectionEnded({ firstEnded }: Census["protected"], kept: KeptVersions): boolean {
+  return firstEnded < Infinity && (kept.keepAtLeastMs === 0 || firstEnded <= kept.date - kept.keepAtLeastMs);
 }
 
 /** The position of a version's group in the order. */
 function turnOf(one: Droppable): number {
-  return groups.indexOf(groupOf(one));
+  return groups.indexOf(one.group);
 }
 
 /** Takes a census without a pause. */
@@ -129,41 +210,67 @@ export function takeCensusNow(kept: KeptVersions, options: CensusOptions): Censu
 }
 
 /** All versions, each with only the bytes of its row. `undefined` marks the end of a step. */
-function* versionsOf(kept: KeptVersions): Generator<Droppable | undefined> {
+function* versionsOf(kept: KeptVersions): Generator<Counted | undefined> {
   for (let after = "";; yield undefined) {
     const page = kept.page({ after, limit: censusStep });
+    // The temporary files of all saves ask for the same document.
+    const known = new Map<string, readonly FileRecord[]>();
+    const read = (name: string) => known.getOrInsertComputed(name, () => kept.recordsOf(name));
     for (const [name, versions] of Map.groupBy(page, ({ record }) => record.name)) {
-      const current = kept.look(name);
-      const file = current?.deleted ? undefined : current;
-      let [newer, content, hasDeleted] = [0, file?.sha256, false];
-      for (const [index, { record, ended }] of versions.entries()) {
-        const next = versions[index - 1]?.record ?? current;
-        const isMoved = movedTo(next) !== undefined;
-        // `ring gc` may have dropped the tombstone.
-        const isDeleted: boolean = !hasDeleted && !record.deleted && !isMoved && (next === undefined || !!next.deleted);
-        hasDeleted ||= isDeleted;
-        // The record at the new name has the same body, and decides how long it stays.
-        const isLeftBehind = isMoved && file === undefined;
-        const depth = isLeftBehind ? versionsMax : newer;
-        const [bytes, isDeletedFile] = [bytesOfVersion(record) - record.size, isDeleted && file === undefined];
-        yield { record, hasBody: false, bytes, isDeleted, isDeletedFile, depth, ended };
-        if (isLeftBehind || isDeletedFile) content = record.sha256;
-        if (!record.deleted && record.sha256 !== content) newer++;
-      }
+      yield* countName(versions, { current: kept.look(name), read });
       after = name;
     }
     if (page.length < censusStep) return;
   }
 }
 
+/** The versions of one name. */
+function countName(
+  versions: readonly EndedVersion[],
+  { current, read }: { readonly current: FileRecord | undefined; readonly read: ReadRecords },
+): readonly Counted[] {
+  const files = splitIntoFiles(withCurrent(versions.map(({ record }) => record), current), read);
+  const deleted = files.find(({ end }) => end.type === "deleted")?.contents[0];
+  const live = current?.deleted ? undefined : current;
+  let [newer, content] = [0, live?.sha256];
+  return versions.map(({ record, ended }, index) => {
+    const next = versions[index - 1]?.record ?? current;
+    const end = files.find(({ contents }) => contents[0] === record)?.end;
+    // A record under another name has the same body, and decides how long it stays.
+    const isLeftBehind = end?.type === "saved" || (end?.type === "moved" && live === undefined);
+    const depth = isLeftBehind ? versionsMax : newer;
+    if (live === undefined && (isLeftBehind || record === deleted)) content = record.sha256;
+    if (!record.deleted && record.sha256 !== content) newer++;
+    const removedAt = movedTo(next) === undefined && next?.sha256 !== record.sha256 ? ended : 0;
+    return {
+      record,
+      next,
+      name: end?.type === "saved" ? end.document : record.name,
+      hasBody: false,
+      versions: 1,
+      bytes: bytesOfVersion(record) - record.size,
+      isDeleted: record === deleted,
+      depth,
+      began: stampMillis(record.stamp),
+      ended,
+      removedAt,
+      harmedAt: bringsBack(originOf(next ?? {})) ? 0 : removedAt,
+    };
+  });
+}
+
 /** Adds a version to the others of its body. */
-function merge(version: Droppable, others: Droppable): Droppable {
+function merge(version: Counted, others: Counted): Counted {
   return {
     ...(version.ended > others.ended ? version : others),
     hasBody: true,
+    versions: others.versions,
     bytes: others.bytes + version.bytes,
     isDeleted: others.isDeleted || version.isDeleted,
     depth: Math.min(others.depth, version.depth),
+    began: Math.min(others.began, version.began),
+    removedAt: Math.max(others.removedAt, version.removedAt),
+    harmedAt: Math.max(others.harmedAt, version.harmedAt),
   };
 }
 
@@ -227,7 +334,7 @@ export interface Choice {
  * taken versions, so it takes no last copy.
  */
 export function lastGroupFor({ size, isInParts }: NewBody): Group {
-  return size === undefined || isInParts ? "older" : "rows";
+  return size === undefined || isInParts ? "originals" : "rows";
 }
 
 /**
@@ -250,7 +357,7 @@ export function chooseVersions(bytes: number, { census, kept, upTo }: Choice): r
     if (!kept.has(record) || kept.isHeld(sha256)) continue;
     if (hasBody) {
       const dependents = kept.dependentsOf(sha256);
-      if (kept.useOf(record).user !== "versions" || !dependents.every((other) => bodies.has(other))) continue;
+      if (!isAsCounted(one, kept) || !dependents.every((other) => bodies.has(other))) continue;
       bodies.add(sha256);
       for (const other of dependents) needed.add(other);
     }
@@ -263,6 +370,12 @@ export function chooseVersions(bytes: number, { census, kept, upTo }: Choice): r
     surplus -= one.bytes;
   }
   return [...chosen];
+}
+
+/** Whether only the counted versions have a body. It may have been restored since, and deleted again. */
+export function isAsCounted({ record, versions }: Droppable, kept: KeptVersions): boolean {
+  const use = kept.useOf(record);
+  return use.user === "versions" && use.versions <= versions;
 }
 
 /** Returns the versions that free `bytes` on a full disk; none if all that may go free less. */

@@ -3,7 +3,7 @@
  * also if a file has it: after a rename, they may be larger than the disk.
  */
 import { nextTurn } from "../../runtime/turn.ts";
-import { bytesIn, type KeptVersions, takeCensus } from "./version_choice.ts";
+import { bytesIn, type Census, hasProtectionEnded, type KeptVersions, takeCensus } from "./version_choice.ts";
 
 /** After a census of several steps, the next one waits so many times as long as it took. */
 const pauseFactor = 50;
@@ -13,6 +13,8 @@ export interface VersionGaugeOptions {
   readonly kept: KeptVersions;
   /** The bytes of all versions, with a shared body once for each. */
   readonly versionBytes: () => number;
+  /** Changes with each write. */
+  readonly digest: () => bigint;
   /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
   /** Ends a census when the store is closed. */
@@ -25,6 +27,8 @@ export class VersionGauge {
   readonly #failed = Promise.withResolvers<unknown>();
   /** The `versionBytes` at the last census, and how many of them took no room. */
   #last = { versionBytes: 0, sharedBytes: 0 };
+  /** The protected versions at the last census, and the `digest` at its beginning. */
+  #protected: (Census["protected"] & { readonly digest: bigint }) | undefined;
   #pausedUntil = -Infinity;
 
   constructor(options: VersionGaugeOptions) {
@@ -39,22 +43,33 @@ export class VersionGauge {
   /** Exact for some hundred versions. With more, a census runs in the background, and later calls have its result. */
   get bytes(): number {
     const versionBytes = this.#options.versionBytes();
-    if (versionBytes !== this.#last.versionBytes && this.#options.now() >= this.#pausedUntil) {
-      this.#measure(versionBytes).catch(this.#failed.resolve);
-    }
+    if (versionBytes !== this.#last.versionBytes) this.#measureIfDue();
     return Math.max(0, versionBytes - this.#last.sharedBytes);
+  }
+
+  /** The part of {@linkcode bytes} that `--keep-at-least` protects. */
+  get protectedBytes(): number {
+    const { kept, digest } = this.#options;
+    if (this.#protected?.digest !== digest() || hasProtectionEnded(this.#protected, kept)) this.#measureIfDue();
+    return Math.min(this.bytes, this.#protected?.bytes ?? 0);
+  }
+
+  #measureIfDue(): void {
+    const { now, versionBytes } = this.#options;
+    if (now() >= this.#pausedUntil) this.#measure(versionBytes()).catch(this.#failed.resolve);
   }
 
   async #measure(versionBytes: number): Promise<void> {
     const { kept, now, signal } = this.#options;
-    const [steps, beganAt] = [takeCensus(kept, { wantedBytes: 0 }), now()];
+    const [steps, beganAt, digest] = [takeCensus(kept, { wantedBytes: 0 }), now(), this.#options.digest()];
     let step = steps.next();
     const isLong = !step.done;
     for (this.#pausedUntil = Infinity; !step.done; step = steps.next()) {
       await nextTurn();
       if (signal?.aborted) return;
     }
-    this.#last = { versionBytes, sharedBytes: Math.max(0, versionBytes - bytesIn(step.value)) };
+    this.#protected = { ...step.value.protected, digest };
+    this.#last = { versionBytes, sharedBytes: Math.max(0, versionBytes - bytesIn(step.value) - this.#protected.bytes) };
     this.#pausedUntil = isLong ? now() + pauseFactor * (now() - beganAt) : -Infinity;
   }
 }

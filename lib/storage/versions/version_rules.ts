@@ -88,6 +88,8 @@ export function fileNameOf(name: string): string | undefined {
 export interface VersionOptions {
   /** How long a version is kept after its end, in milliseconds: {@linkcode keepMsDefault} if absent, 0 for none. */
   readonly keepMs?: number | undefined;
+  /** How long a last copy gives way to no write, in milliseconds (`protection.ts`); 0 if absent. */
+  readonly keepAtLeastMs?: number | undefined;
   /** Milliseconds since 1970. */
   readonly date?: () => number;
   /** A monotonic clock, in milliseconds: that of the store if absent. */
@@ -135,7 +137,7 @@ export interface Excess {
 
 /** Compares versions with their limits. A deleted file keeps the room that it had, so a deletion exceeds none. */
 export function excessOf(room: StoreRoom, { olderBytes, deletedBytes }: VersionBytes): Excess {
-  const { quota, diskBytes, freeBytes, fileBytes } = room;
+  const { quota, freeBytes, fileBytes } = room;
   const used = fileBytes + deletedBytes;
   // Leaves out what other programs have stored.
   const disk = freeBytes + used + olderBytes;
@@ -144,12 +146,18 @@ export function excessOf(room: StoreRoom, { olderBytes, deletedBytes }: VersionB
     older: olderBytes - roomShare * Math.min(quota, disk) - left,
     all: Math.max(
       olderBytes + deletedBytes - quotaOfVersions(room),
-      Math.min(freeShare * diskBytes, freeBytesMax) - freeBytes,
+      marginOf(room) - freeBytes,
     ),
   };
 }
 
-function quotaOfVersions({ quota, fileBytes }: StoreRoom): number {
+/** The bytes of the disk that versions leave free. */
+export function marginOf({ diskBytes }: StoreRoom): number {
+  return Math.min(freeShare * diskBytes, freeBytesMax);
+}
+
+/** The bytes that the quota leaves to all versions. */
+export function quotaOfVersions({ quota, fileBytes }: StoreRoom): number {
   return roomShare * quota + Math.max(0, quota - fileBytes);
 }
 
@@ -236,29 +244,6 @@ export function compareStamps(a: FileRecord, b: FileRecord): number {
  */
 export function versionsMaxAfter({ deleted }: FileRecord, { isNewContent }: { isNewContent: boolean }): number {
   return deleted ? Infinity : isNewContent ? versionsMax : 2 * versionsMax;
-}
-
-/**
- * Selects the versions to drop if a name has more than `versionsMax`: those that were valid for the shortest time, in
- * relation to how long ago that was. So all recent versions stay, and fewer and fewer of the older ones.
- *
- * @param versions All versions of a name, the newest first.
- */
-export function surplusOf<Version extends EndedVersion>(versions: readonly Version[]): Version[] {
-  if (versions.length <= versionsMax) return [];
-  const kept = versions.map((version) => ({ version, start: stampMillis(version.record.stamp) }));
-  const now = versions[0]?.ended ?? 0;
-  const dropped: Version[] = [];
-  while (kept.length > thinnedTo) {
-    // The first and the last one stay.
-    const weights = kept.slice(1, -1).map(({ start }, i) => {
-      const end = kept[i]?.start ?? 0;
-      return (end - start) / (now - end + 1);
-    });
-    const [least] = kept.splice(1 + weights.indexOf(Math.min(...weights)), 1);
-    if (least !== undefined) dropped.push(least.version);
-  }
-  return dropped;
 }
 
 /**

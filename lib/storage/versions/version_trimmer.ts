@@ -5,7 +5,15 @@
  * more, the next writes drop nothing. So a deletion, an undo or a move drops nothing, however far the versions are over
  * a limit.
  */
-import { bytesIn, bytesOf, chooseVersions, type Droppable, type KeptVersions, takeCensus } from "./version_choice.ts";
+import {
+  bytesIn,
+  bytesOf,
+  chooseVersions,
+  type Droppable,
+  groups,
+  type KeptVersions,
+  takeCensus,
+} from "./version_choice.ts";
 import { excessOf, type StoreRoom } from "./version_rules.ts";
 
 /**
@@ -91,10 +99,12 @@ export class VersionTrimmer {
     const owed = this.#owedBytes;
     this.#isDue = false;
     const census = yield* takeCensus(kept, { wantedBytes: owed, unsized });
-    const { older, lastCopies, lastCopies: { deletedBytes }, rows } = census;
-    this.#dueBytes = Math.min(waitBytes * (older.count + lastCopies.count + rows.count), waitShare * bytesIn(census));
+    const bodyBytes = bytesIn(census, "lastCopies") + census.protected.bytes;
+    const deletedBytes = census.lastCopies.deletedBytes + census.protected.deletedBytes;
+    const count = groups.reduce((sum, group) => sum + census[group].count, census.protected.count);
+    this.#dueBytes = Math.min(waitBytes * count, waitShare * (bodyBytes + census.rows.bytes));
     const room = measureExactly === undefined ? measure() : yield* measureExactly();
-    const excess = excessOf(room, { olderBytes: bytesIn(census, "lastCopies") - deletedBytes, deletedBytes });
+    const excess = excessOf(room, { olderBytes: bodyBytes - deletedBytes, deletedBytes });
     const isUnsized = (unsized?.size ?? 0) > 0;
     const lacking = Math.min(owed, excess.all);
     const first = chooseVersions(Math.max(lacking, Math.min(owed, excess.older)), { census, kept, upTo: "older" });

@@ -13,7 +13,7 @@ import { hashFile } from "../folder/read_file.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import { areInBucket } from "../places.ts";
 import type { Report } from "../report.ts";
-import { findRecord } from "../ring_files.ts";
+import { findEarlierFolder, findRecord } from "../ring_files.ts";
 import { shellWord } from "../words.ts";
 import { findDatabases } from "./backup_databases.ts";
 import { type BackedFile, readBackupList, stampOf } from "./backup_list.ts";
@@ -80,8 +80,11 @@ export async function chooseRestored(
   const wanted = backed.filter((file) => belongsTo(name, file));
   if (wanted.length === 0) {
     const isFolder = backed.some((file) => belongsTo(`${name}/`, file));
+    const earlier = await findEarlierFolder(client, name);
     const reason = isFolder
       ? `it is a folder; use ${name}/`
+      : earlier !== undefined && backed.some((file) => belongsTo(earlier, file))
+      ? `the backup has it under its earlier name: \`ring restore ${shellWord(earlier)} --from ${shellWord(folder)}\``
       : `${folder} has no such file${await suggestOlder(folder, name)}`;
     throw new RingError("notFound", `Cannot restore ${quoteText(name)}: ${reason}`);
   }

@@ -236,7 +236,13 @@ async function restoreFiles(files: PastFiles, query: URLSearchParams): Promise<R
   const withLogs =
     await (earlier === undefined ? planDatabase(files, { name, stamp }) : planEarlier(files, { name, stamp, earlier }));
   if (withLogs === "forgotten") return { status: 410, detail: forgottenLogText };
-  if (earlier !== undefined || withLogs.some(({ item }) => item.normalize() !== name.normalize())) {
+  const isChange = earlier !== undefined || withLogs.some(({ item }) => item.normalize() !== name.normalize());
+  if (query.has("dry-run")) {
+    const steps = isChange ? withLogs : await planVersion(files, { name, stamp });
+    const ask = () => Promise.resolve({ type: "PLAN", status: 200, steps } as const);
+    return await carryOut(files, query, { ask, what: `restore ${name}` });
+  }
+  if (isChange) {
     const how = { isInRing: true, isWhole: true };
     const { refused, copies } = await (standIn ?? backend).changeFiles(
       withLogs.map(lineOfStep),
@@ -254,6 +260,17 @@ async function restoreFiles(files: PastFiles, query: URLSearchParams): Promise<R
   return answer.status < 300
     ? jsonReply({ name, copies: answer.copies, otherPasswords })
     : { status: answer.status, detail: answer.error ?? "The file has changed in the meantime; try again" };
+}
+
+/** The step that restores one version; none if the file has that content. */
+async function planVersion(
+  { backend, standIn }: PastFiles,
+  { name, stamp }: Readonly<Record<"name" | "stamp", string>>,
+): Promise<readonly PlannedStep[]> {
+  const versions = await (standIn ?? backend.past).versions(name);
+  const version = versions.find((one) => one.stamp === stamp && !one.deleted);
+  if (version === undefined) throw new StatusError(404, "This server has no such version");
+  return [stepTo(version, versions[0]) ?? []].flat();
 }
 
 /** The steps that put a version of an earlier name under today's name, with its logs if it is a database. */

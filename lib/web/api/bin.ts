@@ -4,11 +4,13 @@
  */
 import { StatusError } from "../../files/backend.ts";
 import { planUndelete } from "../../files/bin/bin_steps.ts";
+import { factOf } from "../../protocol/records/facts.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
-import type { DeletedAnswer, DeletedFile, EmptyRequest } from "../../ring/bin_request.ts";
+import { type DeletedAnswer, type DeletedFile, type EmptyRequest, sizesOfPurged } from "../../ring/bin_request.ts";
 import type { PlanAnswer } from "../../ring/request.ts";
-import { isStamp, stampMillis } from "../../ring/stamp.ts";
+import { isStamp, stampLast, stampMillis } from "../../ring/stamp.ts";
+import { compareName } from "../../storage/store_rules.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 import { type Action, carryOut, onFiles } from "./actions.ts";
 import { lacksVersions, type PastFiles, readTime } from "./past.ts";
@@ -18,30 +20,34 @@ const listedMax = 1000;
 
 /** Lists deleted files, by name. */
 export async function replyWithDeleted(files: PastFiles, query: URLSearchParams): Promise<Reply> {
-  const found: DeletedFile[] = [];
+  const [found, others]: [DeletedFile[], DeletedFile[]] = [[], []];
   let after: string | undefined = query.get("after") ?? "";
-  while (after !== undefined && found.length < listedMax) {
+  while (after !== undefined && found.length + others.length < listedMax) {
     const page: DeletedAnswer = await readPage(files, { query, after });
     found.push(...page.files);
+    others.push(...page.others ?? []);
     after = page.next;
   }
   // The page may have ended at a name that this client may not see.
-  return jsonReply({ files: found.map(deletedJson), next: after && found.at(-1)?.record.name });
+  const last = [found, others].map((list) => list.at(-1)?.record.name ?? "").sort(compareName).at(-1);
+  return jsonReply({ files: found.map(deletedJson), others: others.map(deletedJson), next: after && last });
 }
 
-function deletedJson({ record: { name, size, sha256, contentType, stamp }, deletion, until, onlyByName }: DeletedFile) {
+function deletedJson({ record: { name, size, sha256, contentType, stamp }, deletion, until, ...place }: DeletedFile) {
   const { command: id, ...origin } = originOf(deletion);
   const [written, deleted] = [stamp, deletion.stamp].map((stamp) => new Date(stampMillis(stamp)));
-  const dates = { written, deleted, until: new Date(until) };
-  return { name, size, sha256, contentType, stamp, ...dates, deletion: deletion.stamp, id, ...origin, onlyByName };
+  const dates = { written, deleted, until: new Date(until), deletion: deletion.stamp };
+  const withFolder = factOf(deletion, "removes") ? true : undefined;
+  return { name, size, sha256, contentType, stamp, ...dates, id, ...origin, ...place, withFolder };
 }
 
-/** Brings deleted files back; with `at`, those that were deleted since. */
+/** Brings deleted files back; with `at`, those that were deleted since; with `up-to`, up to that stamp. */
 export const undelete: Action = (context) =>
   onFiles(context, (files, query) => {
-    const place = readPlace(query);
+    const [place, upTo] = [readPlace(query), query.has("up-to") ? readUpTo(query) : stampLast];
     const ask = async (after: string): Promise<PlanAnswer> => {
-      const { files: deleted, next } = await readPage(files, { query, after });
+      const { files: all, next } = await readPage(files, { query, after });
+      const deleted = all.filter(({ deletion }) => deletion.stamp <= upTo);
       return { type: "PLAN", status: 200, steps: planUndelete(deleted, place).steps, ...(next && { next }) };
     };
     return carryOut(files, query, { ask, what: `restore ${place || "/"} --deleted`, isFromBin: true });
@@ -50,10 +56,7 @@ export const undelete: Action = (context) =>
 /** Purges a page of the files that were deleted up to the stamp `up-to`. */
 export const empty: Action = (context) =>
   onFiles(context, async ({ backend, standIn, mayUse }, query) => {
-    const [prefix, after, upTo] = [readPlace(query), query.get("after") ?? "", query.get("up-to") ?? ""];
-    if (!isStamp(upTo)) {
-      return { status: 400, detail: "Give the newest deletion as up-to: /_ring/deleted.json has their stamps" };
-    }
+    const [prefix, after, upTo] = [readPlace(query), query.get("after") ?? "", readUpTo(query)];
     const server = standIn ?? backend;
     const request: EmptyRequest = { type: "EMPTY", prefix, after };
     const plan = await server.emptyBin?.(request);
@@ -65,7 +68,7 @@ export const empty: Action = (context) =>
     const answer = await server.emptyBin?.({ ...request, upTo }) ?? plan;
     if (answer.type === "ERROR") return { status: answer.status, detail: answer.error };
     const { purged, skipped, next } = answer;
-    return jsonReply({ purged: purged.filter(({ isEarlier }) => !isEarlier).length, skipped, next });
+    return jsonReply({ purged: purged.flatMap(sizesOfPurged).length, skipped, next });
   });
 
 /** A page of the files that the client may use. */
@@ -79,8 +82,17 @@ async function readPage(
   if (lack !== undefined) throw new StatusError(503, lack);
   const request = { type: "DELETED", prefix: readPlace(query), after, since } as const;
   const page = await (standIn?.deleted(request) ?? past.bin.list(request));
-  const allowed = await Promise.all(page.files.map(({ record }) => mayUse(record.name)));
-  return { ...page, files: page.files.filter((_, index) => allowed[index]) };
+  const choose = async (files: readonly DeletedFile[] = []) => {
+    const allowed = await Promise.all(files.map(({ record }) => mayUse(record.name)));
+    return files.filter((_, index) => allowed[index]);
+  };
+  return { ...page, files: await choose(page.files), others: await choose(page.others) };
+}
+
+function readUpTo(query: URLSearchParams): string {
+  const upTo = query.get("up-to") ?? "";
+  if (isStamp(upTo)) return upTo;
+  throw new StatusError(400, "Give the newest deletion as up-to: /_ring/deleted.json has their stamps");
 }
 
 function readPlace(query: URLSearchParams): string {

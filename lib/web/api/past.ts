@@ -11,7 +11,7 @@ import { haveSameContent, type PastFile, recordAt } from "../../files/history/pa
 import type { Problem } from "../../files/problem.ts";
 import { forgottenText } from "../../files/history/restore_plan.ts";
 import type { Backend, StandIn } from "../../files/server_backend.ts";
-import { movedFrom, movedTo } from "../../protocol/records/move.ts";
+import { earlierNameOfFolder, movedFrom, movedTo } from "../../protocol/records/move.ts";
 import { isOwnFile, nameError } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
@@ -153,7 +153,11 @@ async function replyWithPastFolder(
     }
     await turns.share();
   }
-  return jsonReply({ folder: prefix, entries });
+  const isNew = entries.length === 0 && after === "" && prefix !== "";
+  const since = isNew ? [...backend.past.filesAfter({ prefix, after }).files.values()].flat() : [];
+  const earlier = earlierNameOfFolder(prefix, since.filter(({ stamp }) => stampMillis(stamp) > at));
+  const mayName = earlier !== undefined && await mayUse(prefix) && await mayUse(earlier);
+  return jsonReply({ folder: prefix, entries, ...(mayName && { earlier }) });
 }
 
 /** Some of the files that a folder had at a time, in the order of their names. `next` is present if there are more. */

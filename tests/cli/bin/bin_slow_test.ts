@@ -138,6 +138,7 @@ testAsOwner("a restore into a shared folder names the links that show the files"
 testAsOwner("a file does not come back from the bin without its password", async (owner) => {
   await put(owner, { "www/_headers": "/m/*\n  Basic-Auth: ada:secret\n", "www/m/a": "a", "www/b": "b", "www/c": "c" });
   for (const name of ["m/a", "_headers", "b"]) await owner.run(`delete www/${name}`);
+  assertStringIncludes((await owner.run("restore www/ --deleted --dry-run")).output, "would skip some files");
   assertStringIncludes((await owner.run("restore www/ --deleted --yes")).output, "would lose its password");
   assertEquals(await owner.names(), ["www/b", "www/c"]);
 });

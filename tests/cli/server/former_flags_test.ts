@@ -45,6 +45,15 @@ testInDirectory(
   },
 );
 
+testInDirectory("a lost --keep-at-least is a problem, and stays in force until it is dismissed", (folder) => {
+  start(folder, { line: "--keep-at-least 7d" });
+  start(folder);
+  const { flags, missing } = start(folder);
+  assertEquals([missing, flags.keepAtLeastMs], [["keep-at-least"], 7 * dayMs]);
+  flags.endDismissed(() => true);
+  assertEquals([flags.keepAtLeastMs, start(folder).flags.keepAtLeastMs], [undefined, undefined]);
+});
+
 testInDirectory("without a short --keep-versions, the default time counts", (folder) => {
   start(folder, { line: "--keep-versions 0" });
   assertEquals(start(folder).flags.keepVersionsMs, 30 * dayMs);

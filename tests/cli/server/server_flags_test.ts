@@ -1,7 +1,12 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { parseWords } from "../parse.ts";
 import { UsageError } from "../../../lib/cli/errors.ts";
-import { parseServerCommand, type ServeCommand, serverOptions } from "../../../lib/cli/server/server_flags.ts";
+import {
+  parseServerCommand,
+  type ServeCommand,
+  serverOptions,
+  warningsAboutMinutes,
+} from "../../../lib/cli/server/server_flags.ts";
 import type { Variables } from "../../../lib/cli/flags/variables.ts";
 import { formatInvitation } from "../../../lib/protocol/wire/invitation.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
@@ -286,4 +291,13 @@ Deno.test("--domain and --tls-cert cannot be given together", () => {
   const given = ["--tls-cert", "c", "--tls-key", "k"];
   const args = ["--domain", "example.org", ...given, ...agreed];
   assertThrows(() => parseServerCommand(args), UsageError, "--domain and --tls-cert cannot be given together");
+});
+
+Deno.test("--keep-versions 6m is minutes with a warning, and --keep-at-least cannot be longer", () => {
+  const { options, lastingFlags } = parseServerCommand(["--keep-versions", "6m", "--keep-at-least", "500ms"]);
+  assertEquals(options.keepVersionsMs, 6 * 60_000);
+  assertEquals(warningsAboutMinutes(lastingFlags), [
+    "--keep-versions 6m means minutes. If you mean months, use --keep-versions 180d",
+  ]);
+  assertThrows(() => parseServerCommand(["--keep-versions", "1d", "--keep-at-least", "7d"]), UsageError, "longer");
 });

@@ -20,6 +20,7 @@ import { program } from "./programs.ts";
 import { race } from "./race.ts";
 import { listen, read } from "./reads.ts";
 import { relink } from "./relink.ts";
+import { reusedNames } from "./reused_names.ts";
 import { comeBack, idle, leave, newServer, reboot, remount, replace, restart, wait } from "./servers.ts";
 import { endSite, setSite } from "./site_setting.ts";
 import type { StepKind } from "./step.ts";
@@ -100,6 +101,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     overfill,
     squeeze,
     fillingDisk,
+    reusedNames,
     damage,
     readRanges,
   }),

@@ -1,0 +1,103 @@
+/** A program overwrites photos that take 60 % of the room, with and without `--keep-at-least`. */
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { stateOfProblem } from "../../../lib/status/problems.ts";
+import { SmallDisk } from "../../storage/small_disk.ts";
+import { askPage, contents } from "../bin/household.ts";
+import { type Owner, testAsOwner } from "../owner.ts";
+
+const photoBytes = 70_000;
+const roomBytes = 100 * photoBytes;
+const keepAtLeastMs = 7 * 86_400_000;
+
+const names = Array.from({ length: 60 }, (_, n) => `Pictures/${n}.jpg`);
+const photos = Object.fromEntries(names.map((name) => [name, name.padEnd(photoBytes)]));
+
+async function putPhotos(owner: Owner): Promise<void> {
+  owner.save(photos);
+  await owner.run("put ~/Pictures");
+}
+
+/** Returns the statuses of the writes. */
+async function overwrite(owner: Owner): Promise<ReadonlySet<number>> {
+  const statuses = new Set<number>();
+  for (const name of names) {
+    statuses.add(await owner.send({ method: "PUT", target: `/${name}`, body: name.padStart(photoBytes) }));
+  }
+  return statuses;
+}
+
+/** Types the first steps of Troubleshooting. */
+async function typeSteps(owner: Owner, count: number): Promise<void> {
+  const page = Deno.readTextFileSync(new URL("../../../docs/troubleshooting.md", import.meta.url));
+  const [, section = ""] = /## All my files were overwritten(.*?)\n## /s.exec(page) ?? [];
+  const lines = Array.from(section.matchAll(/`ring (.*?)`/g), ([, line = ""]) => line);
+  assertEquals(lines.length, 4);
+  let id = "";
+  for (const line of lines.slice(0, count)) {
+    const { output } = await owner.run(line.replace("ID", id).replace("BACKUP", "~/backup --yes"));
+    id ||= output.split("\n").findLast((row) => row.includes("HTTP"))?.split(" ")[0] ?? output;
+    assert(!output.includes("purge"), output);
+  }
+}
+
+async function problemsOf(owner: Owner) {
+  const { health } = await owner.context().ask((client) => client.status({ withHealth: true }));
+  return health?.problems ?? [];
+}
+
+const limits = {
+  "on a disk": { onDisk: true, server: {} },
+  "with a quota": { onDisk: true, server: { bytesMax: roomBytes } },
+  "in memory": { onDisk: false, server: { bytesMax: roomBytes } },
+};
+
+for (const [where, { onDisk, server }] of Object.entries(limits)) {
+  const limit = ({ ring }: Owner) =>
+    "bytesMax" in server
+      ? undefined
+      : new SmallDisk(ring.directories[0] ?? "", { freeBytes: roomBytes, isReported: true });
+
+  testAsOwner(`dropped photos are a problem, and come back from a backup, ${where}`, async (owner) => {
+    using _ = limit(owner);
+    await putPhotos(owner);
+    await owner.run("backup ~/backup");
+    assertEquals(await overwrite(owner), new Set([204]));
+    assertMatch((await owner.run("status")).output, /last copy of (\d+) overwritten files.*\1 files in Pictures\//s);
+    const [problem] = await problemsOf(owner);
+    assert(problem && !JSON.stringify(stateOfProblem(problem)).includes("Pictures"));
+    await owner.run(`status --dismiss ${problem.id}`);
+    assertEquals(await problemsOf(owner), []);
+    await typeSteps(owner, 4);
+    assert(JSON.stringify(await contents(owner), names) === JSON.stringify(photos));
+  }, { onDisk, server });
+
+  testAsOwner(`--keep-at-least refuses the writes, and all photos come back, ${where}`, async (owner) => {
+    using _ = limit(owner);
+    await putPhotos(owner);
+    assert((await overwrite(owner)).has(507));
+    assertEquals((await problemsOf(owner)).map(({ kind }) => kind), ["full"]);
+    const film = { size: 2 * photoBytes, body: new Uint8Array(2 * photoBytes) };
+    const putFilm = () => owner.context().ask((client) => client.put("film", film));
+    await assertRejects(putFilm, Error, "--keep-at-least");
+    for (const line of ["move Pictures/ Photos/", "undo", "delete Pictures/11.jpg", "restore Pictures/ --deleted"]) {
+      assertEquals((await owner.run(line)).exitCode, 0, line);
+    }
+    const { versions } = JSON.parse((await askPage(owner, "GET versions.json?name=Pictures/0.jpg")).text);
+    assertEquals((await askPage(owner, `POST restore?name=Pictures/0.jpg&stamp=${versions.at(-1).stamp}`)).status, 200);
+    await typeSteps(owner, 3);
+    assert(JSON.stringify(await contents(owner), names) === JSON.stringify(photos));
+    assertEquals(await problemsOf(owner), []);
+    await putFilm();
+  }, { onDisk, server: { ...server, keepAtLeastMs } });
+
+  testAsOwner(`--keep-at-least refuses a folder that needs the room of deleted files, ${where}`, async (owner) => {
+    using _ = limit(owner);
+    await putPhotos(owner);
+    await owner.run("delete Pictures/");
+    owner.save(Object.fromEntries(names.map((name) => [`New/${name}`, name.padStart(photoBytes)])));
+    const output = await owner.run("put ~/New").then(({ output }) => output, String);
+    assertStringIncludes(output, "--keep-at-least");
+    assertStringIncludes((await owner.run("purge / --deleted --yes")).output, "60 deleted files purged");
+    assertEquals((await owner.run("put ~/New")).exitCode, 0);
+  }, { onDisk, server: { ...server, keepAtLeastMs } });
+}
