@@ -10,7 +10,8 @@ import { ask } from "../controls/question.ts";
 import type { LinkCounts } from "../files/link_counts.ts";
 import type { Ring } from "../servers/ring.ts";
 import { element, find } from "../shared/element.ts";
-import { BinList, type Deleted } from "./bin_list.ts";
+import { BinList } from "./bin_list.ts";
+import type { Deleted } from "./deleted_folders.ts";
 
 /** The parts of the page that the bin uses. */
 interface Page {
@@ -51,14 +52,14 @@ class BinDialog {
   readonly #dialog = element("dialog", { class: "bin", "aria-labelledby": "bin-title" });
   readonly #state = element("p", { class: "soft", role: "status" });
   readonly #progress = element("progress", { "aria-label": "Progress" });
-  readonly #close = element("button", { type: "button", autofocus: true }, "Close");
+  readonly #close = element("button", { type: "button", class: "primary", autofocus: true }, "Close");
   readonly #empty = element("button", { type: "button" }, "Empty");
-  readonly #restoreAll = element("button", { type: "button", class: "primary" }, "Restore all");
+  readonly #restoreAll = element("button", { type: "button" }, "Restore all");
   #files: Deleted[] = [];
 
   constructor(page: Page) {
     [this.#page, this.#folder] = [page, page.files.folder];
-    const onRestore = (place: string) => this.#work(() => this.#restore(place));
+    const onRestore = (place: string, files?: readonly Deleted[]) => this.#work(() => this.#restore(place, files));
     this.#list = new BinList({ ring: page.ring, folder: this.#folder, onRestore });
     this.#restoreAll.addEventListener("click", () => onRestore(this.#folder));
     this.#empty.addEventListener("click", () => this.#work(() => this.#purge()));
@@ -71,7 +72,7 @@ class BinDialog {
     this.#dialog.append(
       element("h2", { id: "bin-title" }, `Deleted files${this.#folder && ` in ${this.#folder}`}`),
       ...[this.#state, this.#progress, this.#list.root],
-      element("div", { class: "buttons" }, this.#empty, this.#close, this.#restoreAll),
+      element("div", { class: "buttons" }, this.#empty, this.#restoreAll, this.#close),
     );
     document.body.append(this.#dialog);
     this.#dialog.showModal();
@@ -99,7 +100,7 @@ class BinDialog {
     this.#progress.hidden = !isBusy;
     this.#progress.removeAttribute("value");
     this.#list.root.inert = isBusy;
-    this.#empty.disabled = this.#restoreAll.disabled = isBusy || this.#files.length === 0;
+    this.#empty.disabled = this.#restoreAll.disabled = isBusy || this.#files.every(({ isOther }) => isOther);
   }
 
   /** Reads the files of a place again. Returns an error, or an empty text. */
@@ -108,30 +109,36 @@ class BinDialog {
     for (let after: string | undefined = ""; after !== undefined && this.#dialog.open;) {
       const answer = await send(ringUrl(home, `deleted.json?${new URLSearchParams({ name, after })}`), {});
       if ("error" in answer) return `Cannot list the deleted files: ${answer.error}`;
-      const page: { files: Deleted[]; next?: string } = await answer.reply.json();
+      const page: { files: Deleted[]; others?: Deleted[]; next?: string } = await answer.reply.json();
+      this.#files.push(...(page.others ?? []).map((file) => ({ ...file, isOther: true })));
       this.#state.textContent = `${countText(this.#files.push(...page.files), "file")} so far…`;
       after = page.next;
     }
     return "";
   }
 
-  /** Asks first if files become public, or return to a shared folder: they may have been deleted to hide them. */
-  async #restore(name: string): Promise<string> {
+  /**
+   * Asks first for all files, and if files become public or return to a shared folder: they may have been deleted to hide
+   * them. `chosen` limits a folder to the time in which these files were deleted; the newest is the first.
+   */
+  async #restore(name: string, chosen?: readonly Deleted[]): Promise<string> {
     const what = `restore ${name || "/"} --deleted`;
     this.#state.textContent = "Checking who could read the files…";
-    const names = this.#withCompanions(name);
-    const plan = await changeBack("undelete", names.map((name) => ({ name, "dry-run": "" })), what);
+    const span = chosen && { "at": chosen[chosen.length - 1]?.deleted ?? "", "up-to": chosen[0]?.deletion ?? "" };
+    const requests = this.#withCompanions(name).map((name) => ({ name, ...span }));
+    const plan = await changeBack("undelete", requests.map((request) => ({ ...request, "dry-run": "" })), what);
     if ("error" in plan) return `Not restored: ${plan.error}`;
     const [count, { opened }] = [countText(plan.done.restored, "file"), plan.done];
     const files = this.#files.filter((file) => isWithin(file.name, name));
     const links = [...new Set(files.flatMap((file) => this.#page.files.links.readersOf(file.name)))];
     const text = [
+      ...name === this.#folder ? ["This also brings back the files that were sorted out on purpose."] : [],
       ...opened ? [`Everybody can then read ${countText(opened, "file")}.`] : [],
       ...links.length > 0 ? [`Files return to a folder that is shared with ${links.join(", ")}.`] : [],
     ].join(" ");
     if (text && await ask({ title: `Restore ${count}?`, text, confirm: "Restore" }) === undefined) return "";
     this.#state.textContent = `Restoring ${count}…`;
-    const result = await changeBack("undelete", names.map((name) => ({ name })), what);
+    const result = await changeBack("undelete", requests, what);
     if ("error" in result) return `Not restored: ${result.error}`;
     const { restored, kept } = result.done;
     const done = `${countText(restored, "file")} restored${kept ? `, ${kept} could not come back` : ""}`;
@@ -144,7 +151,7 @@ class BinDialog {
 
   /** Adds the film of a Live Photo and the raw file, if the same command has deleted them: they were one tile. */
   #withCompanions(name: string): string[] {
-    const shots = this.#files.filter(isShot);
+    const shots = this.#files.filter((file) => !file.isOther && isShot(file));
     const shot = shots.find((file) => file.name === name);
     if (shot?.id === undefined) return [name];
     return shots.filter((file) => file.id === shot.id && stemOf(file) === stemOf(shot)).map((file) => file.name);
@@ -152,7 +159,8 @@ class BinDialog {
 
   /** Purges the files that the dialog has listed. */
   async #purge(): Promise<string> {
-    const [name, { length }] = [this.#folder, this.#files];
+    const free = new Set(this.#files.flatMap(({ name, isOther }) => isOther ? [] : [name]));
+    const [name, { length }] = [this.#folder, this.#files.filter(({ name }) => free.has(name))];
     const title = `Delete ${countText(length, "file")} for good?`;
     const text = "Their older versions go, too. This cannot be undone. Files that are not deleted stay.";
     if (await ask({ title, text, confirm: "Delete for good" }) === undefined) return "";
@@ -168,7 +176,7 @@ class BinDialog {
       const page: { purged: number; next?: string } = "error" in answer ? { purged: 0 } : await answer.reply.json();
       [count, after] = [count + page.purged, page.next];
     }
-    const rest = count < length ? ". The others stay, as their names have the past of another file" : "";
+    const rest = count < this.#files.length ? ". The others stay, as their names have the past of another file" : "";
     return await this.#load(name) || error || `${countText(count, "file")} deleted for good${rest}`;
   }
 }

@@ -8,25 +8,7 @@ import { versionUrl } from "../history/versions.ts";
 import { Thumbnails } from "../photos/thumbnails.ts";
 import type { Ring } from "../servers/ring.ts";
 import { element } from "../shared/element.ts";
-
-/** A file, as `deleted.json` has it. */
-export interface Deleted {
-  name: string;
-  size: number;
-  sha256: string;
-  contentType: string;
-  /** When it was written, when it was deleted, and until when it stays. */
-  written: string;
-  deleted: string;
-  until: string;
-  /** The stamp of its deletion. */
-  deletion: string;
-  /** The command that has deleted it. */
-  id?: string;
-  by?: string;
-  computer?: string;
-  onlyByName?: boolean;
-}
+import { type Deleted, type DeletedFolder, findDeletedFolders } from "./deleted_folders.ts";
 
 /** How many folders, and how many files of a day, are shown at first; and how many more after each click. */
 const shownAtFirst = 8;
@@ -38,7 +20,8 @@ interface BinListOptions {
   readonly ring: Ring;
   /** The folder of the dialog. */
   readonly folder: string;
-  readonly onRestore: (place: string) => void;
+  /** With `files`, only those of the folder. */
+  readonly onRestore: (place: string, files?: readonly Deleted[]) => void;
 }
 
 export class BinList {
@@ -53,17 +36,37 @@ export class BinList {
   }
 
   show(files: readonly Deleted[]): void {
-    const sorted = [...files].sort((a, b) => Number(a.deletion < b.deletion) - Number(a.deletion > b.deletion));
-    const folders = groupBy(sorted, ({ name }) => parentOf(name));
-    this.root.replaceChildren(
-      ...this.#listOf(folders, { key: "", noun: "folder", render: (group) => this.#folder(...group) }),
-    );
+    const { folders, singles } = findDeletedFolders(files);
+    const groups = [
+      ...folders.map((folder) => ({ files: folder.files, render: () => this.#deletedFolder(folder) })),
+      ...groupBy(singles, ({ name }) => parentOf(name)).map(([name, files]) => ({
+        files,
+        render: () => this.#folder(name, files),
+      })),
+    ].sort((a, b) => (a.files[0]?.deletion ?? "") < (b.files[0]?.deletion ?? "") ? 1 : -1);
+    this.root.replaceChildren(...this.#listOf(groups, { key: "", noun: "folder", render: ({ render }) => render() }));
+  }
+
+  /** One row, which opens to show the files. */
+  #deletedFolder({ name, files }: DeletedFolder): HTMLElement {
+    const title = element("h3", {}, name.slice(this.#options.folder.length));
+    const button = this.#restoreButton(name, { label: "Restore folder", files });
+    const bytes = files.reduce((sum, { size }) => sum + size, 0);
+    const facts = [dayOf(files[0]?.deleted ?? ""), countText(files.length, "file"), formatSize(bytes)];
+    const details = element("details", {}, element("summary", { class: "soft" }, facts.join(" · ")));
+    const render = (file: Deleted) => this.#row(file, file.name.slice(name.length));
+    const fill = () => details.append(...this.#listOf(files, { key: name, noun: "file", render }));
+    details.addEventListener("toggle", fill, { once: true });
+    details.open = this.#shown.has(name);
+    return element("li", {}, element("div", { class: "deleted-folder" }, title, button), details);
   }
 
   #folder(folder: string, files: readonly Deleted[]): HTMLElement {
     const inner = folder.slice(this.#options.folder.length);
     const header = element("div", { class: "deleted-folder" }, element("h3", {}, inner || "This folder"));
-    if (inner !== "") header.append(this.#restoreButton(folder, "Restore folder"));
+    if (inner !== "" && files.filter(({ isOther }) => !isOther).length > 1) {
+      header.append(this.#restoreButton(folder, { label: "Restore these", files }));
+    }
     const days = groupBy(files, ({ deleted }) => dayOf(deleted)).flatMap(([day, files]) => [
       element("h4", { class: "soft" }, `${day} · ${countText(files.length, "file")}`),
       ...this.#listOf(files, { key: folder + day, noun: "file", render: (file) => this.#row(file) }),
@@ -71,8 +74,8 @@ export class BinList {
     return element("li", {}, header, ...days);
   }
 
-  #row(file: Deleted): HTMLElement {
-    const { name, size, contentType, written, until, by, computer, onlyByName } = file;
+  #row(file: Deleted, shownName = lastPart(file.name)): HTMLElement {
+    const { name, size, contentType, written, until, by, computer, onlyByName, isOther } = file;
     const picture = element("span", { class: "deleted-picture" }, fileIcon(contentType));
     if (contentType.startsWith("image/")) {
       const image = picture.appendChild(element("img", { alt: "" }));
@@ -83,19 +86,22 @@ export class BinList {
       computer ?? (by && authorOf(by, this.#options.ring)),
       `stays until ${dayFormat.format(new Date(until))}`,
       onlyByName && "affects other files, so restore it by itself",
+      isOther && "its name was used again",
     ];
     const words = element(
       "p",
       {},
-      lastPart(name),
+      shownName,
       element("small", { class: "soft" }, facts.filter(Boolean).join(" · ")),
     );
-    return element("li", { class: "deleted-file" }, picture, words, this.#restoreButton(name, "Restore"));
+    const link = { href: versionUrl(name, { written }), download: lastPart(name), "aria-label": `Download ${name}` };
+    const action = isOther ? element("a", link, "Download") : this.#restoreButton(name, { label: "Restore" });
+    return element("li", { class: "deleted-file" }, picture, words, action);
   }
 
-  #restoreButton(place: string, label: string): HTMLElement {
+  #restoreButton(place: string, { label, files }: { label: string; files?: readonly Deleted[] }): HTMLElement {
     const button = element("button", { type: "button", class: "quiet", "aria-label": `${label} ${place}` }, label);
-    button.addEventListener("click", () => this.#options.onRestore(place));
+    button.addEventListener("click", () => this.#options.onRestore(place, files));
     return button;
   }
 

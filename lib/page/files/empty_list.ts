@@ -22,10 +22,16 @@ export const forVisitors = {
  * @param ring when all files were deleted, and its site folder
  */
 export function describeEmpty(
-  { name, search, at, problem }: Folder,
+  { name, search, at, earlier, problem }: Folder,
   { emptied = "", site }: { emptied?: string; site?: string | undefined } = {},
 ): { title: string; text: string } {
   if (problem !== undefined) return { title: "This folder cannot be shown now", text: problem };
+  if (at !== undefined && earlier !== undefined) {
+    return {
+      title: `These files were in ${earlier} then`,
+      text: "Look back in All files to see them, or to bring them back.",
+    };
+  }
   if (at !== undefined) return { title: "There was nothing here then", text: "" };
   if (search !== "") {
     const text = name === "" ? "Searched in all folders." : `Searched in ${name}`;

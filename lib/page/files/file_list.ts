@@ -150,6 +150,11 @@ export class FileList {
     this.#folder.lookBack(at);
   }
 
+  /** The name that the folder had at the past time that is shown, if that was another one. */
+  get earlierFolder(): string | undefined {
+    return this.#folder.earlier;
+  }
+
   /** Whether the folder that is shown is empty. */
   get isEmpty(): boolean {
     return this.#folder.isLoaded && this.#folder.search === "" && this.#folder.entries.size === 0;

@@ -85,6 +85,8 @@ export class Folder {
   isPartial = false;
   /** The past time that is shown, in milliseconds since 1970; absent for the present. */
   at: number | undefined;
+  /** The folder that had its files at that time, if it was empty itself. */
+  earlier: string | undefined;
   #onChange;
   /** Until it is shown. */
   #firstList: FirstList | undefined;
@@ -162,7 +164,11 @@ export class Folder {
       }
       this.#isStarting = false;
       const entries = this.search === ""
-        ? readFolder(this, { signal, onAccess: (isPrivate) => this.isPrivate = isPrivate })
+        ? readFolder(this, {
+          signal,
+          onAccess: (isPrivate) => this.isPrivate = isPrivate,
+          onEarlier: (name) => this.earlier = name,
+        })
         : readFiles({ search: this.search, prefix: this.name }, signal);
       for await (const entry of entries) {
         if (entry === "pause") {
@@ -272,18 +278,23 @@ async function readStart(
 /**
  * Reads the entries of a folder, at present or at a past time. Yields `"pause"` after each page of the list.
  *
- * @param options `onAccess` gets who can read the folder at present
+ * @param options `onAccess` gets who can read the folder at present, and `onEarlier` its name before a rename
  */
 async function* readFolder(
   { name: folder, at }: { name: string; at?: number | undefined },
-  { signal, onAccess }: { signal: AbortSignal; onAccess: (isPrivate: boolean) => void },
+  { signal, onAccess, onEarlier }: {
+    signal: AbortSignal;
+    onAccess: (isPrivate: boolean) => void;
+    onEarlier: (name: string | undefined) => void;
+  },
 ): AsyncGenerator<Entry | "pause"> {
   const path = at === undefined ? "folder.json" : `at/${new Date(at).toISOString()}/${encodeName(folder)}`;
   const place = at === undefined ? { name: folder } : {};
   let after: string | undefined = "";
   while (after !== undefined) {
-    const { entries, next, isPrivate = false } = await read(path, { ...place, after }, signal);
+    const { entries, next, earlier, isPrivate = false } = await read(path, { ...place, after }, signal);
     if (at === undefined) onAccess(isPrivate);
+    onEarlier(earlier);
     for (const { type: _, name, modified, bytes, isMore, ...entry } of entries) {
       const size = bytes === undefined || isMore ? {} : { size: bytes };
       yield { ...size, ...entry, isMore, name: folder + name, modified: Date.parse(modified) };

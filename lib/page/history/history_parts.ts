@@ -52,7 +52,9 @@ export class HistoryParts {
         onLook();
       },
       onBringBack: async (at) => {
-        if (await undoing.restoreTo(at, files.folder)) this.timeSlider.close();
+        // The restore would only delete the files.
+        if (files.earlierFolder) toast.show(`Not brought back: these files were in ${files.earlierFolder} then`);
+        else if (await undoing.restoreTo(at, files.folder)) this.timeSlider.close();
       },
     });
     // The user may come back from a terminal, and have made a preview there.

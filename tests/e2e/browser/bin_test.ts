@@ -51,6 +51,7 @@ Deno.test({
         await send(`docs/live/${name}`, { method: "DELETE", headers });
       }
       await page.click("button:text-is('Deleted files')");
+      await page.click(".bin summary");
       await page.click("[aria-label='Restore docs/live/1.jpg']");
       await page.click("#question-confirm");
       await watched.waitForText(".bin [role=status]", "2 files restored. 2 deleted files");
@@ -63,6 +64,47 @@ Deno.test({
       await page.click(".versions li:last-child button");
       await page.click("#panel .primary");
       await waitForFile(`${origin}/docs/final.txt`, "one");
+      watched.assertNoComplaint();
+    }),
+});
+
+Deno.test({
+  name: "a deleted folder is one row, a file with a used name is a download, and Look back names a renamed folder",
+  ...needsBrowser(),
+  fn: () =>
+    withRealScene(async ({ origins: [origin = ""], watched }) => {
+      const { page } = watched;
+      const send = async (name: string, request: RequestInit) => {
+        const answer = await fetch(`${origin}/${name}`, request);
+        assert(answer.ok, await answer.text());
+      };
+      for (const name of ["album/1/a", "album/2/b", "album/2/blurred", "scan"]) {
+        await send(`${name}.txt`, { method: "PUT", body: name });
+      }
+      for (const name of ["album/2/blurred.txt", "scan.txt", "album/"]) await send(name, { method: "DELETE" });
+      await send("scan.txt", { method: "PUT", body: "next" });
+      await watched.waitForText("#state h1", "All 3 servers");
+      await page.click("#bin-open");
+      await watched.waitForText(".bin summary", "2 files");
+      assertEquals(await page.locator(".bin h3").allTextContents(), ["album/", "This folder", "album/2/"]);
+      await watched.assertAccessible();
+      const download = page.waitForEvent("download");
+      await page.click(".bin [aria-label='Download scan.txt']");
+      assertEquals(Deno.readTextFileSync(await (await download).path()), "scan");
+
+      await page.click(".bin button:text-is('Restore all'):not(.primary)");
+      await watched.waitForText("#question-text", "sorted out");
+      await page.keyboard.press("Escape");
+      await page.click("[aria-label='Restore folder album/']");
+      await page.click("#question-confirm");
+      await watched.waitForText(".bin [role=status]", "2 files restored. 2 deleted files");
+      assertEquals((await fetch(`${origin}/album/2/blurred.txt`, { method: "HEAD" })).status, 404);
+      await page.click(".bin button:text-is('Close')");
+
+      await send("album/", { method: "MOVE", headers: { Destination: "/rome/" } });
+      await page.click("#files-body a[title='rome']");
+      await page.click("#past-open");
+      await watched.waitForText("#files-empty", "These files were in album/ then");
       watched.assertNoComplaint();
     }),
 });
