@@ -169,7 +169,7 @@ function rowsFor(
     ],
     RESTORE: [["- ---- r", { type: "RESTORE", item: "team/budget", stamp, replaces: "" }]],
     PURGE: [["- ---- r", { type: "PURGE", item: "team/none" }]],
-    DELETED: [["- AW-- r", { type: "DELETED", prefix: "team/", after: "" }], ["- A--- r", {
+    DELETED: [["- AW-- r", { type: "DELETED", prefix: "team/", after: "" }], ["- AW-D r", {
       type: "DELETED",
       prefix: "",
       after: "",

@@ -53,7 +53,8 @@ testAsOwner("the site's address takes uploads only from a key that has nothing b
   }
   // Programs send their key only after they were asked for it.
   assertEquals((await visit(owner.ring.server(), { method: "PUT", target: "/a.txt", body: "a" })).status, 401);
-  assertEquals(await owner.send({ method: "POST", target: "/_ring/tus/" }), 403);
+  const headers = { Authorization: `Bearer ${owner.secret?.reveal()}` };
+  assertEquals((await visit(owner.ring.server(), { method: "POST", target: "/_ring/tus/", headers })).status, 403);
   assertEquals(await owner.names(), []);
   assertEquals((await put(await owner.addKey({ name: "ci", read: [], write: ["www/"] }))).status, 201);
   assertEquals(await owner.names(), ["www/notes/a.txt"]);
