@@ -201,7 +201,12 @@ export const revert: StepKind<Revert> = {
     }
     if (!canUseS3(scene, to) || !name.includes("/")) return undefined;
     const fields = { "x-amz-copy-source": `${encodePath(name)}?versionId=${stamp}` };
-    return { writes, mustSucceed, run: () => actor.s3("copy-object", { method: "PUT", name: to, fields }) };
+    // S3 shows neither a version that was deleted by its ID, nor the record that this deletion has written.
+    const isHidden = model.steps.values().some(({ do: kind, before, after }) =>
+      kind === "uncover" && (before.get(name) === source) !== (after.get(name) === source)
+    );
+    const run = () => actor.s3("copy-object", { method: "PUT", name: to, fields });
+    return { writes, mustSucceed: mustSucceed && !isHidden, run };
   },
 };
 
