@@ -9,9 +9,10 @@ type StoreReader = Pick<Driver, "read">;
 
 /** The answer to a PUT that does not fit on this server. */
 export function refusalForLack(lack: Lack, driver: StoreReader): Refusal {
+  const protects = lack === "protection" || driver.read((store) => store.protection.bytes > 0);
   const error = lack === "quota"
     ? "This server has no room left: it has reached its limit (--max-bytes, --max-files)"
-    : describeProtection(driver) ?? describeFullDisk(driver);
+    : (protects ? describeProtection(driver) : undefined) ?? describeFullDisk(driver);
   return { status: 507, error };
 }
 

@@ -101,3 +101,9 @@ for (const [where, { onDisk, server }] of Object.entries(limits)) {
     assertEquals((await owner.run("put ~/New")).exitCode, 0);
   }, { onDisk, server: { ...server, keepAtLeastMs } });
 }
+
+testAsOwner("a full disk without protected files does not blame --keep-at-least", async (owner) => {
+  using _ = new SmallDisk(owner.ring.directories[0] ?? "", { freeBytes: 0, isReported: true });
+  const film = { size: roomBytes, body: new Uint8Array(roomBytes) };
+  await assertRejects(() => owner.context().ask((client) => client.put("film", film)), Error, "on this server's disk");
+}, { onDisk: true, server: { keepAtLeastMs } });
