@@ -8,7 +8,7 @@
  *
  * 1. **Older versions**, except the newest of each file. Files that have many lose theirs first.
  * 2. **Originals**: older versions that had stood for a month, and were replaced recently. A program that overwrites a
- *    photo twice leaves such a one.
+ *    photo twice leaves one.
  * 3. **Last copies**, which the undo of a recent mistake needs: deleted files, and the newest version of each file. The
  *    oldest go first. Only the last deleted file of a name counts (`named_files.ts`). So a log that is deleted and made
  *    again every day has older versions like any file.
@@ -158,8 +158,8 @@ export function* takeCensus(kept: KeptVersions, { wantedBytes, unsized }: Census
 }
 
 /**
- * Takes a body for a last copy if only moves have ended it, but it has not arrived. A full server misses the write that
- * overwrites a file, and then gets the tombstone of its move.
+ * Counts a moved body as a last copy if its new name never had it. This happens when a full server misses the write that
+ * overwrites a file, and then receives the tombstone of the move.
  */
 function withMissedWrite(body: Counted, kept: KeptVersions): Counted {
   const { next, ended } = body;
