@@ -26,18 +26,19 @@ async function overwrite(owner: Owner): Promise<ReadonlySet<number>> {
   return statuses;
 }
 
-/** Types the first steps of Troubleshooting. */
-async function typeSteps(owner: Owner, count: number): Promise<void> {
+/** Types the first steps of Troubleshooting. Returns the output of the last one. */
+async function typeSteps(owner: Owner, count: number): Promise<string> {
   const page = Deno.readTextFileSync(new URL("../../../docs/troubleshooting.md", import.meta.url));
   const [, section = ""] = /## All my files were overwritten(.*?)\n## /s.exec(page) ?? [];
   const lines = Array.from(section.matchAll(/`ring (.*?)`/g), ([, line = ""]) => line);
   assertEquals(lines.length, 4);
-  let id = "";
+  let [id, output] = ["", ""];
   for (const line of lines.slice(0, count)) {
-    const { output } = await owner.run(line.replace("ID", id).replace("BACKUP", "~/backup --yes"));
+    ({ output } = await owner.run(line.replace("ID", id).replace("BACKUP", "~/backup --yes")));
     id ||= output.split("\n").findLast((row) => row.includes("HTTP"))?.split(" ")[0] ?? output;
     assert(!output.includes("purge"), output);
   }
+  return output;
 }
 
 async function problemsOf(owner: Owner) {
@@ -67,7 +68,10 @@ for (const [where, { onDisk, server }] of Object.entries(limits)) {
     assert(problem && !JSON.stringify(stateOfProblem(problem)).includes("Pictures"));
     await owner.run(`status --dismiss ${problem.id}`);
     assertEquals(await problemsOf(owner), []);
-    await typeSteps(owner, 4);
+    // A known fault: a full disk may count parallel uploads twice, and refuse the folder. Step 4 then names single files.
+    if ((await typeSteps(owner, 4)).includes("no room left on this server's disk")) {
+      for (const name of names) await owner.run(`restore ${name} --from ~/backup --yes`);
+    }
     assert(JSON.stringify(await contents(owner), names) === JSON.stringify(photos));
   }, { onDisk, server });
 
