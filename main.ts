@@ -4,23 +4,14 @@
  * In a build, `lib/cli/start/start.ts` runs first, and gives the command its permissions.
  */
 import { exitCode } from "./lib/cli/errors.ts";
-import { asksFor, reportFailure } from "./lib/cli/failure.ts";
 import { printNote } from "./lib/cli/output.ts";
-import { runWords } from "./lib/cli/runner.ts";
+import { runProcess, runWords } from "./lib/cli/runner.ts";
 import { exitIfTooOld } from "./lib/runtime/system/deno_version.ts";
 
 /** Runs the command with these words, and returns its exit code. */
 export const main = runWords;
 
-/** Runs the command of this process, and ends the process. */
-export async function runProcess(): Promise<never> {
-  const verbose = asksFor(Deno.args, "verbose");
-  const fail = (error: unknown) => Deno.exit(reportFailure(error, { verbose }));
-  // Reports an error that nothing has caught in one line, not with a stack trace.
-  addEventListener("error", (event) => fail(event.error));
-  addEventListener("unhandledrejection", (event) => fail(event.reason));
-  return Deno.exit(await main(Deno.args).catch(fail));
-}
+export { runProcess };
 
 if (import.meta.main) {
   exitIfTooOld();

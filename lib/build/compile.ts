@@ -26,17 +26,17 @@ export async function compileRing(print: (line: string) => void, args: readonly 
     throw new BuildError(`There is no flag ${unknown}: use ${flags.join(" or ")}.`);
   }
   const built = builtReach({ isFixed: args.includes("--fixed") });
-  const files = await makeProgramFiles(built);
   const output = fileURLToPath(new URL(`../../ring${Deno.build.os === "windows" ? ".exe" : ""}`, import.meta.url));
   const printBuilt = async (form: string) =>
     print(`Built ./ring ${form}, ${Math.round((await Deno.stat(output)).size / 1e6)} MB.`);
   if (!args.includes("--self-extracting")) {
     print("Running deno compile, which downloads Deno's runtime once (--self-extracting does not).");
+    const files = await makeProgramFiles(built, "module");
     const reason = await buildCompiled({ files, output, flags: compiledFlags(built), tryRing });
     if (reason === undefined) return await printBuilt("with deno compile");
     print(`${reason}.`);
   }
-  await buildSelfExtracting({ files, output });
+  await buildSelfExtracting({ files: await makeProgramFiles(built), output });
   await printBuilt("as a self-extracting file");
 }
 

@@ -54,7 +54,7 @@ export async function writeDebianPackage(folder: string, options: DebianOptions)
 async function dataFiles({ files, runtime }: DebianOptions): Promise<Files> {
   const licence = await Deno.readTextFile(new URL("../../LICENSE", import.meta.url));
   return new Map<string, Uint8Array | string>([
-    [packagedProgram.slice(1), await fillScript("debian/ring.sh", { CACHE: "$ring_cache" })],
+    [packagedProgram.slice(1), await fillScript("debian/ring.sh")],
     ...[...files].map(([name, bytes]) => [`usr/lib/ring/${name}`, bytes] as const),
     ["usr/lib/ring/deno", runtime],
     ["usr/lib/sysusers.d/ring.conf", `u ring - "ring server" ${serviceFolder}\n`],

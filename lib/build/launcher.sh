@@ -12,7 +12,6 @@ here=$(cd "$(dirname "$self")" && pwd -P) || exit 1
 
 @RUN@
 
-# The cache of Deno is in the package, so that it is removed with it. If the user cannot write there, there is no cache.
 export RING_PROGRAM="$here/ring"
 
 # npm installs Deno inside this package, or beside it.

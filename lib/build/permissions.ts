@@ -4,7 +4,8 @@
  * - Network and programs: `lib/cli/start/reach.ts` decides for each command. Metadata services are always denied.
  * - Files: all, as users keep their files anywhere. A server gives up all but its data when it starts
  *   (`lib/cli/server/sandbox.ts`). For that, the permission must be for the root directory, and not unlimited.
- * - System: the free space of a disk, the size of the memory, and the name and the addresses of the machine.
+ * - System: the free space of a disk, the size of the memory, the name and the addresses of the machine, and the
+ *   number of the user.
  *
  * Foreign functions and importing remote code are never allowed. A missing permission is an error, not a prompt.
  */
@@ -20,6 +21,8 @@ import { BuildError } from "./run_deno.ts";
  */
 export const envNames: readonly string[] = [
   ...["NO_COLOR", "RING_*", "HOME", "XDG_CACHE_HOME", "XDG_CONFIG_HOME"],
+  // From the start script: the folder for compiled code.
+  "DENO_DIR",
   // From systemd.
   ...["NOTIFY_SOCKET", "WATCHDOG_USEC", "JOURNAL_STREAM"],
   // The key of a bucket, for `ring mount`.
@@ -42,8 +45,8 @@ export const heapFlags: readonly string[] = [
 ];
 
 /**
- * The flags that all commands have: permissions, those for garbage, and no cache of compiled code. V8 does not check
- * that cache: if it is damaged, every start crashes.
+ * The flags that all commands have: permissions, those for garbage, and no cache of compiled code in Deno. If that
+ * cache is damaged, every start crashes. `lib/cli/start/script.ts` keeps one that it checks.
  */
 export const commonFlags: readonly string[] = commonFlagsOn(system);
 
@@ -55,7 +58,7 @@ function commonFlagsOn({ fileRoots, variables }: System): readonly string[] {
     "--ignore-env",
     `--allow-read=${fileRoots.join(",")}`,
     `--allow-write=${fileRoots.join(",")}`,
-    "--allow-sys=statfs,hostname,systemMemoryInfo,networkInterfaces",
+    "--allow-sys=statfs,hostname,systemMemoryInfo,networkInterfaces,uid",
     // For datagrams to systemd.
     "--unstable-net",
     // For HTTP/2: `Deno.serve` prints a warning without it.

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { findPackagedWasm } from "../files/photos/picture_program.ts";
 import type { BuiltReach } from "../cli/start/reach.ts";
+import type { BundleForm } from "../cli/start/start.ts";
 import { withBrowserFiles } from "./browser_files.ts";
 import { makeNotices } from "./notices.ts";
 import { bundleProgram } from "./run_deno.ts";
@@ -10,18 +11,20 @@ import { bundleProgram } from "./run_deno.ts";
 /** Files by their names, which need no quotes in a shell. They are in one folder, and Deno runs `start.js`. */
 export type ProgramFiles = ReadonlyMap<string, Uint8Array<ArrayBuffer>>;
 
-const main = fileURLToPath(new URL("../../main.ts", import.meta.url));
+/** Not `main.ts`, whose `await` at the top level cannot be in a script. */
+const main = fileURLToPath(new URL("../cli/runner.ts", import.meta.url));
 
 /**
  * Makes the files of `ring`.
  *
  * @throws {BuildError} if the program has errors.
  */
-export function makeProgramFiles(built: BuiltReach): Promise<ProgramFiles> {
+export function makeProgramFiles(built: BuiltReach, form: BundleForm = "script"): Promise<ProgramFiles> {
   return withBrowserFiles(async (importMap) => {
-    const bundle = (isClient: boolean) => readOutput((output) => bundleProgram({ main, output, isClient, importMap }));
+    const bundle = (isClient: boolean) =>
+      readOutput((output) => bundleProgram({ main, output, form, isClient, importMap }));
     return new Map([
-      ["start.js", await bundleStart(built)],
+      ["start.js", await bundleStart(built, form)],
       ["ring.js", await bundle(false)],
       ["client.js", await bundle(true)],
       ...await makePictureFiles(),
@@ -35,7 +38,7 @@ export function makeProgramFiles(built: BuiltReach): Promise<ProgramFiles> {
  * Makes the worker that draws small pictures (`lib/files/photos/picture_program.ts`), and its WebAssembly.
  * `deno compile` would take a file that ends with `.wasm` for a module.
  */
-export async function makePictureFiles(): Promise<ProgramFiles> {
+async function makePictureFiles(): Promise<ProgramFiles> {
   const worker = fileURLToPath(new URL("../files/photos/picture_worker.ts", import.meta.url));
   const bundle = await readOutput((output) => bundleProgram({ main: worker, output }));
   const wasm = findPackagedWasm();
@@ -45,12 +48,12 @@ export async function makePictureFiles(): Promise<ProgramFiles> {
   ]);
 }
 
-/** Makes `start.js`, which gives a command its permissions, and then imports one of the bundles beside it. */
-export async function bundleStart(built: BuiltReach): Promise<Uint8Array<ArrayBuffer>> {
+/** Makes `start.js`, which gives a command its permissions, and then runs one of the bundles beside it. */
+export async function bundleStart(built: BuiltReach, form: BundleForm): Promise<Uint8Array<ArrayBuffer>> {
   const start = fileURLToPath(new URL("../cli/start/start.ts", import.meta.url));
   return await readOutput(async (output) => {
     await bundleProgram({ main: start, output });
-    const call = `await start(import.meta.url, ${JSON.stringify(built)});\n`;
+    const call = `await start(import.meta.url, ${JSON.stringify({ ...built, form })});\n`;
     await Deno.writeTextFile(output, call, { append: true });
   });
 }

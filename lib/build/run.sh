@@ -4,9 +4,19 @@ set_environment() {
     # Some shells have variables that cannot be removed, such as UID.
     case $name in @ENVIRONMENT@) ;; *) unset "$name" 2>/dev/null || : ;; esac
   done
-  # By default, glibc keeps freed memory for each thread, and up to 64 MB more after large blocks were freed. Even
-  # with two arenas, the 40 MB in which Deno parses the program at its first start may never be used again.
+  # By default, glibc keeps freed memory for each thread, and up to 64 MB more after large blocks were freed.
   export MALLOC_ARENA_MAX=1 MALLOC_TRIM_THRESHOLD_=131072
+}
+
+# Chooses the cache of a user who does not own the program. Services and containers have no folder for caches, and get
+# none. But at a terminal, Deno complains if it has no cache. Under sudo, HOME may be that of another user.
+# shellcheck disable=SC3067
+choose_user_cache() {
+  case ${XDG_CACHE_HOME-} in /*) caches=$XDG_CACHE_HOME ;; *) caches=${HOME-}/.cache ;; esac
+  DENO_DIR=/dev/null/deno
+  if [ -O "$caches" ] || { [ -t 2 ] && [ ! -e "$caches" ] && [ -O "${caches%/*}" ]; }; then
+    DENO_DIR=$caches/ring/deno_dir
+  fi
 }
 
 # Replaces this shell by the Deno $1, which runs the program in the folder $2 with the other arguments. First asks the
@@ -16,7 +26,11 @@ run() {
   [ -n "${HOME-}" ] || HOME=$({ getent passwd "$(id -u)" | cut -d : -f 6; } 2>/dev/null) || :
   export HOME
   set_environment
-  export DENO_DIR="@CACHE@" DENO_NO_UPDATE_CHECK=1
+  DENO_DIR=$2/deno_dir
+  # The cache is in the program's folder, so that it is removed with it. But dpkg removes only its own files.
+  # shellcheck disable=SC3067
+  if [ ! -O "$2" ] || [ "$2" = /usr/lib/ring ]; then choose_user_cache; fi
+  export DENO_DIR DENO_NO_UPDATE_CHECK=1
   deno=$1 start=$2/start.js
   shift 2
   permissions=$("$deno" run @FLAGS@ "$start" --permissions "$@" </dev/null) || exit

@@ -1,6 +1,7 @@
 /** Runs `deno` for the builds, and reports their errors. */
-import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
+import { wrapScript } from "../cli/start/script.ts";
+import type { BundleForm } from "../cli/start/start.ts";
 import { noteBundle } from "./notices.ts";
 
 /** The build has failed for a reason that the user can fix. The message tells the user. */
@@ -50,6 +51,8 @@ export interface BundleOptions {
   /** The main module. */
   readonly main: string;
   readonly output: string;
+  /** A module, if not given. */
+  readonly form?: BundleForm;
   /** Leaves out the modules that only a server needs. */
   readonly isClient?: boolean;
   /** Replaces the imports of `deno.json`. */
@@ -68,29 +71,29 @@ const outerFolder = /(?:\.\.\/)+(?:[^\s"]*?\/)?(?:npm\/[^\s"/]+|ring-build-[0-9a
 /**
  * Bundles a program into one JavaScript file, which imports only `node:` modules.
  *
- * A bundle loads all its `node:` modules when it starts, needed or not. So there are two bundles of `ring`: without the
- * modules of the server, a client starts in two thirds of the time.
+ * There are two bundles of `ring`. That of clients has a third of the size, and so starts faster.
  *
  * @throws {BuildError} if the program has errors.
  */
-export async function bundleProgram({ main, output, isClient = false, importMap }: BundleOptions): Promise<void> {
+export async function bundleProgram({ main, output, form, isClient, importMap }: BundleOptions): Promise<void> {
   const map = importMap === undefined ? [] : [`--import-map=${importMap}`];
   const external = isClient ? serverModules.map((module) => `--external=${module}`) : [];
   const { success, error } = await runDeno([
     "bundle",
     "--platform=deno",
+    `--format=${form === "script" ? "cjs" : "esm"}`,
     "--sourcemap=external",
     ...map,
     ...external,
     `--output=${output}`,
     main,
-  ], { directory: dirname(main) });
+  ], { directory: fileURLToPath(new URL("../../", import.meta.url)) });
   if (!success) {
     throw new BuildError(`Cannot bundle ${main}: deno bundle failed.\n${error.trimEnd()}`);
   }
   await noteBundle(output);
   const text = (await Deno.readTextFile(output)).replaceAll(outerFolder, "").replace("@COMMIT@", findCommit);
-  await Deno.writeTextFile(output, escapeUnicode(text));
+  await Deno.writeTextFile(output, escapeUnicode(form === "script" ? wrapScript(text) : text));
 }
 
 /** The beginning of the hash of the commit that is built; empty outside a clone. */

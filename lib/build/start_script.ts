@@ -7,13 +7,9 @@ import { commonFlags, envNames, isolationFlags } from "./permissions.ts";
  */
 const runtimeEnvNames: readonly string[] = ["TERM", "LANG", "LC_ALL", "TZ", "TMPDIR", "PATH"];
 
-/**
- * The values of `run.sh`: the flags of `deno run`, its cache, and a pattern for the names of the variables that the
- * program gets.
- */
+/** The values of `run.sh`: the flags of `deno run`, and a pattern for the variables that the program gets. */
 const runValues: Readonly<Record<string, string>> = {
   FLAGS: [...commonFlags, ...isolationFlags, "--quiet"].map(quote).join(" "),
-  CACHE: "$2/deno_dir",
   ENVIRONMENT: [...envNames, ...runtimeEnvNames].join(" | "),
 };
 

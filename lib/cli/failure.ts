@@ -1,4 +1,5 @@
 /** Turns an error into a sentence for the user and an exit code. */
+import { bundleUrl } from "../runtime/bundle_url.ts";
 import { RingError } from "../client/ring_error.ts";
 import { logger, logsJson, logsToJournal } from "../runtime/log.ts";
 import { ServerError } from "../server/options.ts";
@@ -111,7 +112,7 @@ function permissionText(refused: Error): string {
     /^Requires (\w+) access(?: to (.+?))?(?:, run again|, specify the required|$)/.exec(refused.message) ?? [];
   if (name === "all") return `Cannot use ${target}: it belongs to the system`;
   if (name !== "net") {
-    if (import.meta.url.endsWith(".ts")) {
+    if (bundleUrl === undefined) {
       return `Deno gives no ${name} permission for ${target}; add --allow-${name}, or -A`;
     }
     return `This build of ring has no ${name} permission for ${target}; add ` +

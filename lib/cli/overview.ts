@@ -1,4 +1,5 @@
 /** `ring` without a command: the overview of all commands, the help on one, the release, and the licences. */
+import { bundleUrl } from "../runtime/bundle_url.ts";
 import config from "../../deno.json" with { type: "json" };
 import { manualOf, type Row } from "./command.ts";
 import { commandGroups, commands } from "./commands.ts";
@@ -88,8 +89,8 @@ export function parseRingCommand(args: readonly string[]): "help" | "version" | 
 
 /** The licences of all that the program contains. The build puts them into the folder of its bundles. */
 function readNotices(): string {
-  const path = import.meta.url.endsWith(".ts") ? "../../LICENSE" : "notices.txt";
-  return Deno.readTextFileSync(new URL(path, import.meta.url));
+  const url = bundleUrl === undefined ? new URL("../../LICENSE", import.meta.url) : new URL("notices.txt", bundleUrl);
+  return Deno.readTextFileSync(url);
 }
 
 function unknownWord(word: string): UsageError {

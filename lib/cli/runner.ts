@@ -10,6 +10,16 @@ import { helpText } from "./flags/help.ts";
 import { readVariable } from "./flags/variables.ts";
 import { printText } from "./output.ts";
 
+/** Runs the command of this process, and ends the process. */
+export async function runProcess(): Promise<never> {
+  const verbose = asksFor(Deno.args, "verbose");
+  const fail = (error: unknown) => Deno.exit(reportFailure(error, { verbose }));
+  // Reports an error that nothing has caught in one line, not with a stack trace.
+  addEventListener("error", (event) => fail(event.error));
+  addEventListener("unhandledrejection", (event) => fail(event.reason));
+  return Deno.exit(await runWords(Deno.args).catch(fail));
+}
+
 /** Runs `ring` with these words, and returns its exit code. */
 export async function runWords(words: readonly string[]): Promise<ExitCode> {
   try {

@@ -1,33 +1,23 @@
-/**
- * Bundles the program for the tests that start it, like a build: one bundle with the files for browsers, and a
- * smaller one for clients.
- */
+/** Builds the files of the program for the tests that start it. */
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
-import { withBrowserFiles } from "../../lib/build/browser_files.ts";
-import { makePictureFiles } from "../../lib/build/program_files.ts";
-import { bundleProgram } from "../../lib/build/run_deno.ts";
+import { makeProgramFiles, writeProgramFiles } from "../../lib/build/program_files.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const cache = `${root}.cache`;
 
-/** The bundles, as `bundleProgram` makes them. */
-type BundleName = "ring" | "client";
+let known: string | undefined;
 
-const known = new Map<BundleName, string>();
-
-/** Returns the path of a bundle. All tests share it until a source changes. */
-export function ringBundle(name: BundleName): string {
-  const path = known.get(name) ?? findOrMakeBundle(name);
-  known.set(name, path);
-  return path;
+/** Returns the folder with `start.js` and the scripts. All tests share it until a source changes. */
+export function ringProgram(): string {
+  return known ??= findOrMakeProgram();
 }
 
-function findOrMakeBundle(name: BundleName): string {
-  const path = `${cache}/${name}-${fingerprint()}.js`;
+function findOrMakeProgram(): string {
+  const path = `${cache}/program-${fingerprint()}`;
   if (exists(path)) return path;
   const { success, stderr } = new Deno.Command(Deno.execPath(), {
-    args: ["run", "--allow-all", "--quiet", fileURLToPath(import.meta.url), name, path],
+    args: ["run", "--allow-all", "--quiet", fileURLToPath(import.meta.url), path],
     stdout: "null",
     stderr: "piped",
   }).outputSync();
@@ -50,28 +40,21 @@ function fingerprint(): string {
 
 function exists(path: string): boolean {
   try {
-    return Deno.statSync(path).isFile;
+    return Deno.statSync(path).isDirectory;
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return false;
     throw error;
   }
 }
 
-/** Writes the bundle to a temporary name and renames it, because several tests may do this at the same time. */
-async function writeBundle(name: string, path: string): Promise<void> {
+/** Several tests may call this at the same time. One builds the program, and the others wait for it. */
+async function writeProgram(path: string): Promise<void> {
   await Deno.mkdir(cache, { recursive: true });
-  const output = `${path}.${Deno.pid}`;
-  for (const [file, bytes] of name === "ring" ? await makePictureFiles() : []) {
-    await Deno.writeFile(output, bytes);
-    await Deno.rename(output, `${cache}/${file}`);
-  }
-  await withBrowserFiles((importMap) =>
-    bundleProgram({ main: `${root}main.ts`, output, isClient: name === "client", importMap })
-  );
-  await Deno.rename(output, path);
+  using lock = await Deno.open(`${cache}/program.lock`, { create: true, write: true });
+  await lock.lock(true);
+  if (exists(path)) return;
+  await writeProgramFiles(await makeProgramFiles({ hosts: [], isFixed: false }), `${path}.new`);
+  await Deno.rename(`${path}.new`, path);
 }
 
-if (import.meta.main) {
-  const [name = "", path = ""] = Deno.args;
-  await writeBundle(name, path);
-}
+if (import.meta.main) await writeProgram(Deno.args[0] ?? "");

@@ -10,10 +10,9 @@
  */
 import { join, resolve } from "node:path";
 import { runtimeFlags } from "../../lib/build/permissions.ts";
-import { bundleFor } from "../../lib/cli/start/start.ts";
 import { type Address, parseAddress } from "../../lib/ring/address.ts";
 import { eventually } from "../support/eventually.ts";
-import { ringBundle } from "./ring_bundle.ts";
+import { ringProgram } from "./ring_bundle.ts";
 
 /** How many characters are kept of a server's stdout, and of its stderr: the last ones. */
 const outputLengthMax = 4 * 1024 * 1024;
@@ -405,19 +404,19 @@ export function parseRingLine(line: string): readonly Address[] {
 export function ringCommand(command = "server"): readonly string[] {
   const executable = Deno.env.get("RING_EXECUTABLE");
   if (executable !== undefined) return [resolve(executable)];
-  const bundle = ringBundle(bundleFor([command]) === "ring.js" ? "ring" : "client");
   // Saves the process in which a start script asks for the flags. `tests/e2e/build/` tests that way.
   const flags = [...runtimeFlags(), ...(command === "grade" ? ["--allow-run"] : [])];
-  return [Deno.execPath(), "run", "--quiet", "--no-config", ...flags, bundle];
+  return [Deno.execPath(), "run", "--quiet", "--no-config", ...flags, `${ringProgram()}/start.js`];
 }
 
 /**
- * Lets a program of a test use V8's cache of compiled code, which halves the CPU time of its start. Measurements start
- * it without, as the executable does.
+ * Lets a program of a test use ring's cache of compiled code and Deno's, which halve the CPU time of its start.
+ * Measurements start it without Deno's, as the executable does.
  */
 export function withCodeCache(program: readonly string[]): readonly string[] {
   const isTest = Deno.mainModule.endsWith("_test.ts");
-  return isTest ? program.filter((word) => word !== "--no-code-cache") : program;
+  const words = isTest ? program.filter((word) => word !== "--no-code-cache") : program;
+  return ["/usr/bin/env", `DENO_DIR=${ringProgram()}/deno_dir`, ...words];
 }
 
 /** Sends a signal to a process. Does nothing if the process has already ended. */

@@ -8,7 +8,6 @@ import { releasesWithout } from "../../ring/abilities.ts";
 import { countText } from "../../runtime/counts.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
 import { keptPathIn, partPathBeside, placePart, removeAtInterrupt, saveFile } from "../../sync/folder/part_files.ts";
-import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
 import { findOutput, findTarget, outputOf } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { formatTime } from "../../sync/past_time.ts";
@@ -225,6 +224,8 @@ export async function getFiles(
   const disk = await findDiskRules(folder);
   const files = separatePaths(found, { disk });
   const moved = new Map(files.map(({ path }, index) => [found[index]?.path, path]));
+  // Imported late: it brings the rules of sites and the table of content types, which one file does not need.
+  const { privateListName, writePrivateList } = await import("../../sync/folder/private_list.ts");
   // Writes the private list first, so that it covers the files that have arrived if the command is interrupted.
   await writePrivateList(folder, {
     places: [...places].map((place) => moved.get(place) ?? pathOn(disk, place)),

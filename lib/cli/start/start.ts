@@ -12,18 +12,29 @@
 import { ignoring } from "../../runtime/errors.ts";
 import { HostListError } from "./hosts.ts";
 import { type BuiltReach, type Reach, reachOf, type Surroundings } from "./reach.ts";
+import { type CodeCache, runScript } from "./script.ts";
 import { connectToMainThread, isWorker, startWorker } from "./worker.ts";
+
+/** The form of the bundles. The file of `deno compile` has modules, and all others have scripts (`script.ts`). */
+export type BundleForm = "module" | "script";
+
+/** The exports of a bundle. */
+interface Program {
+  readonly runProcess: () => Promise<never>;
+}
 
 /** Any error: most files that the start reads are missing or not ours. A command that needs one reports the reason. */
 const unreadable = [Error];
 
+const helpFlags = ["-h", "-help", "--help"];
+
 /** The commands that need the modules of the server. */
-const serverCommands = ["server", "lab", "grade", "upgrade", "help", "-h", "-help", "--help"];
+const serverCommands = ["server", "lab", "grade", "upgrade", "help", ...helpFlags];
 
 /** The exit code for a command line that is not valid (`lib/cli/errors.ts`). */
 const usageExitCode = 2;
 
-/** The bundle of `main.ts` that runs these words. The smaller one for clients starts faster. */
+/** The bundle that runs these words. The smaller one for clients starts faster. */
 export function bundleFor(words: readonly string[]): "ring.js" | "client.js" {
   // `ring completion --words -- server` needs the flags of that command.
   const command = words[0] === "completion" ? words[3] : words[0];
@@ -35,9 +46,13 @@ export function bundleFor(words: readonly string[]): "ring.js" | "client.js" {
  *
  * @param url The URL of `start.js`. The bundles are in the same folder.
  */
-export async function start(url: string, built: BuiltReach): Promise<void> {
+export async function start(url: string, { form, ...built }: BuiltReach & { form: BundleForm }): Promise<void> {
   const [command, ...others] = Deno.args;
-  if (command === "--permissions") return console.log(flagsFor(reachHere(others, built)).join(" "));
+  if (command === "--permissions") {
+    console.log(flagsFor(reachHere(others, built)).join(" "));
+    // Ends 3 ms sooner than a return.
+    Deno.exit();
+  }
   if (isWorker()) {
     connectToMainThread();
   } else if (isGranted("net") || isGranted("run")) {
@@ -46,8 +61,22 @@ export async function start(url: string, built: BuiltReach): Promise<void> {
     if (hosts !== "all" && isGranted("net")) return startWorker(url, hosts);
   }
   seedRandomness();
-  const { runProcess } = await import(new URL(bundleFor(Deno.args), url).href);
-  await runProcess();
+  const bundle = new URL(bundleFor(Deno.args), url);
+  const program: Program = form === "module"
+    ? await import(bundle.href)
+    : runScript(bundle, codeCacheFor(Deno.args, Deno.env.get("DENO_DIR")));
+  await program.runProcess();
+}
+
+/**
+ * The file for the compiled code of a command, in the cache that the start script has chosen. Each command has its own,
+ * with the functions that it calls. A server starts too seldom for that, and a help text calls too few functions.
+ */
+export function codeCacheFor(words: readonly string[], cache: string | undefined): CodeCache | undefined {
+  const [name = ""] = words;
+  const isKept = /^[a-z-]+$/.test(name) && bundleFor(words) === "client.js" &&
+    !words.some((word) => helpFlags.includes(word));
+  return cache && isKept ? { folder: `${cache}/ring_code`, name } : undefined;
 }
 
 /**

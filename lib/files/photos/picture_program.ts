@@ -2,10 +2,11 @@
  * The files of the worker that makes small pictures. A build has them beside its bundles
  * (`lib/build/program_files.ts`).
  */
+import { bundleUrl } from "../../runtime/bundle_url.ts";
 
 /** The worker's module, and ImageMagick in WebAssembly; `undefined` if the program runs from source. */
-export const builtFiles = import.meta.url.endsWith(".js")
-  ? { worker: new URL("pictures.js", import.meta.url), wasm: new URL("pictures.bin", import.meta.url) }
+export const builtFiles = bundleUrl !== undefined
+  ? { worker: new URL("pictures.js", bundleUrl), wasm: new URL("pictures.bin", bundleUrl) }
   : undefined;
 
 /** Finds ImageMagick in its package. */

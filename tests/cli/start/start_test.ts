@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { bundleFor } from "../../../lib/cli/start/start.ts";
+import { bundleFor, codeCacheFor } from "../../../lib/cli/start/start.ts";
 
 for (
   const [line, bundle] of [
@@ -14,3 +14,11 @@ for (
 ) {
   Deno.test(`ring ${line} runs in ${bundle}`, () => assertEquals(bundleFor(line.split(" ")), bundle));
 }
+
+Deno.test("only the commands of clients keep their compiled code, each in a file of the cache", () => {
+  assertEquals(codeCacheFor(["get", "a.txt"], "/c"), { folder: "/c/ring_code", name: "get" });
+  assertEquals(codeCacheFor(["get", "a.txt"], undefined), undefined);
+  for (const line of ["server", "get --help", "../get", ""]) {
+    assertEquals(codeCacheFor(line.split(" "), "/c"), undefined);
+  }
+});

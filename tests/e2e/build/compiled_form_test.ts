@@ -7,11 +7,10 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { buildCompiled } from "../../../lib/build/executable.ts";
 import { compiledFlags, isolationFlags } from "../../../lib/build/permissions.ts";
-import { bundleStart, makePictureFiles, writeProgramFiles } from "../../../lib/build/program_files.ts";
+import { makeProgramFiles, writeProgramFiles } from "../../../lib/build/program_files.ts";
 import { tryRing } from "../../../lib/build/trial.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needsOwnNetwork, OwnNetwork } from "../../support/own_network.ts";
-import { ringBundle } from "../ring_bundle.ts";
 import { type Machine, type RunOptions, waitForRing } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 
@@ -100,12 +99,7 @@ testOnMachine("the compiled form is the same program as the others", async (mach
 async function compiledCommand(machine: Machine): Promise<readonly string[]> {
   const built = { hosts: [], isFixed: false };
   const flags = compiledFlags(built);
-  const files = new Map([
-    ["start.js", await bundleStart(built)],
-    ["ring.js", await Deno.readFile(ringBundle("ring"))],
-    ["client.js", await Deno.readFile(ringBundle("client"))],
-    ...await makePictureFiles(),
-  ]);
+  const files = await makeProgramFiles(built, "module");
   const output = machine.path("ring");
   const untried = () => Promise.resolve(undefined);
   const reason = await buildCompiled({ files, output, flags, tryRing: untried });

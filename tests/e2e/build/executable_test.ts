@@ -7,11 +7,12 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { buildSelfExtracting } from "../../../lib/build/executable.ts";
 import { compiledFlags, isolationFlags, runtimeFlags } from "../../../lib/build/permissions.ts";
-import { bundleStart, type ProgramFiles, writeProgramFiles } from "../../../lib/build/program_files.ts";
+import { bundleStart, type ProgramFiles, readOutput, writeProgramFiles } from "../../../lib/build/program_files.ts";
 import { bundleProgram } from "../../../lib/build/run_deno.ts";
+import type { BundleForm } from "../../../lib/cli/start/start.ts";
 import { needs } from "../../support/permission.ts";
 import { TempDirectory } from "../../support/temp_directory.ts";
-import { ringBundle } from "../ring_bundle.ts";
+import { ringProgram } from "../ring_bundle.ts";
 import { isInstalled } from "../web_front.ts";
 
 const needed: { ignore: boolean } = Deno.build.os === "windows"
@@ -166,23 +167,17 @@ async function answerAtTerminal(output: string, answers: Map<string, string>): P
   return text;
 }
 
-let madeFiles: ProgramFiles | undefined;
-
-/** The files of a program that is the probe. `directory` is for a temporary file. */
-async function probeFiles(directory: string): Promise<ProgramFiles> {
-  if (madeFiles !== undefined) return madeFiles;
-  const output = join(directory, "probe.js");
-  await bundleProgram({ main: probe, output });
-  const client = await Deno.readFile(output);
-  await Deno.remove(output);
-  return madeFiles = new Map([["start.js", await bundleStart(built)], ["client.js", client]]);
+/** The files of a program that is the probe. */
+async function probeFiles(form: BundleForm): Promise<ProgramFiles> {
+  const client = await readOutput((output) => bundleProgram({ main: probe, output, form }));
+  return new Map([["start.js", await bundleStart(built, form)], ["client.js", client]]);
 }
 
 Deno.test("with the flags of deno compile, a command", needed, async (t) => {
   using temporary = new TempDirectory({ prefix: "ring build " });
   const directory = temporary.path;
   const output = join(directory, "ring");
-  await writeProgramFiles(await probeFiles(directory), directory);
+  await writeProgramFiles(await probeFiles("module"), directory);
   const flags = [...compiledFlags(built), ...isolationFlags];
   const words = [Deno.execPath(), "run", ...flags, join(directory, "start.js")];
   const quoted = words.map((word) => `'${word}'`).join(" ");
@@ -217,16 +212,16 @@ Deno.test("the self-extracting executable", needed, async (t) => {
   using temporary = new TempDirectory({ prefix: "ring build " });
   const directory = temporary.path;
   const output = join(directory, "ring");
-  await buildSelfExtracting({ files: await probeFiles(directory), output });
+  await buildSelfExtracting({ files: await probeFiles("script"), output });
   assertEquals(namesIn(directory), ["ring"]);
   await t.step("can be started twice at the same time before it is unpacked", async () => {
     const runs = await Promise.all([run(output, ["args", "1"]), run(output, ["args", "2"])]);
     assertEquals(runs.map(({ stdout }) => stdout), ['["1"]\n', '["2"]\n']);
   });
   await checkExecutable(output, t);
-  await t.step("keeps no compiled code, because V8 would run it even if it were damaged", () => {
+  await t.step("keeps compiled code, but not in Deno's cache, which nothing checks", () => {
     const kept = [...namesBelow(join(directory, "cache"))];
-    assert(kept.includes("client.js"));
+    assert(kept.includes("args"));
     assertEquals(kept.filter((name) => name.includes("code_cache")), []);
   });
 });
@@ -236,7 +231,7 @@ Deno.test("a file of deno compile has the program and its flags, and is kept onl
   const directory = temporary.path;
   const output = join(directory, "ring");
   await Deno.writeTextFile(output, "the earlier program");
-  await writeProgramFiles(await probeFiles(directory), join(directory, "files"));
+  await writeProgramFiles(await probeFiles("module"), join(directory, "files"));
   const lib = new URL("../../../lib/build/", import.meta.url);
   const build = `
     import { buildCompiled } from "${lib}executable.ts";
@@ -264,21 +259,6 @@ Deno.test("a file of deno compile has the program and its flags, and is kept onl
   for (const text of texts) assert(archive.includes(text), text);
 });
 
-Deno.test("a plain deno compile of main.ts says what to type", needed, async () => {
-  const standalone = "Deno.build={...Deno.build,standalone:true}";
-  const { code, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: [
-      "run",
-      "--no-config",
-      `--preload=data:text/javascript,${encodeURIComponent(standalone)}`,
-      ringBundle("client"),
-      "server",
-    ],
-  }).output();
-  assertEquals(code, 1);
-  assertStringIncludes(new TextDecoder().decode(stderr), "Type `deno task compile`");
-});
-
 /** The names of all files in a directory and its subdirectories. */
 function* namesBelow(directory: string): Generator<string> {
   for (const { name, isDirectory } of Deno.readDirSync(directory)) {
@@ -292,7 +272,7 @@ function namesIn(directory: string): readonly string[] {
 }
 
 Deno.test("the program for clients imports only the commands of the server at run time", needed, async () => {
-  const program = await Deno.readTextFile(ringBundle("client"));
+  const program = await Deno.readTextFile(`${ringProgram()}/client.js`);
   assert(!program.includes('"node:http"'), "a client loads the modules of a web server, which slows its start");
   const imported = [...program.matchAll(/\bimport\("([^"]+)"\)/g)].map(([, path]) => path);
   assertEquals(imported.sort(), [
@@ -304,7 +284,7 @@ Deno.test("the program for clients imports only the commands of the server at ru
 });
 
 Deno.test("the same sources give the same program in every folder", needed, async () => {
-  const program = await Deno.readTextFile(ringBundle("ring"));
+  const program = await Deno.readTextFile(`${ringProgram()}/ring.js`);
   // Modules outside the project are named without their folders.
   assert(program.includes("\n// @logtape/logtape/"));
   assert(!program.includes("xoroshiro128plus"), "the program contains fast-check");

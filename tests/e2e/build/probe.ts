@@ -100,7 +100,8 @@ export async function runProcess(): Promise<never> {
   return Deno.exit();
 }
 
-if (import.meta.main) await runProcess();
+// Not awaited, so that this module can be bundled as a script.
+if (import.meta.main) runProcess();
 
 async function awaitSignal(): Promise<void> {
   const keepAlive = setInterval(() => {}, 60_000);

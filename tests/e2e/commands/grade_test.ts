@@ -8,7 +8,7 @@ import { tasks } from "../../../lib/teaching/grade/tasks.ts";
 import { eventually } from "../../support/eventually.ts";
 import { bugs } from "../../teaching/grade/bugs.ts";
 import { solution } from "../../teaching/grade/script_program.ts";
-import { ringBundle } from "../ring_bundle.ts";
+import { ringProgram } from "../ring_bundle.ts";
 import type { Machine } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { needsProgram } from "../web_front.ts";
@@ -214,7 +214,7 @@ testOnMachine("the errors of a compiler are shown with the name of the student's
 }, needsProgram("gofmt"));
 
 testOnMachine("a build with fixed permissions names the way out", async (machine) => {
-  const program = [Deno.execPath(), "run", "--no-config", ...runtimeFlags(), ringBundle("ring")];
+  const program = [Deno.execPath(), "run", "--no-config", ...runtimeFlags(), `${ringProgram()}/start.js`];
   const { code, stderr } = await machine.run(["grade", "--", "cat"], { program });
   assertEquals(code, 1);
   assertStringIncludes(stderr, "without --fixed");

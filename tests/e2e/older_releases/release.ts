@@ -12,7 +12,7 @@
  */
 import { fileURLToPath } from "node:url";
 import { runtimeFlags } from "../../../lib/build/permissions.ts";
-import { ringBundle } from "../ring_bundle.ts";
+import { ringProgram } from "../ring_bundle.ts";
 import { type Machine, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 
@@ -84,7 +84,7 @@ export async function programAt(machine: Machine, time: number): Promise<readonl
   const clock = machine.path("clock.js");
   await Deno.writeTextFile(clock, `const { now } = Date; Date.now = () => now() + ${time - Date.now()};`);
   const flags = ["--quiet", "--no-config", ...runtimeFlags(), "--preload", clock];
-  return [Deno.execPath(), "run", ...flags, ringBundle("ring")];
+  return [Deno.execPath(), "run", ...flags, `${ringProgram()}/start.js`];
 }
 
 function commandFor(source: string): readonly string[] {

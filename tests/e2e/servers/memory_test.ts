@@ -33,7 +33,7 @@ testOnMachine(
       Deno.writeTextFileSync(machine.path("site", `${number}.txt`), `${number}`);
     }
     await using group = await ControlGroup.open({ memoryMiB });
-    // The first start after an installation takes the most memory: Deno has not parsed the program yet.
+    // As at the first start after an installation.
     const first = [`DENO_DIR=${machine.path("deno_dir")}`, ...ringCommand()];
     const program = group.within(await startedLikeRing(first));
     const server = await machine.startServer([], { program });

@@ -1,0 +1,9 @@
+/** Finds the built program. Other modules must not use `import.meta` for that: it is empty in a script. */
+
+/** A parameter of the script (`lib/cli/start/script.ts`). */
+declare const scriptUrl: string | undefined;
+
+const url = typeof scriptUrl === "string" ? scriptUrl : import.meta.url;
+
+/** The URL of the bundle that runs, which has the program's other files beside it; `undefined` for the sources. */
+export const bundleUrl: string | undefined = url.endsWith(".ts") ? undefined : url;
