@@ -2,6 +2,7 @@
 import { bundleUrl } from "../runtime/bundle_url.ts";
 import { RingError } from "../client/ring_error.ts";
 import { logger, logsJson, logsToJournal } from "../runtime/log.ts";
+import { readVariable } from "../runtime/permissions.ts";
 import { ServerError } from "../server/options.ts";
 import { StoreFullError, StoreOpenError } from "../storage/store.ts";
 import type { ExcludedFile } from "../sync/folder/excluded_files.ts";
@@ -127,10 +128,7 @@ export function refusedHostText(host: string): string {
   if (Deno.permissions.querySync({ name: "net", host }).state === "denied") {
     return `Cannot use ${host}: link-local addresses and the metadata services of clouds are always blocked`;
   }
-  const variable = "RING_PUBLIC";
-  // Without the permission, reading the variable would throw another error.
-  const isReadable = Deno.permissions.querySync({ name: "env", variable }).state === "granted";
-  const isPublic = Deno.args.includes("--public") || (isReadable && isOn(Deno.env.get(variable)));
+  const isPublic = Deno.args.includes("--public") || isOn(readVariable("RING_PUBLIC"));
   if (!isPublic) {
     return `Cannot use ${host}: it is not in a private network; add --public to allow public addresses`;
   }

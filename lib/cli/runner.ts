@@ -1,5 +1,6 @@
 /** Runs every command: reads its arguments, finds its ring, and prints its help, its error, or its JSON object. */
 import { configureLog } from "../runtime/log.ts";
+import { readVariable } from "../runtime/permissions.ts";
 import { parseCall, type RunCall } from "./command.ts";
 import { commands } from "./commands.ts";
 import { findRing, keepAnswering, otherRingWarning, thisMachine } from "./connection/find_ring.ts";
@@ -7,7 +8,6 @@ import { CommandContext, type Outcome } from "./context.ts";
 import { type ExitCode, exitCode } from "./errors.ts";
 import { asksFor, reportFailure } from "./failure.ts";
 import { helpText } from "./flags/help.ts";
-import { readVariable } from "./flags/variables.ts";
 import { printText } from "./output.ts";
 
 /** Runs the command of this process, and ends the process. */

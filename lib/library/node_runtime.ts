@@ -46,6 +46,7 @@ const ofNode = {
     NotFound: errorsWith("ENOENT"),
     PermissionDenied: errorsWith("EACCES"),
   },
+  permissions: { querySync: () => ({ state: "granted" }) },
   readDirSync: (path: string) => readdirSync(path, { withFileTypes: true }),
   readTextFileSync: (path: string) => readFileSync(path, "utf8"),
 };

@@ -5,11 +5,12 @@ import { optional } from "../../protocol/field.ts";
 import { clientSecretIn } from "../../protocol/own_files/access_key.ts";
 import { Credentials, CredentialsError, type CredentialTexts } from "../../protocol/wire/credentials.ts";
 import { Secret, SecretError } from "../../protocol/wire/secret.ts";
+import { readVariable } from "../../runtime/permissions.ts";
 import { system } from "../../runtime/system/system.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Flag, GivenFlags } from "../flags/parse_flags.ts";
-import { readVariable, type Variables } from "../flags/variables.ts";
+import type { Variables } from "../flags/variables.ts";
 
 /** The environment variables that name the file with the secret, and that have the secret itself. */
 const secretFileVariable = "RING_SECRET_FILE";

@@ -3,6 +3,7 @@
  * other programs for S3 read, or from the terminal.
  */
 import type { BucketLocation, MountCredentials } from "../../protocol/own_files/mount.ts";
+import { readVariable } from "../../runtime/permissions.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { printNote } from "../output.ts";
@@ -19,17 +20,17 @@ const authorityLengthMax = 32 * 1024;
 
 /** Finds what a server needs to connect to a bucket. */
 export async function readBucketAccess({ endpoint }: BucketLocation): Promise<MountCredentials> {
-  const region = regionVariables.map((name) => Deno.env.get(name)).find(Boolean);
-  const path = endpoint.startsWith("https:") ? Deno.env.get(authorityVariable) : undefined;
+  const region = regionVariables.map((name) => readVariable(name)).find(Boolean);
+  const path = endpoint.startsWith("https:") ? readVariable(authorityVariable) : undefined;
   return { ...readKey() ?? await askForKey(), region, authority: path && await readAuthority(path) };
 }
 
 /** The key of the bucket in the environment. */
 function readKey(): MountCredentials | undefined {
-  const accessKey = Deno.env.get(accessKeyVariable);
-  const secretKey = Deno.env.get(secretKeyVariable);
+  const accessKey = readVariable(accessKeyVariable);
+  const secretKey = readVariable(secretKeyVariable);
   if (!accessKey || !secretKey) return undefined;
-  const sessionToken = Deno.env.get(sessionTokenVariable);
+  const sessionToken = readVariable(sessionTokenVariable);
   if (!sessionToken) return { accessKey, secretKey };
   printNote(
     "This key of the bucket is temporary: when it expires, the ring cannot use the folder any more. Then mount " +

@@ -2,12 +2,12 @@
 import { isCommandId } from "../../protocol/records/command_id.ts";
 import { type Invitation, InvitationError, parseInvitation } from "../../protocol/wire/invitation.ts";
 import { formatAddress, parseAddress } from "../../ring/address.ts";
+import { readVariable } from "../../runtime/permissions.ts";
 import { readableNames } from "../../runtime/system/files.ts";
 import { expandPattern } from "../../runtime/system/patterns.ts";
 import { system } from "../../runtime/system/system.ts";
 import { formatTime, parsePastTime, timeExamples } from "../../sync/past_time.ts";
 import { UsageError } from "../errors.ts";
-import { readVariable } from "./variables.ts";
 
 /** Stands for stdin in `ring put -`, and for stdout in `-o -`. */
 export const standardStream = "-";

@@ -11,9 +11,10 @@
 import { parseArgs } from "@std/cli";
 import { closestString } from "@std/text";
 import { levenshteinDistance } from "@std/text/levenshtein-distance";
+import { readVariable } from "../../runtime/permissions.ts";
 import { UsageError } from "../errors.ts";
 import { FlagValue } from "./flag_value.ts";
-import { readVariable, readVariables, variableOf, type Variables } from "./variables.ts";
+import { readVariables, variableOf, type Variables } from "./variables.ts";
 
 /** One flag of a command. `Options` are the options that it may set. */
 export interface Flag<Options extends object = object> {

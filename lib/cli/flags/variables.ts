@@ -14,9 +14,6 @@ import type { Flag } from "./parse_flags.ts";
 /** Reads an environment variable, as `Deno.env.get` does. */
 export type Variables = (name: string) => string | undefined;
 
-/** Reads a variable of this process. */
-export const readVariable: Variables = (name) => Deno.env.get(name);
-
 /** An address that Kubernetes or Docker has set for another container. */
 const linkedAddress = /^(tcp|udp|sctp):\/\//;
 

@@ -16,6 +16,7 @@ import type { StatusAnswer } from "../../ring/request.ts";
 import { type Clock, systemClock } from "../../runtime/clock.ts";
 import { numberText } from "../../runtime/counts.ts";
 import { messageOf } from "../../runtime/errors.ts";
+import { isGranted } from "../../runtime/permissions.ts";
 import { realPath } from "../../runtime/system/files.ts";
 import { isDataDirectory } from "../../storage/disk/data_directory.ts";
 import type { WatchFs } from "../../sync/folder/folder_events.ts";
@@ -303,7 +304,7 @@ async function prepareRing(
 
 /** Whether this process may connect to a server directly. */
 function mayReach(host: Address): boolean {
-  return !isHidden(host) && Deno.permissions.querySync({ name: "net", host }).state === "granted";
+  return !isHidden(host) && isGranted({ name: "net", host });
 }
 
 /**

@@ -8,6 +8,7 @@
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { builtFiles } from "../../files/photos/picture_program.ts";
+import { isGranted } from "../../runtime/permissions.ts";
 import { system } from "../../runtime/system/system.ts";
 import type { ServerOptions } from "../../server/options.ts";
 
@@ -65,8 +66,7 @@ export function sandboxed(
 function keepAccess(name: "read" | "write", path: string): void {
   const descriptor = { name, path };
   // A request for a permission that was not granted could prompt the user.
-  const { state } = Deno.permissions.querySync(descriptor);
-  if (state === "granted") Deno.permissions.requestSync(descriptor);
+  if (isGranted(descriptor)) Deno.permissions.requestSync(descriptor);
 }
 
 /** These paths, and the paths that they link to. */

@@ -6,6 +6,7 @@ import { type Credentials, dayOf } from "../../protocol/wire/credentials.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, parseAddress } from "../../ring/address.ts";
 import { configureLog, jsonLine, logger, logsJson, logsToJournal } from "../../runtime/log.ts";
+import { isGranted, readVariable } from "../../runtime/permissions.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../server/options.ts";
 import { startServer } from "../../server/server.ts";
 import type { AuthorityOptions } from "../../server/sites/site_certificate.ts";
@@ -24,7 +25,7 @@ import {
 import type { CommandContext } from "../context.ts";
 import { exitCode } from "../errors.ts";
 import { describeFailure, refusedHostText } from "../failure.ts";
-import { readVariable, variableOf } from "../flags/variables.ts";
+import { variableOf } from "../flags/variables.ts";
 import { OutputClosedError, type Painter, painterFor } from "../output.ts";
 import { askForFormerFlags, type TypedCommand } from "./former_flags.ts";
 import { keepRingsApart } from "./former_ring.ts";
@@ -135,7 +136,7 @@ function awaitedServersText({ invitation, memberIps, previousIp }: ServeCommand)
 function assertWebhookAllowed({ options: { notify } }: ServeCommand): void {
   if (notify === undefined) return;
   const { host } = new URL(notify.url);
-  if (Deno.permissions.querySync({ name: "net", host }).state === "granted") return;
+  if (isGranted({ name: "net", host })) return;
   throw new LocalError(refusedHostText(host));
 }
 

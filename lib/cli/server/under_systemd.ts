@@ -3,6 +3,7 @@
  * notes where its data is, and that it has left the ring. Without systemd, all this does nothing.
  */
 import { logger } from "../../runtime/log.ts";
+import { readVariable } from "../../runtime/permissions.ts";
 import { leftFile, ownSocket, runningFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { ServerError } from "../../server/options.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
@@ -21,7 +22,7 @@ function isService(): boolean {
 
 /** Whether the output of this process goes to the journal, which other users may read. */
 export function writesToJournal(): boolean {
-  return Deno.env.get("JOURNAL_STREAM") !== undefined && !Deno.stderr.isTerminal() && isService();
+  return readVariable("JOURNAL_STREAM") !== undefined && !Deno.stderr.isTerminal() && isService();
 }
 
 /** Adds the remedy to an error of the service about a file that its user may not read, or its unit may not write. */
@@ -49,7 +50,7 @@ const remedies: ReadonlyMap<string, string> = new Map([
 export class Systemd implements Disposable {
   /** The files that the server has to keep access to. */
   readonly files: readonly string[];
-  readonly #target = Deno.env.get("NOTIFY_SOCKET") ?? "";
+  readonly #target = readVariable("NOTIFY_SOCKET") ?? "";
   readonly #socket: Deno.DatagramConn | undefined;
   readonly #isService = isService();
   #isReady = false;
@@ -80,7 +81,7 @@ export class Systemd implements Disposable {
     this.#isReady = true;
     if (folder !== undefined) this.#write(runningFile, `${folder}\n`);
     if (this.#socket === undefined) return;
-    const watchdogMs = Number(Deno.env.get("WATCHDOG_USEC")) / 1000 || Infinity;
+    const watchdogMs = Number(readVariable("WATCHDOG_USEC")) / 1000 || Infinity;
     this.#timer = setInterval(() => this.#send("WATCHDOG=1"), Math.min(aliveMs, watchdogMs / 4));
     this.#send("READY=1\nSTATUS=");
   }

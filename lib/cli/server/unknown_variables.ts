@@ -29,6 +29,7 @@ export function warningsAbout(environment: Readonly<Record<string, string>>): re
 
 /** The variables of this process; none if it may not list them, as with `deno run --allow-env=RING_*` alone. */
 export function listVariables(): Readonly<Record<string, string>> {
+  if (Deno.permissions.querySync({ name: "env" }).state === "prompt") return {};
   try {
     return Deno.env.toObject();
   } catch (error) {

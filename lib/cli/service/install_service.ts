@@ -9,6 +9,7 @@
  */
 import { dirname } from "node:path";
 import { printable, quoteText } from "../../protocol/records/name.ts";
+import { readVariable } from "../../runtime/permissions.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { describeFlags, findMissingFlags, flagsPathIn } from "../../server/health/lasting_flags.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
@@ -18,7 +19,7 @@ import { LocalError, localFailure } from "../../sync/local_error.ts";
 import type { Report } from "../../sync/report.ts";
 import type { CommandContext } from "../context.ts";
 import { flagsOf, parseFlags } from "../flags/parse_flags.ts";
-import { readVariable, variableOf } from "../flags/variables.ts";
+import { variableOf } from "../flags/variables.ts";
 import { printLine } from "../output.ts";
 import { isNewcomer, parseServerCommand, type ServeCommand, serverFlags } from "../server/server_flags.ts";
 import { isServerFolder } from "../server/server_folder.ts";

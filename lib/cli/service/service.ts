@@ -9,6 +9,7 @@ import { basename, dirname, resolve } from "node:path";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { escapeXml } from "../../protocol/xml.ts";
+import { readVariable } from "../../runtime/permissions.ts";
 import { userFolder } from "../../runtime/system/files.ts";
 import { systemOf } from "../../runtime/system/system.ts";
 import { assertSystemStores } from "../../storage/disk/data_directory.ts";
@@ -18,7 +19,7 @@ import { type Command, parseCall } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { publicFlag } from "../flags/common_flags.ts";
 import { parseFlags } from "../flags/parse_flags.ts";
-import { readVariable, variableOf, type Variables } from "../flags/variables.ts";
+import { variableOf, type Variables } from "../flags/variables.ts";
 import { backupCommand } from "../history/backup.ts";
 import { printText } from "../output.ts";
 import { parseServerCommand, readServerFlags, serverFlags } from "../server/server_flags.ts";
@@ -119,7 +120,7 @@ function printServer(
   const command = parseServerCommand(args, host.variables);
   if (host.os === "linux") checkFiles(command, { folder: host.folder, report: context });
   // Deno has no function for the name of the user. On macOS it is also the name of their folder.
-  const user = basename(Deno.env.get("HOME") ?? "") || "nobody";
+  const user = basename(readVariable("HOME") ?? "") || "nobody";
   const unit = serviceUnit(args, { ...host, user, keepSecret: (line) => keepSecret(context, line) });
   context.printAnswer(unit.replace(/\n$/, ""));
   if (host.os !== "linux") return unit;
@@ -256,7 +257,7 @@ ${words.map((word) => `    ${string(word)}\n`).join("")}  </array>
 
 /** The path of this program. Its start script passes it in `RING_PROGRAM`. */
 export function programPath(): string {
-  const fromScript = Deno.env.get("RING_PROGRAM");
+  const fromScript = readVariable("RING_PROGRAM");
   if (fromScript !== undefined) return fromScript;
   const path = Deno.execPath();
   return basename(path) === "deno" ? programDefault : path;

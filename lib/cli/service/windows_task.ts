@@ -1,8 +1,9 @@
 /** The file with which Windows runs a server or a mirror. */
 import { quoteText } from "../../protocol/records/name.ts";
+import { readVariable } from "../../runtime/permissions.ts";
 import { findUnusable, type ScheduledTask, taskXml } from "../../runtime/system/task_scheduler.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { readVariable, type Variables } from "../flags/variables.ts";
+import type { Variables } from "../flags/variables.ts";
 
 /**
  * The task for the Task Scheduler that runs a command for this user.

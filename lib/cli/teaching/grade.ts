@@ -1,4 +1,5 @@
 /** `ring grade`: reads the command line, and grades one program for its student, or many for a teacher. */
+import { isGranted } from "../../runtime/permissions.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { measureMemory } from "../../teaching/grade/child.ts";
 import { type Language, languages, SetupError } from "../../teaching/grade/languages.ts";
@@ -98,7 +99,7 @@ async function gradeAll(
 
 /** A build with `--fixed` has the permissions of a server for all commands. */
 function assertMayRun(): void {
-  if (Deno.permissions.querySync({ name: "run" }).state === "granted") return;
+  if (isGranted({ name: "run" })) return;
   throw new LocalError("This build of ring may not run programs: for ring grade, build one without --fixed");
 }
 

@@ -7,6 +7,7 @@
  */
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
+import { isGranted } from "../../runtime/permissions.ts";
 import { StatusError } from "../backend.ts";
 import { logger } from "../../runtime/log.ts";
 import type { BodyReader, PictureSize } from "../../storage/store.ts";
@@ -153,8 +154,7 @@ function busy(): StatusError {
 
 /** How much more memory the server may use, in bytes. */
 function findBytesLeft(): number {
-  const mayAsk = Deno.permissions.querySync({ name: "sys", kind: "systemMemoryInfo" });
-  const total = mayAsk.state === "granted"
+  const total = isGranted({ name: "sys", kind: "systemMemoryInfo" })
     ? Math.min(process.constrainedMemory() || Infinity, Deno.systemMemoryInfo().total)
     : assumedBytes;
   return total - Deno.memoryUsage().rss;

@@ -1,4 +1,5 @@
 /** Calls of the file system that differ between the systems. */
+import { readVariable } from "../permissions.ts";
 import { type System, system } from "./system.ts";
 
 /** The absolute path without links, with slashes. */
@@ -8,7 +9,7 @@ export function realPath(path: string): string {
 
 /** The user's folder for settings or for caches, by the environment of this process. */
 export function userFolder(kind: "config" | "cache"): string | undefined {
-  return system.userFolder(kind, (name) => Deno.env.get(name));
+  return system.userFolder(kind, readVariable);
 }
 
 /** Whether an error of the system is of this kind. Deno has the number only in the message. */

@@ -5,6 +5,7 @@
  * no sandbox: the program can do everything that the user can.
  */
 import { win32 } from "node:path";
+import { readVariable } from "../permissions.ts";
 import { system } from "./system.ts";
 import { programVariables } from "./windows.ts";
 
@@ -100,7 +101,7 @@ const windowsPrograms: Programs = {
     const path = findOnWindows(name, directory);
     if (path === undefined) throw new Deno.errors.NotFound(`There is no program ${name}`);
     const env = Object.fromEntries([
-      ...programVariables.map((name) => [name, Deno.env.get(name) ?? ""]),
+      ...programVariables.map((name) => [name, readVariable(name) ?? ""]),
       // Otherwise Python reads its input in the code page of the system.
       ["PYTHONUTF8", "1"],
       ...words.slice(0, start).map((word) => word.split(/=(.*)/s)),
@@ -117,7 +118,7 @@ const windowsPrograms: Programs = {
   },
   async kill(process) {
     if (ended.has(process)) return;
-    const taskkill = `${Deno.env.get("SystemRoot")}/System32/taskkill.exe`;
+    const taskkill = `${readVariable("SystemRoot")}/System32/taskkill.exe`;
     await new Deno.Command(taskkill, { args: ["/f", "/t", "/pid", `${process.pid}`] }).output();
   },
   measureMemory: () => Promise.resolve("Windows has no ps"),
@@ -127,7 +128,7 @@ const windowsPrograms: Programs = {
 export const programs: Programs = system.name === "Windows" ? windowsPrograms : unixPrograms;
 
 function findOnWindows(name: string, directory = "."): string | undefined {
-  const folders = { directory: win32.resolve(directory), path: Deno.env.get("PATH") ?? "" };
+  const folders = { directory: win32.resolve(directory), path: readVariable("PATH") ?? "" };
   return windowsCandidates(name, folders).find((path) => {
     try {
       // The aliases of the Microsoft Store can be started, but not opened.

@@ -24,6 +24,7 @@
 import { randomBytes } from "node:crypto";
 import { statfsSync } from "node:fs";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
+import { isGranted } from "../../runtime/permissions.ts";
 import { ifFound, syncDirectory } from "../disk/data_directory.ts";
 import { attempt, ifRoom, isTooManyOpenFiles } from "../disk/disk_error.ts";
 import { logBytesMax, pageBytes } from "../database/schema.ts";
@@ -367,8 +368,7 @@ export function freeBytes(directory: string): number | undefined {
 
 function sizesOf(directory: string): { readonly free: number; readonly inAll: number } | undefined {
   // Without the permission Deno would ask at the terminal, and block the server.
-  const { state } = Deno.permissions.querySync({ name: "sys", kind: "statfs" });
-  if (state !== "granted") return undefined;
+  if (!isGranted({ name: "sys", kind: "statfs" })) return undefined;
   const { blocks, bavail, bsize } = statfsSync(directory);
   // Some file systems in user space report no size at all.
   return blocks === 0 ? undefined : { free: bavail * bsize, inAll: blocks * bsize };
