@@ -1,8 +1,7 @@
 /** Turns an error into a sentence for the user and an exit code. */
-import { bundleUrl } from "../runtime/bundle_url.ts";
 import { RingError } from "../client/ring_error.ts";
 import { logger, logsJson, logsToJournal } from "../runtime/log.ts";
-import { readVariable } from "../runtime/permissions.ts";
+import { flagAdvice, isPlainBuild, readVariable } from "../runtime/permissions.ts";
 import { ServerError } from "../server/options.ts";
 import { StoreFullError, StoreOpenError } from "../storage/store.ts";
 import type { ExcludedFile } from "../sync/folder/excluded_files.ts";
@@ -109,17 +108,16 @@ export function failureJson({ kind, message, exitCode }: Failure): Record<string
 
 /** Explains a permission that this program does not have, and how to get it. */
 function permissionText(refused: Error): string {
-  const [, name = "a", target = "something"] =
-    /^Requires (\w+) access(?: to (.+?))?(?:, run again|, specify the required|$)/.exec(refused.message) ?? [];
+  const [, name = "a", target] =
+    /^Requires (\w+) access(?: to (.+?))?(?:, run again|, specify the required|; add --allow-|$)/.exec(
+      refused.message,
+    ) ?? [];
   if (name === "all") return `Cannot use ${target}: it belongs to the system`;
-  if (name !== "net") {
-    if (bundleUrl === undefined) {
-      return `Deno gives no ${name} permission for ${target}; add --allow-${name}, or -A`;
-    }
-    return `This build of ring has no ${name} permission for ${target}; add ` +
-      `--allow-${name} to the permissions that \`deno task compile\` gives`;
-  }
-  return refusedHostText(target.replaceAll('"', ""));
+  const unquoted = target?.replaceAll('"', "");
+  if (name === "net" && unquoted !== undefined) return refusedHostText(unquoted);
+  return `Deno gives no ${name} permission${target === undefined ? "" : ` for ${target}`}; ${
+    flagAdvice(name, unquoted)
+  }`;
 }
 
 /** Explains that this program may not connect to a host, and how to allow it. */
@@ -128,6 +126,7 @@ export function refusedHostText(host: string): string {
   if (Deno.permissions.querySync({ name: "net", host }).state === "denied") {
     return `Cannot use ${host}: link-local addresses and the metadata services of clouds are always blocked`;
   }
+  if (isPlainBuild) return `This build of ring may not use ${host}; ${flagAdvice("net", host)}`;
   const isPublic = Deno.args.includes("--public") || isOn(readVariable("RING_PUBLIC"));
   if (!isPublic) {
     return `Cannot use ${host}: it is not in a private network; add --public to allow public addresses`;

@@ -1,6 +1,8 @@
 /** `ring` without a command: the overview of all commands, the help on one, the release, and the licences. */
-import { bundleUrl } from "../runtime/bundle_url.ts";
 import config from "../../deno.json" with { type: "json" };
+import { bundleUrl } from "../runtime/bundle_url.ts";
+import { fullBuildText, isPlainBuild } from "../runtime/permissions.ts";
+import { LocalError } from "../sync/local_error.ts";
 import { manualOf, type Row } from "./command.ts";
 import { commandGroups, commands } from "./commands.ts";
 import { type ExitCode, exitCode, UsageError } from "./errors.ts";
@@ -89,6 +91,7 @@ export function parseRingCommand(args: readonly string[]): "help" | "version" | 
 
 /** The licences of all that the program contains. The build puts them into the folder of its bundles. */
 function readNotices(): string {
+  if (isPlainBuild) throw new LocalError(fullBuildText("the texts of the licences"));
   const url = bundleUrl === undefined ? new URL("../../LICENSE", import.meta.url) : new URL("notices.txt", bundleUrl);
   return Deno.readTextFileSync(url);
 }

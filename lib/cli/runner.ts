@@ -1,6 +1,6 @@
 /** Runs every command: reads its arguments, finds its ring, and prints its help, its error, or its JSON object. */
 import { configureLog } from "../runtime/log.ts";
-import { readVariable } from "../runtime/permissions.ts";
+import { isPlainBuild, readVariable, refuseWithoutPrompt } from "../runtime/permissions.ts";
 import { parseCall, type RunCall } from "./command.ts";
 import { commands } from "./commands.ts";
 import { findRing, keepAnswering, otherRingWarning, thisMachine } from "./connection/find_ring.ts";
@@ -26,6 +26,10 @@ export async function runWords(words: readonly string[]): Promise<ExitCode> {
     const [name, ...args] = words;
     const row = commands.find((row) => row.name === name);
     if (row === undefined) return await (await import("./overview.ts")).runWithoutCommand(words);
+    // Commands use files in too many places to ask for each one. Deno prompts only at a terminal.
+    if (isPlainBuild && Deno.stdin.isTerminal() && Deno.stderr.isTerminal()) {
+      for (const name of ["read", "write"] as const) refuseWithoutPrompt({ name });
+    }
     (await row.load()).setUp?.(args);
     const call = await parseCall(row, args, { commands, variables: readVariable });
     if (call.type === "run") return await runCall(call);

@@ -3,7 +3,8 @@
 /** A parameter of the script (`lib/cli/start/script.ts`). */
 declare const scriptUrl: string | undefined;
 
-const url = typeof scriptUrl === "string" ? scriptUrl : import.meta.url;
+/** Missing if another program has bundled the library into a script. */
+const url: string | undefined = typeof scriptUrl === "string" ? scriptUrl : import.meta.url;
 
 /** The URL of the bundle that runs, which has the program's other files beside it; `undefined` for the sources. */
-export const bundleUrl: string | undefined = url.endsWith(".ts") ? undefined : url;
+export const bundleUrl: string | undefined = url?.endsWith(".ts") ? undefined : url;

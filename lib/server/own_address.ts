@@ -11,6 +11,7 @@ import {
   localAddressOf,
   parseAddress,
 } from "../ring/address.ts";
+import { refuseHostWithoutPrompt, refuseWithoutPrompt } from "../runtime/permissions.ts";
 import type { Store } from "../storage/store.ts";
 import { isPublicAddress } from "../protocol/public_hosts.ts";
 import { ServerError, type ServerOptions } from "./options.ts";
@@ -51,12 +52,14 @@ export function decideHidden(
  */
 export function findOwnHost(ip: string): string {
   try {
+    refuseHostWithoutPrompt(ip, 0);
     Deno.listen({ hostname: ip, port: 0 }).close();
     return ip;
   } catch (error) {
     // The start of the server reports other errors.
     if (!(error instanceof Deno.errors.AddrNotAvailable)) return ip;
   }
+  refuseWithoutPrompt({ name: "sys", kind: "networkInterfaces" });
   return successorOf(ip, Deno.networkInterfaces()) ?? ip;
 }
 

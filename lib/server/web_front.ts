@@ -14,7 +14,7 @@
  * - If browsers refuse the ring's port, as they do 4045, that of the third server on a machine.
  */
 import { makeSelfSignedCertificate } from "../certificates/certificate.ts";
-import { isGranted } from "../runtime/permissions.ts";
+import { isGranted, refuseHostWithoutPrompt } from "../runtime/permissions.ts";
 import type { Traffic } from "../status/traffic/activity.ts";
 import { Admission } from "../status/traffic/admission.ts";
 import { logger } from "../runtime/log.ts";
@@ -335,6 +335,7 @@ async function listen({ flag, ...options }: WebListenOptions & { flag: string })
 function assertPermitted({ ip, port }: { ip: string; port: number }): void {
   const host = formatAddress({ host: ip, port });
   if (isGranted({ name: "net", host })) return;
+  refuseHostWithoutPrompt(ip, port);
   Deno.listen({ hostname: ip, port }).close();
 }
 

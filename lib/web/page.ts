@@ -8,6 +8,7 @@ import { createHash } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { gzipSync } from "node:zlib";
 import browserFile, { type BrowserFile } from "#browser_files";
+import { fullBuildText, isPlainBuild } from "../runtime/permissions.ts";
 import { drawAppIcon } from "./app_icon.ts";
 import { acceptedCodings } from "./files/content_coding.ts";
 import { type Reply, sendReply } from "./http/reply.ts";
@@ -115,6 +116,7 @@ export async function pageReply(
     const detail = `${method} is not allowed: the page can only be read`;
     return { status: 405, detail, headers: { "Allow": "GET, HEAD" } };
   }
+  if (isPlainBuild) return { status: 501, detail: fullBuildText("the page") };
   const file = await (assets.get(path) ?? home)();
   const { contentType, body, etag: plainEtag, gzip } = change === undefined
     ? file

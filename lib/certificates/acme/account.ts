@@ -7,6 +7,7 @@
  */
 import { Buffer } from "node:buffer";
 import { createHash, sign } from "node:crypto";
+import { refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import type { DerivedKey } from "../certificate.ts";
 import { fetchFailureText } from "./fetch_failure.ts";
 
@@ -184,6 +185,8 @@ export async function request(
   init: RequestInit,
   { isNonceRefused: mayBeRefused = false } = {},
 ): Promise<RawAnswer> {
+  const { hostname, port, protocol } = new URL(url);
+  refuseHostWithoutPrompt(hostname, Number(port || (protocol === "https:" ? 443 : 80)));
   const response = await fetch(url, { ...init, client, redirect: "error" }).catch((cause) => {
     if (cause instanceof Deno.errors.NotCapable) throw cause;
     throw new AcmeError(`Cannot reach ${new URL(url).host}: ${fetchFailureText(cause)}`, {}, { cause });

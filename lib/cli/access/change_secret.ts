@@ -19,6 +19,7 @@ import { describeAbsence } from "../../ring/abilities.ts";
 import { type Address, isHidden } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { ListedMember, RotateRequest } from "../../ring/request.ts";
+import { homeAdvice } from "../../runtime/permissions.ts";
 import { userFolder } from "../../runtime/system/files.ts";
 import { isMeant } from "../../server/peers/gone_member.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
@@ -263,7 +264,7 @@ function bothOf({ former, next }: Change): Secret {
 function changesFolder(): string {
   const folder = userFolder("config");
   if (folder !== undefined) return `${folder}/ring`;
-  throw new LocalError("Cannot save the new secret: set the environment variable HOME or XDG_CONFIG_HOME");
+  throw new LocalError(`Cannot save the new secret: ${homeAdvice()}`);
 }
 
 function newChange(former: Secret): Omit<Change, "ids"> {

@@ -11,6 +11,7 @@ import type { Secret } from "../../protocol/wire/secret.ts";
 import { isServerName, serverNameRule } from "../../protocol/wire/server_name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import { localAddressOf, parseAddress } from "../../ring/address.ts";
+import { homeAdvice } from "../../runtime/permissions.ts";
 import { userFolder } from "../../runtime/system/files.ts";
 import { hostName } from "../../sync/host_name.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -78,7 +79,7 @@ async function joinRing(context: CommandContext, invitation: NamedInvitation): P
   const { timeoutMs } = context;
   const { address } = invitation;
   if (userFolder("config") === undefined) {
-    throw new LocalError("Cannot save the key for the ring: set the environment variable HOME or XDG_CONFIG_HOME");
+    throw new LocalError(`Cannot save the key for the ring: ${homeAdvice()}`);
   }
   const rings = JoinedRings.ofUser();
   const earlier = rings.read();

@@ -3,6 +3,7 @@ import { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import type { JoinedRing } from "../../library/joined_rings.ts";
 import { type Address, isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
+import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
@@ -58,6 +59,7 @@ async function findRunningHere(context: CommandContext, ring: JoinedRing): Promi
     });
   // The saved addresses may lack a new server.
   const { members = [] } = await statusAt(ring.addresses) ?? {};
+  refuseWithoutPrompt({ name: "sys", kind: "networkInterfaces" });
   const hosts = Deno.networkInterfaces().map(({ address }) => address);
   const running: Address[] = [];
   for (const member of members) {

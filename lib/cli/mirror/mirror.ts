@@ -16,7 +16,7 @@ import type { StatusAnswer } from "../../ring/request.ts";
 import { type Clock, systemClock } from "../../runtime/clock.ts";
 import { numberText } from "../../runtime/counts.ts";
 import { messageOf } from "../../runtime/errors.ts";
-import { isGranted } from "../../runtime/permissions.ts";
+import { isGranted, refuseWithoutPrompt } from "../../runtime/permissions.ts";
 import { realPath } from "../../runtime/system/files.ts";
 import { isDataDirectory } from "../../storage/disk/data_directory.ts";
 import type { WatchFs } from "../../sync/folder/folder_events.ts";
@@ -133,6 +133,8 @@ export async function mirrorFolder(
   { signal, clock = systemClock, watchFs = watchInThread }: MirrorOptions = {},
 ): Promise<Outcome> {
   const { folder, dryRun, data } = flags;
+  // A mirror has to know whether its disk is full, or shared with other machines.
+  refuseWithoutPrompt({ name: "sys", kind: "statfs" });
   using following = followRing(context);
   const { restart } = following;
   // A first start creates nothing if the folder or the ring cannot be used.

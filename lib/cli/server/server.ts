@@ -6,7 +6,7 @@ import { type Credentials, dayOf } from "../../protocol/wire/credentials.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, parseAddress } from "../../ring/address.ts";
 import { configureLog, jsonLine, logger, logsJson, logsToJournal } from "../../runtime/log.ts";
-import { isGranted, readVariable } from "../../runtime/permissions.ts";
+import { flagAdvice, isGranted, readVariable } from "../../runtime/permissions.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../server/options.ts";
 import { startServer } from "../../server/server.ts";
 import type { AuthorityOptions } from "../../server/sites/site_certificate.ts";
@@ -220,6 +220,9 @@ async function startWith(
     );
   if (joining !== undefined && !command.merges) await keepRingsApart(joining, options(ip ?? ipDefaults[0]));
   const server = await startAt(ip, options);
+  if (folder !== undefined && !isGranted({ name: "sys", kind: "statfs" })) {
+    log.warn(`This server cannot see the free room on its disk; ${flagAdvice("sys", "statfs")}`);
+  }
   for (const secret of made) output.printSecret(secret, server);
   const { web } = command.options;
   const isOpen = web !== undefined && web.site === undefined && !web.isPrivate;

@@ -21,6 +21,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
 import { type Address, parseAddress, portDefault } from "../../ring/address.ts";
+import { isGranted, isPlainBuild } from "../../runtime/permissions.ts";
 import { runningFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { isReplaced } from "../../server/ring_secrets.ts";
 import { isDataDirectory } from "../../storage/disk/data_directory.ts";
@@ -35,7 +36,10 @@ import { parseHost } from "../flags/flag_value.ts";
  * and does not answer connections to others.
  */
 function defaultIps(os: typeof Deno.build.os): readonly [string, ...string[]] {
-  return os === "darwin" ? ["127.0.0.1"] : ["127.0.1.1", "127.0.0.1"];
+  const all = os === "darwin" ? ["127.0.0.1"] as const : ["127.0.1.1", "127.0.0.1"] as const;
+  // Otherwise a client that finds no server would report the missing permission for the other address.
+  const [first, ...others] = all.filter((host) => !isPlainBuild || isGranted({ name: "net", host }));
+  return first === undefined ? all : [first, ...others];
 }
 
 /** The default addresses of this system. */

@@ -9,7 +9,7 @@ import { basename, dirname, resolve } from "node:path";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { escapeXml } from "../../protocol/xml.ts";
-import { readVariable } from "../../runtime/permissions.ts";
+import { fullBuildText, isPlainBuild, readVariable } from "../../runtime/permissions.ts";
 import { userFolder } from "../../runtime/system/files.ts";
 import { systemOf } from "../../runtime/system/system.ts";
 import { assertSystemStores } from "../../storage/disk/data_directory.ts";
@@ -83,6 +83,8 @@ function kindOf(words: readonly string[]): "server" | "mirror" | "backup" {
 }
 
 async function runService(context: CommandContext, words: readonly string[]): Promise<Outcome> {
+  // A service reads its settings from variables, and reports to systemd over a socket.
+  if (isPlainBuild) throw new LocalError(fullBuildText("`ring service`"));
   const args = words.filter((word) => word !== "--install");
   const installs = args.length < words.length;
   const host = { program: programPath(), folder: Deno.cwd(), variables: readVariable, os: Deno.build.os };

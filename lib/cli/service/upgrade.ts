@@ -17,6 +17,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { quoteText } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { countText } from "../../runtime/counts.ts";
+import { fullBuildText, isPlainBuild } from "../../runtime/permissions.ts";
 import { system } from "../../runtime/system/system.ts";
 import { isInUse, readLock } from "../../storage/disk/data_directory.ts";
 import {
@@ -113,6 +114,7 @@ async function upgradeOrCheck(given: GivenFlags, say: Say): Promise<JsonFields> 
     throw new LocalError(`${quoteText(file)} is a folder: name the new program in it`);
   }
   if (file === undefined && data !== undefined) return await expand(findData(data), say);
+  if (isPlainBuild) throw new LocalError(fullBuildText("`ring upgrade`"));
   const name = given.value("service")?.text;
   const service = findService(name ?? "ring");
   if (service === undefined && name !== undefined) {

@@ -1,5 +1,5 @@
 /** `ring grade`: reads the command line, and grades one program for its student, or many for a teacher. */
-import { isGranted } from "../../runtime/permissions.ts";
+import { isGranted, refuseWithoutPrompt } from "../../runtime/permissions.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { measureMemory } from "../../teaching/grade/child.ts";
 import { type Language, languages, SetupError } from "../../teaching/grade/languages.ts";
@@ -99,6 +99,7 @@ async function gradeAll(
 
 /** A build with `--fixed` has the permissions of a server for all commands. */
 function assertMayRun(): void {
+  refuseWithoutPrompt({ name: "run" });
   if (isGranted({ name: "run" })) return;
   throw new LocalError("This build of ring may not run programs: for ring grade, build one without --fixed");
 }

@@ -1,6 +1,7 @@
 /** `ring lab`: serves the lab to browsers on this machine, without a ring, or writes it into a folder. */
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { fullBuildText, isPlainBuild } from "../../runtime/permissions.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { isPagePath, servePage } from "../../web/page.ts";
 import type { Command } from "../command.ts";
@@ -42,6 +43,7 @@ at /_ring/lab/.
 
 /** Serves the lab until a signal comes, or writes it into a folder. */
 async function serveOrWrite(context: CommandContext, given: GivenFlags): Promise<Outcome> {
+  if (isPlainBuild) throw new LocalError(fullBuildText("the lab"));
   const port = given.value("port")?.wholeNumber(listeningPorts);
   const lessons = given.value("lessons")?.text;
   const folder = given.value("out")?.text;

@@ -6,6 +6,7 @@
  */
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { fullBuildText, isPlainBuild } from "../../runtime/permissions.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { encodeFilm, type Film } from "../../teaching/grade/film.ts";
 import { printNote } from "../output.ts";
@@ -50,6 +51,10 @@ export async function labPage(film: string): Promise<string> {
 }
 
 async function writeLab(film: string): Promise<URL | undefined> {
+  if (isPlainBuild) {
+    printNote(fullBuildText("the lab, which shows the run"));
+    return undefined;
+  }
   const page = await labPage(film);
   // Renaming replaces a symbolic link in a student's folder, instead of writing to its target.
   const temporary = `.${labFile}.${Deno.pid}`;

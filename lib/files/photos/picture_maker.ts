@@ -7,7 +7,7 @@
  */
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
-import { isGranted } from "../../runtime/permissions.ts";
+import { fullBuildText, isGranted, isPlainBuild } from "../../runtime/permissions.ts";
 import { StatusError } from "../backend.ts";
 import { logger } from "../../runtime/log.ts";
 import type { BodyReader, PictureSize } from "../../storage/store.ts";
@@ -65,9 +65,10 @@ export class PictureMaker {
   /**
    * Returns the picture of a photo; an empty one if none can be made.
    *
-   * @throws {StatusError} If the server is too busy.
+   * @throws {StatusError} If the server is too busy, or its build lacks the worker.
    */
   make(size: PictureSize, withPhoto: WithPhoto): Promise<Uint8Array> {
+    if (isPlainBuild) return Promise.reject(new StatusError(501, fullBuildText("small pictures")));
     if (this.#waiting.length >= waitingMax) return Promise.reject(busy());
     return new Promise((resolve, reject) => {
       const start = async () => {

@@ -6,6 +6,7 @@
  * the connection is opened again without it.
  */
 import { type Address, type HostAndPort, localAddressOf, parseAddress } from "../../ring/address.ts";
+import { refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import type { ByteStream } from "./byte_stream.ts";
 import type { FrameConnection } from "./connection.ts";
 import type { Credentials } from "./credentials.ts";
@@ -103,6 +104,7 @@ async function connect(options: OpenOptions): Promise<Deno.TcpConn> {
 export async function connectTcp(
   { host, port, signal }: Pick<OpenOptions, "host" | "port" | "signal">,
 ): Promise<Deno.TcpConn> {
+  refuseHostWithoutPrompt(host, port);
   const cancelling = AbortSignal.any([signal]);
   // `Deno.connect` calls this when the connection is open, and would lose it.
   cancelling.throwIfAborted = () => {};

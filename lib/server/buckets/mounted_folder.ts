@@ -10,6 +10,7 @@
  *   waits for the PUT request, because only that has the condition.
  */
 import { Buffer } from "node:buffer";
+import { hostAdvice } from "../../runtime/permissions.ts";
 import { Bucket } from "../../storage/bucket/bucket.ts";
 import { BucketError } from "../../storage/bucket/bucket_error.ts";
 import type { BucketObject, ObjectFields } from "../../storage/bucket/bucket_types.ts";
@@ -347,8 +348,9 @@ export class MountedFolder implements ServedFolder {
     if (error instanceof MountError) return error;
     if (error instanceof Deno.errors.NotCapable) {
       const { hostname } = new URL(this.mount.endpoint);
-      const message = `This server may not connect to ${hostname}, where ${this.mount.folder} is: start it with ` +
-        `--public, or with RING_NET=${hostname}`;
+      const message = `This server may not connect to ${hostname}, where ${this.mount.folder} is: ${
+        hostAdvice(hostname)
+      }`;
       return new MountError(message, { cause: error });
     }
     if (!(error instanceof BucketError)) throw error;

@@ -9,6 +9,7 @@
  * A connection that stalls is closed, and the next message opens a new one. The core gets no input for this: it has its
  * own timeouts.
  */
+import { hostAdvice, isPlainBuild } from "../../runtime/permissions.ts";
 import type { Refusals } from "../../status/traffic/activity.ts";
 import { logger } from "../../runtime/log.ts";
 import {
@@ -36,7 +37,9 @@ export const peerIdleMs = 30_000;
 /** The wait for an answer before a connection is closed, in milliseconds. */
 const answerMsMax = 3000;
 
-const notPermitted = "this server reaches private networks only; start it with --public, or with " + "RING_NET=HOST";
+/** The reason why this server does not connect to another one. */
+const notPermitted = `this server reaches ${isPlainBuild ? "the hosts of its build" : "private networks"} only; ` +
+  hostAdvice("HOST");
 
 /** An estimate for the bytes of a message without its body. */
 const messageBytes = 1024;

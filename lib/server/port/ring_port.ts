@@ -7,6 +7,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { messageOf } from "../../runtime/errors.ts";
+import { refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import type { Admission } from "../../status/traffic/admission.ts";
 import { logger } from "../../runtime/log.ts";
 import { FrameConnection } from "../../protocol/wire/connection.ts";
@@ -208,6 +209,7 @@ export function listen(
   for (let candidate = portDefault; candidate < portDefault + portsTriedMax; candidate++) {
     if (portsInUse.includes(candidate)) continue;
     try {
+      refuseHostWithoutPrompt(ip, candidate);
       return Deno.listen({ hostname: ip, port: candidate });
     } catch (error) {
       if (!(error instanceof Deno.errors.AddrInUse)) {
@@ -221,6 +223,7 @@ export function listen(
 
 function listenAt({ ip, port }: { ip: string; port: number }): Deno.TcpListener {
   try {
+    refuseHostWithoutPrompt(ip, port);
     return Deno.listen({ hostname: ip, port });
   } catch (error) {
     throw listenError({ ip, port }, error);

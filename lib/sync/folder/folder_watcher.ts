@@ -15,6 +15,7 @@
  */
 import { countText } from "../../runtime/counts.ts";
 import { messageOf } from "../../runtime/errors.ts";
+import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
 import { system } from "../../runtime/system/system.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { FolderActivity, isJustWritten } from "./folder_activity.ts";
@@ -264,6 +265,7 @@ function adviceFor(failure: unknown): string {
 /** Whether other machines may change the files of a folder. On other systems than Linux, only a scan finds out. */
 export function isShare(path: string): boolean {
   if (system.name !== "Linux" || infoOf(path) === undefined) return false;
+  refuseWithoutPrompt({ name: "sys", kind: "statfs" });
   // An import of `node:fs` would make every client start 20 ms later.
   return shareTypes.includes(process.getBuiltinModule("node:fs").statfsSync(path).type >>> 0);
 }

@@ -16,6 +16,7 @@ import type { AddressInfo } from "node:net";
 import { messageOf } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
 import { connectTcp } from "../../protocol/wire/opening.ts";
+import { refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import { every } from "../../runtime/shared_timer.ts";
 import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
 
@@ -220,6 +221,7 @@ function isCheckDue(looks: number): boolean {
 /** Whether this machine has an IP address: only then can a socket be bound to it. */
 function hasAddress(ip: string): boolean {
   try {
+    refuseHostWithoutPrompt(ip, 0);
     Deno.listen({ hostname: ip, port: 0 }).close();
     return true;
   } catch (error) {

@@ -5,11 +5,12 @@
  * may be idle or stalled. A `Connection` reads the requests, and the `Service` answers them.
  */
 import { createServer, type Server, type ServerOptions } from "node:http";
-import type { Socket } from "node:net";
+import { isIP, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ReplyFields } from "../../files/problem.ts";
+import { isPlainBuild, refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import { Traffic } from "../../status/traffic/activity.ts";
 import { Admission } from "../../status/traffic/admission.ts";
 import { logger } from "../../runtime/log.ts";
@@ -384,6 +385,13 @@ function contextOf({ certificate: cert, key }: Credentials): SecureContext {
 
 function bind(server: Server, { ip, port }: { ip: string; port: number }): Promise<void> {
   return new Promise((resolve, reject) => {
+    refuseHostWithoutPrompt(ip, port);
+    if (isPlainBuild && isIP(ip) === 0) {
+      // `node:net` needs the permission for the address of a name, too.
+      using probe = Deno.listen({ hostname: ip, port });
+      ip = probe.addr.hostname;
+      refuseHostWithoutPrompt(ip, port);
+    }
     server.once("error", reject);
     server.listen({ host: ip, port }, () => {
       server.off("error", reject);
