@@ -22,6 +22,9 @@ export interface CodeCache {
 
 const digestBytes = 32;
 
+/** Modules that most commands import, and few call. Together they take a tenth of the time of `ring get`. */
+const lateModules = ["node:fs", "node:net", "node:tls", "node:zlib"];
+
 /** Makes a script of a CommonJS bundle. Its lines keep their numbers. `lib/runtime/bundle_url.ts` reads `scriptUrl`. */
 export function wrapScript(bundle: string): string {
   return `(function (module, require, scriptUrl) { "use strict"; ${bundle}\nreturn module.exports; })\n`;
@@ -29,16 +32,26 @@ export function wrapScript(bundle: string): string {
 
 /** Runs a script that {@linkcode wrapScript} has made, and returns its exports. */
 export function runScript<Exports>(url: URL, cache?: CodeCache): Exports {
-  // Not imported: `start.js --permissions` would take three times as long.
-  const { getBuiltinModule } = globalThis.process;
   const source = Deno.readFileSync(url);
   const cachedData = cache && ignoring([Error], () => readCode(cache, source));
-  const { Script } = getBuiltinModule("node:vm");
+  // Not imported: `start.js --permissions` would take three times as long.
+  const { Script } = process.getBuiltinModule("node:vm");
   const script = new Script(new TextDecoder().decode(source), { filename: url.href, cachedData });
   if (cache !== undefined && (cachedData === undefined || script.cachedDataRejected)) {
     writeCodeAtExit(cache, { script, source });
   }
-  return script.runInThisContext()({}, getBuiltinModule, url.href);
+  return script.runInThisContext()({}, requireModule, url.href);
+}
+
+/** Returns a `node:` module. For a late one, returns an object that fetches each export at its first use. */
+function requireModule(name: string): unknown {
+  if (!lateModules.includes(name)) return process.getBuiltinModule(name);
+  const fetchExport = (_: object, key: string, exports: object): unknown => {
+    const value: unknown = Reflect.get(process.getBuiltinModule(name) ?? {}, key);
+    Object.defineProperty(exports, key, { value });
+    return value;
+  };
+  return Object.create(new Proxy({}, { get: fetchExport }));
 }
 
 function readCode({ folder, name }: CodeCache, source: Uint8Array): Uint8Array | undefined {
@@ -73,5 +86,5 @@ function isPrivate({ uid, mode }: Deno.FileInfo): boolean {
 }
 
 function digestOf(source: Uint8Array, code: Uint8Array): Uint8Array {
-  return globalThis.process.getBuiltinModule("node:crypto").createHash("sha256").update(source).update(code).digest();
+  return process.getBuiltinModule("node:crypto").createHash("sha256").update(source).update(code).digest();
 }

@@ -60,7 +60,8 @@ export async function start(url: string, { form, ...built }: BuiltReach & { form
     if (!runsPrograms) Deno.permissions.revokeSync({ name: "run" });
     if (hosts !== "all" && isGranted("net")) return startWorker(url, hosts);
   }
-  seedRandomness();
+  // `ring --version` and `ring --help` connect to nothing.
+  if (!command?.startsWith("-")) seedRandomness();
   const bundle = new URL(bundleFor(Deno.args), url);
   const program: Program = form === "module"
     ? await import(bundle.href)

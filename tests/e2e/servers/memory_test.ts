@@ -37,6 +37,8 @@ testOnMachine(
     const first = [`DENO_DIR=${machine.path("deno_dir")}`, ...ringCommand()];
     const program = group.within(await startedLikeRing(first));
     const server = await machine.startServer([], { program });
+    // A server that Deno has loaded as a module keeps over 100 MiB.
+    await eventually(async () => await residentMiB(server.pid, "RssAnon") < 70, { what: "less memory at rest" });
     for (const command of [["sync", "site/", "--to", "a/", "--yes"], ["move", "a/", "b/"]]) {
       const { code, stderr } = await machine.run([...command, "--ip", machine.ip], { withinMs });
       assertEquals([code, stderr], [0, ""]);
