@@ -6,7 +6,7 @@
  * 3. If the connection ends, it connects again, perhaps to another server, and goes on with the same file.
  * 4. Of a large file, it gets only the pieces that this machine lacks (`receive_pieces.ts`).
  */
-import process from "node:process";
+import { existsSync } from "node:fs";
 import type { Download, GetOptions, RingClient } from "../client/client.ts";
 import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
@@ -132,9 +132,8 @@ export async function* receive<File>(
           yield { type: "failed", file, error };
           if (client.closed) break;
         } finally {
-          // Most files are gone by now, and an exception for each would take longer. An import of `node:fs` would slow
-          // down the start of `ring get`.
-          if (path !== undefined && process.getBuiltinModule("node:fs").existsSync(path)) removeIfExists(path);
+          // Most files are gone by now, and an exception for each would take longer.
+          if (path !== undefined && existsSync(path)) removeIfExists(path);
         }
       }
     } finally {

@@ -16,6 +16,7 @@ import {
 } from "../../protocol/records/name.ts";
 import type { ReachingKey, Visitors } from "../../ring/request.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
+import { forEachAtOnce } from "../../runtime/pool.ts";
 import { commonName } from "../places.ts";
 import { type Report, reportPrivate } from "../report.ts";
 import { namesText } from "../words.ts";
@@ -27,6 +28,9 @@ const placesMax = 64;
 
 /** A request for one place takes about as long as so many files in a list. */
 const othersPerPlace = 8;
+
+/** With fewer places in a folder, a page of its other files could cost more than their requests. */
+const listedPlacesMin = 8;
 
 /** How many opened files are printed. */
 const printedMax = 50;
@@ -113,7 +117,12 @@ async function listPlaces(client: RingClient, { readers, places }: Asking): Prom
     (group) => group.length > placesMax ? "many" : "few",
   );
   for (const places of many) await listPlaces(client, { readers, places });
-  const rest = few.flat();
+  // One list of a folder replaces a request for each of its files. Those that it lacks are still asked for.
+  await forEachAtOnce(few.filter((places) => places.length >= listedPlacesMin), {
+    atOnce: placesMax,
+    act: (places) => listUnlessOthers(client, commonName(places), { readers, places }),
+  });
+  const rest = few.flat().filter((place) => !readers.files.has(place));
   for (let at = 0; at < rest.length && readers.isKnown; at += placesMax) {
     await listPlaces(client, { readers, places: rest.slice(at, at + placesMax) });
   }
