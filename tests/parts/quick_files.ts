@@ -250,6 +250,7 @@ export const quickFiles = {
   "storage/store_rules_test.ts": () => import("../storage/store_rules_test.ts"),
   "storage/versions/dropped_files_test.ts": () => import("../storage/versions/dropped_files_test.ts"),
   "storage/versions/named_files_test.ts": () => import("../storage/versions/named_files_test.ts"),
+  "storage/versions/version_gauge_test.ts": () => import("../storage/versions/version_gauge_test.ts"),
   "storage/write_ahead_log_test.ts": () => import("../storage/write_ahead_log_test.ts"),
   "support/test_clock_test.ts": () => import("../support/test_clock_test.ts"),
   "support/without_permissions_test.ts": () => import("../support/without_permissions_test.ts"),

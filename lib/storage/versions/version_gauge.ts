@@ -2,11 +2,17 @@
  * The bytes that the versions of a store really take, for its status. The totals count a body once for each version,
  * also if a file has it: after a rename, they may be larger than the disk.
  */
-import { nextTurn } from "../../runtime/turn.ts";
+import { systemClock } from "../../runtime/clock.ts";
 import { bytesIn, type Census, hasProtectionEnded, type KeptVersions, takeCensus } from "./version_choice.ts";
 
-/** After a census of several steps, the next one waits so many times as long as it took. */
+/** After a census of several steps, the next one waits so many times as long as its steps took. */
 const pauseFactor = 50;
+
+/**
+ * After each step, a census rests so many times as long as the step took. Every command asks for the status, and would
+ * otherwise share the server with the census that it has started.
+ */
+const restFactor = 10;
 
 /** The store of a {@linkcode VersionGauge}. */
 export interface VersionGaugeOptions {
@@ -64,12 +70,18 @@ export class VersionGauge {
     const [steps, beganAt, digest] = [takeCensus(kept, { wantedBytes: 0 }), now(), this.#options.digest()];
     let step = steps.next();
     const isLong = !step.done;
-    for (this.#pausedUntil = Infinity; !step.done; step = steps.next()) {
-      await nextTurn();
+    let stepMs = now() - beganAt;
+    let workMs = stepMs;
+    for (this.#pausedUntil = Infinity; !step.done; workMs += stepMs) {
+      // With `--keep-at-least`, the result decides whether writes are refused.
+      await systemClock.sleep(kept.keepAtLeastMs > 0 ? 0 : restFactor * stepMs, signal);
       if (signal?.aborted) return;
+      const stepAt = now();
+      step = steps.next();
+      stepMs = now() - stepAt;
     }
     this.#protected = { ...step.value.protected, digest };
     this.#last = { versionBytes, sharedBytes: Math.max(0, versionBytes - bytesIn(step.value) - this.#protected.bytes) };
-    this.#pausedUntil = isLong ? now() + pauseFactor * (now() - beganAt) : -Infinity;
+    this.#pausedUntil = isLong ? now() + pauseFactor * workMs : -Infinity;
   }
 }
