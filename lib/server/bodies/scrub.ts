@@ -252,7 +252,8 @@ export class Scrub {
     const limit = stepRecordsMax;
     const versionsAfter = after === "" ? "" : fileNameOf(after);
     const versions = versionsAfter === undefined ? [] : store.versions({ after: versionsAfter, limit });
-    const records = store.scan({ after, limit, tombstones: true });
+    // A step that has only versions needs no records.
+    const records = versions.length >= limit ? [] : store.scan({ after, limit, tombstones: true });
     const { damaged, damagedBodies = [], totalsRepaired, next } = await store.scrub(
       after,
       limitOf([...versions, ...records]),

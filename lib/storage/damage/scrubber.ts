@@ -190,6 +190,8 @@ export class Scrubber {
     const { record } = stored;
     const sha256 = keptBody(record);
     if (sha256 === undefined) return false;
+    // One query decides for most rows.
+    if (attempt("check a body", () => records.isBodyHeld(stored))) return false;
     const isReplaced = () => !records.has(stored);
     if (isReplaced()) return false;
     // If several records have this body, it is checked only for one of them.

@@ -226,6 +226,7 @@ export class RecordTable {
   readonly #hasBody: StatementSync;
   readonly #bodySize: StatementSync;
   readonly #body: StatementSync;
+  readonly #heldBody: StatementSync;
   readonly #bodyOfRow: StatementSync;
   readonly #bodyIfInRow: StatementSync;
   readonly #holdsBody: StatementSync;
@@ -279,6 +280,7 @@ export class RecordTable {
     this.#hasBody = database.prepare(`SELECT 1 ${holder}`);
     this.#bodySize = database.prepare(`SELECT length(body) AS size ${holder}`);
     this.#body = database.prepare(`SELECT body ${holder}`);
+    this.#heldBody = database.prepare(`SELECT id = ?2 AS isOwn, iif(id = ?2, body, NULL) AS body ${holder}`);
     this.#bodyOfRow = database.prepare("SELECT body FROM records WHERE id = ?1");
     this.#bodyIfInRow = database.prepare("SELECT body FROM records WHERE id = ?1 AND sha256 = ?2");
     this.#holdsBody = database.prepare("SELECT 1 FROM records WHERE id = ? AND body IS NOT NULL");
@@ -399,7 +401,7 @@ export class RecordTable {
     const previous = storedIn(found);
     const sortKey = previous?.sortKey ?? sortKeyOf(name);
     const isSameBody = previous?.record.sha256 === sha256;
-    if (previous !== undefined && !isSameBody && kept !== "row") this.passBodyOn(previous);
+    if (previous !== undefined && !isSameBody && kept === undefined) this.passBodyOn(previous);
     const isNewBody = body !== undefined && this.offerBody(record, body);
     const stored = isNewBody ? body : null;
     if (previous === undefined) {
@@ -494,6 +496,12 @@ export class RecordTable {
       this.#mendBody.run(Uint8Array.fromHex(sha256), body);
     }
     return false;
+  }
+
+  /** Whether this row holds its small body undamaged, or another row holds it: the scrub checks it with that row. */
+  isBodyHeld({ id, record: { sha256 } }: StoredRecord): boolean {
+    const { isOwn, body } = this.#heldBody.get(Uint8Array.fromHex(sha256), id) ?? {};
+    return isOwn === 0 || (body instanceof Uint8Array && sha256Of(body) === sha256);
   }
 
   /** Returns the size of a small body in bytes. */
