@@ -93,6 +93,12 @@ export class FileVersions {
     if (this.#recent.records.has(record.name)) this.#remember(this.#recent, record.name, record);
   }
 
+  /** Remembers records that were read at this version, unless a file has changed since. */
+  rememberListed(records: readonly FileRecord[], version: number): void {
+    if (version !== this.#current) return;
+    for (const record of records) this.#remember(this.#listed, record.name, record);
+  }
+
   #recallIn(table: RecallTable, name: string, look: () => FileRecord | undefined): FileRecord | undefined {
     const known = this.#findIn(this.#recent, name) ?? this.#findIn(this.#listed, name);
     if (known !== undefined) return known.record;

@@ -99,3 +99,15 @@ testWithNet("a file is new at once under each form of its name, at every server"
     }
   }
 });
+
+Deno.test("listed records are not read again, unless a file has changed during the list or since", () => {
+  const versions = new FileVersions();
+  const [a, b] = [recordOf("a", { body: new Uint8Array() }), recordOf("b", { body: new Uint8Array() })];
+  const recall = (name: string) => versions.recall(name, () => undefined);
+  const listedAt = versions.current;
+  versions.rememberListed([a], listedAt);
+  assertEquals(recall("a"), a);
+  versions.noteChange([fileOf("a"), fileOf("b")]);
+  versions.rememberListed([b], listedAt);
+  assertEquals([recall("a"), recall("b")], [undefined, undefined]);
+});

@@ -199,7 +199,8 @@ export class Utf8Check {
     let characters = 0;
     let strays = 0;
     let lacking = this.#lacking;
-    for (const byte of bytes) {
+    for (let at = 0; at < bytes.length; at++) {
+      const byte = bytes[at] ?? 0;
       if (lacking > 0) {
         if ((byte & 0xc0) === 0x80) {
           if (--lacking === 0) characters++;

@@ -67,7 +67,7 @@ export class ListAnswers {
   }
 
   async #listPage(
-    { prefix, after, own, tombstones, marked, contents }: ListRequest,
+    { prefix, after, own, tombstones, marked, contents, withReaders }: ListRequest,
     files: Pick<Backend, "list">,
   ): Promise<ClientAnswer> {
     // A LIST with `own` comes from another server, which finds out by itself what is mounted.
@@ -80,8 +80,15 @@ export class ListAnswers {
     const end = performance.now() + readyWaitMs;
     for (;;) {
       const here = { ...query, prefix: prefixForm(prefix, hasFiles) };
+      const listHere = async () => {
+        const { filesVersion } = this.#driver;
+        const records = await this.#folders.ring.listHereInTurns(here);
+        // The readers need each record again, and so does the deploy that has asked for them.
+        if (withReaders && records !== undefined) this.#driver.rememberListed(records, filesVersion);
+        return records;
+      };
       const found = files === this.#backend
-        ? await this.#listFew({ ...here, marked, contents }) ?? await this.#folders.ring.listHereInTurns(here) ??
+        ? await this.#listFew({ ...here, marked, contents }) ?? await listHere() ??
           (own ? undefined : await this.#folders.ring.listElsewhere({ ...query, prefix }))
         : await files.list(here);
       if (found !== undefined) {
