@@ -2,6 +2,7 @@
  * Compares GETs of a small file with the headers of a browser, over HTTP and HTTPS: one ring server and nginx, in
  * turn.
  */
+import { assertEquals } from "@std/assert";
 import { join } from "node:path";
 import { Machine } from "../../../e2e/ring_process.ts";
 import { webUrl } from "../../../e2e/web_front.ts";
@@ -47,7 +48,7 @@ export const getBrowser: Comparison = {
   rows: ways.map(({ row }) => row),
   programs: ["wrk", "nginx", "openssl"],
   fairness: "As `get-http`, but with the request header that Chromium sends for a page; with the " +
-    "`ETag` of the file; and over TLS 1.3 with a P-256 certificate.",
+    "`ETag` of the file; and over TLS 1.3 with a P-256 certificate, and the same cipher and key exchange.",
   async measure(round) {
     await using machine = await Machine.create();
     await using stack = new AsyncDisposableStack();
@@ -67,6 +68,7 @@ export const getBrowser: Comparison = {
       stack.use(nginx.process);
       const ours = { url: webUrl(server, name), pids: [server.pid] };
       const theirs = { url: nginx.url + name, pids: [nginx.process.pid] };
+      if (isEncrypted) assertEquals(await describeTls(ours.url), await describeTls(theirs.url));
       await putAsOwner(server, { name, body, client });
       for (const { row, header } of ways.filter((way) => way.isEncrypted === isEncrypted)) {
         const targets = await Promise.all([ours, theirs].map(async (target) => {
@@ -82,6 +84,16 @@ export const getBrowser: Comparison = {
     return pairs;
   },
 };
+
+/** The version, the cipher and the key exchange that a server agrees on with OpenSSL, which `wrk` uses, too. */
+async function describeTls(url: string): Promise<readonly string[]> {
+  const args = ["s_client", "-brief", "-connect", new URL(url).host];
+  const { stderr } = await new Deno.Command("openssl", { args, stdin: "null" }).output();
+  const text = new TextDecoder().decode(stderr);
+  const lines = text.match(/^(Protocol version|Ciphersuite|\w+ Temp Key|Negotiated .* group):.*/gm);
+  if (lines === null) throw new Error(`Cannot connect to ${url}: ${text}`);
+  return lines;
+}
 
 /** Returns a `wrk` script that sends these header fields. */
 function scriptOf(header: Readonly<Record<string, string>>, etag: string): string {

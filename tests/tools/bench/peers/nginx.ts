@@ -30,10 +30,12 @@ export async function startNginx(
 /**
  * The configuration of nginx. It runs in the foreground, and without a separate worker process, so that its CPU time
  * can be read. Connections stay open for any number of requests: by default nginx closes them after a thousand, a
- * cost that the other servers do not have.
+ * cost that the other servers do not have. Before version 1.23.4, it offers TLS 1.3 only if it is told to.
  */
 function configuration({ address, root, tls }: { address: string; root: string; tls: NginxTls | undefined }): string {
-  const encryption = tls === undefined ? "" : `ssl_certificate ${tls.certificate}; ssl_certificate_key ${tls.key};`;
+  const encryption = tls === undefined
+    ? ""
+    : `ssl_protocols TLSv1.3; ssl_certificate ${tls.certificate}; ssl_certificate_key ${tls.key};`;
   return `
 daemon off;
 master_process off;
