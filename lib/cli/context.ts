@@ -278,7 +278,10 @@ async function readConnectOptions(
 }
 
 /** The advice for the user if none of so many servers has answered. */
-function hintFor(serverCount: number, { joined, unnamed, isService, isServiceClosed }: FoundRing): string | undefined {
+function hintFor(
+  serverCount: number,
+  { joined, unnamed, isService, isServiceClosed, isDefault }: FoundRing,
+): string | undefined {
   if (unnamed !== undefined) {
     const own = isServiceClosed ? "For the service of this machine, use sudo. " : "";
     return `nothing was stopped. ${own}To stop a server of the ring that you have joined, name it with --ip: ` +
@@ -295,8 +298,8 @@ function hintFor(serverCount: number, { joined, unnamed, isService, isServiceClo
     const log = Deno.build.os === "linux" ? "`sudo journalctl -u ring`" : "its log";
     return `the service of this machine does not answer: ${log} says why`;
   }
-  // Without a joined ring, several addresses are the default ones: the user has named no server.
-  if (serverCount < 2) return undefined;
+  // The user has named a server. With only `--port`, there may be several default addresses.
+  if (serverCount < 2 && !isDefault) return undefined;
   const start = isServiceClosed
     ? "a server runs as a service on this machine: use sudo"
     : "start a server with `ring server`";

@@ -14,6 +14,7 @@ export const quickFiles = {
   "cli/access/login_test.ts": () => import("../cli/access/login_test.ts"),
   "cli/access/site_advice_test.ts": () => import("../cli/access/site_advice_test.ts"),
   "cli/connection/find_ring_test.ts": () => import("../cli/connection/find_ring_test.ts"),
+  "cli/context_test.ts": () => import("../cli/context_test.ts"),
   "cli/failure_test.ts": () => import("../cli/failure_test.ts"),
   "cli/files/delete_test.ts": () => import("../cli/files/delete_test.ts"),
   "cli/files/deploys_test.ts": () => import("../cli/files/deploys_test.ts"),
