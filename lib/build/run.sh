@@ -12,7 +12,8 @@ set_environment() {
 # none. But at a terminal, Deno complains if it has no cache. Under sudo, HOME may be that of another user.
 # shellcheck disable=SC3067
 choose_user_cache() {
-  case ${XDG_CACHE_HOME-} in /*) caches=$XDG_CACHE_HOME ;; *) caches=${HOME-}/.cache ;; esac
+  if [ -O "$HOME" ]; then caches=$HOME/.cache; else caches=~root/.cache; fi
+  case ${XDG_CACHE_HOME-} in /*) caches=$XDG_CACHE_HOME ;; esac
   DENO_DIR=/dev/null/deno
   if [ -O "$caches" ] || { [ -t 2 ] && [ ! -e "$caches" ] && [ -O "${caches%/*}" ]; }; then
     DENO_DIR=$caches/ring/deno_dir

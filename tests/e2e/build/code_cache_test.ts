@@ -2,6 +2,7 @@
 import { assertEquals, assertNotEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { runtimeFlags } from "../../../lib/build/permissions.ts";
 import { fillScript } from "../../../lib/build/start_script.ts";
 import { wrapScript } from "../../../lib/cli/start/script.ts";
@@ -88,4 +89,7 @@ testOnMachine("an installed package uses a folder for caches only if the user ha
   if (Deno.uid() !== 0) return;
   await Deno.chown(machine.path(".cache"), otherUser, null);
   assertEquals(await cacheWith(""), "/dev/null/deno");
+  await Deno.chown(machine.directory, otherUser, null);
+  const ofRoot = existsSync("/root/.cache") ? "/root/.cache/ring/deno_dir" : "/dev/null/deno";
+  assertEquals(await cacheWith(""), ofRoot, "under sudo, with the HOME of the user");
 });
