@@ -28,8 +28,8 @@ testOnMachine(
     await using network = await OwnNetwork.open([one, two]);
     const program = network.within(
       ringCommand().map((word) =>
-        // The start also allows all addresses if --join is among the arguments.
-        word.startsWith("--allow-net") ? "--allow-net" : word
+        // A start script also allows this address if --join is among the arguments.
+        word.startsWith("--allow-net") ? `${word},${two}` : word
       ),
     );
     const client = (folder: string, args: readonly string[]): Promise<CommandResult> =>

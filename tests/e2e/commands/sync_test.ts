@@ -294,7 +294,7 @@ testOnMachine("if the disk of the ring is full, a sync changes nothing", async (
   const server = await machine.startServer(["--max-files", "2"]);
   await save(machine, { "old.css": "old", "index.html": "old" });
   await sync(server);
-  await save(machine, { "old.css": undefined, "new.css": "new", "index.html": "new" });
+  await save(machine, { "old.css": undefined, "new.css": "new", "more.css": "more", "index.html": "new" });
   const { code, stderr } = await server.runClient(["--sync", "site", "--yes"]);
   assertEquals(code, 1);
   assertMatch(stderr, /Nothing was changed because of these errors\. Run the command again/);
