@@ -20,6 +20,7 @@ import { type Address, isHidden } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { ListedMember, RotateRequest } from "../../ring/request.ts";
 import { homeAdvice } from "../../runtime/permissions.ts";
+import { agrees } from "../../runtime/question.ts";
 import { userFolder } from "../../runtime/system/files.ts";
 import { isMeant } from "../../server/peers/gone_member.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
@@ -133,8 +134,7 @@ function confirmServers(
 ): void {
   context.warn(`These servers get the new secret: ${namesOf(servers)}. To leave out a stolen one, add --without NAME`);
   if (left.length > 0) context.warn(`These do not: ${namesOf(left)}`);
-  if (isSure) return;
-  if (Deno.stdin.isTerminal() && confirm("Change the secret? All keys, links and logins end")) return;
+  if (isSure || agrees("Change the secret? All keys, links and logins end")) return;
   throw new LocalError("The secret was not changed. To change it without a question, add --yes");
 }
 

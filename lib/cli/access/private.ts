@@ -5,6 +5,7 @@ import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import { foldersOf, isFolderName, isHeadersFile, isWithin, quoteText } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../ring/request.ts";
+import { mayAsk } from "../../runtime/question.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { assertClosed, planAccess } from "../../sync/access/access_plan.ts";
 import { findMeant } from "../../sync/access/meant_place.ts";
@@ -70,7 +71,7 @@ top folders, and none with such secrets. At a terminal, it asks before it opens 
 async function changeAccess(context: CommandContext, given: GivenFlags, acl: Acl): Promise<JsonFields> {
   const names = readNames(given.argument);
   if (given.has("dry-run")) return await printAccess(context, names, acl);
-  if (acl === "public-read" && !given.has("yes") && Deno.stdin.isTerminal()) await confirmMirrors(context, names);
+  if (acl === "public-read" && mayAsk({ yes: given.has("yes") })) await confirmMirrors(context, names);
   return { names, ...await setAcl(context, names, acl) };
 }
 

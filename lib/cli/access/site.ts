@@ -7,6 +7,7 @@ import { folderAbove, foldersAbove, quoteText, topOf } from "../../protocol/reco
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { countText } from "../../runtime/counts.ts";
+import { agrees } from "../../runtime/question.ts";
 import { askReaders, reportReaders } from "../../sync/access/readers_report.ts";
 import { describeNeeds, describePlan } from "../../sync/access/no_site_folder/site_advice.ts";
 import {
@@ -166,7 +167,7 @@ function resultOf({ site, moved, copied, published }: SitePlan): JsonFields {
 
 /** Asks the user. Without a terminal, refuses. */
 function confirmChange(question: string): void {
-  if (Deno.stdin.isTerminal() && confirm(question)) return;
+  if (agrees(question)) return;
   throw new LocalError("Nothing was changed; add --yes to do it");
 }
 

@@ -3,6 +3,7 @@ import type { EmptyOptions } from "../../client/bin.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { type PurgedName, sizesOfPurged } from "../../ring/bin_request.ts";
 import { countText } from "../../runtime/counts.ts";
+import { mayAsk } from "../../runtime/question.ts";
 import { namesText, sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { confirmDeletion } from "../files/delete.ts";
@@ -22,7 +23,7 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
   if (upTo !== undefined && !dryRun) {
     const names = result.purged.filter(({ isEarlier }) => !isEarlier).map(({ name }) => name);
     const count = result.purged.flatMap(sizesOfPurged).length;
-    if (!yes && (prefix === "" || prefix.endsWith("/") || (count > names.length && Deno.stdin.isTerminal()))) {
+    if (!yes && (prefix === "" || prefix.endsWith("/") || (count > names.length && mayAsk()))) {
       confirmDeletion(`${countDeleted(count)}${namesText(names)} with all older versions, for good`, "purged");
     }
     result = await emptyAll(context, { prefix, upTo, totalFiles: result.purged.length });

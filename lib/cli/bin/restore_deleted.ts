@@ -7,6 +7,7 @@ import { isLog } from "../../protocol/records/sqlite_files.ts";
 import type { DeletedFile } from "../../ring/bin_request.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import { countText } from "../../runtime/counts.ts";
+import { mayAsk } from "../../runtime/question.ts";
 import { formatTime } from "../../sync/past_time.ts";
 import { namesText, shellWord } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -54,7 +55,7 @@ export async function restoreDeleted(
   if ((await context.connectOptions()).secret?.user !== undefined) {
     throw new RingError("forbidden", `Cannot restore ${quoteText(name)} with a key: use ${wayOfKeys}`);
   }
-  if (!yes && Deno.stdin.isTerminal()) {
+  if (mayAsk({ yes })) {
     const { refusal, opened, added } = await judge(context, possibleSteps(steps), { mode: "together", status });
     const shown = mergeFiles(opened, added);
     if (refusal !== undefined) confirmPublic(`${refusal}. Any other files come back, also into public folders`);

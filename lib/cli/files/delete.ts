@@ -7,6 +7,7 @@ import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
+import { agrees } from "../../runtime/question.ts";
 import { askBeforeRules } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { areInBucket, canUndo } from "../../sync/places.ts";
@@ -221,7 +222,7 @@ type NotDone = "purged" | "deleted" | "synced" | "undone" | "published";
 
 /** Asks the user whether to delete these files. Without a terminal, refuses it. */
 export function confirmDeletion(files: string, notDone: NotDone): void {
-  if (Deno.stdin.isTerminal() && confirm(`Delete ${files}?`)) return;
+  if (agrees(`Delete ${files}?`)) return;
   const other = notDone === "synced" ? ", or --no-delete to delete nothing" : "";
   throw new LocalError(`Nothing was ${notDone}, as this would delete ${files}; add --yes to do it${other}`);
 }

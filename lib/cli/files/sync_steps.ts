@@ -8,6 +8,7 @@ import { isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import type { Verdict } from "../../ring/request.ts";
 import { numberText } from "../../runtime/counts.ts";
+import { mayAsk } from "../../runtime/question.ts";
 import { addMounted, foreseeLocks, type ReadersQuestion, ruledFolders } from "../../sync/access/readers_report.ts";
 import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
 import type { DeployPlan } from "../../sync/deploy/deploy_plan.ts";
@@ -105,7 +106,7 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   const question = forecast?.question ?? await prepareQuestion(context, sync);
   const inheriting = await findInheriting(context, { before, pending: plan.steps });
   const inherited = `other passwords open ${filesText({ count: inheriting.length, names: inheriting })}`;
-  if (inheriting.length > 0 && !wanted.yes && Deno.stdin.isTerminal()) {
+  if (inheriting.length > 0 && mayAsk({ yes: wanted.yes })) {
     assertAccepted(await judgeSync(context, sync));
     if (!confirm(`A rule in _headers is gone. Let ${inherited}?`)) {
       throw new LocalError("Nothing was synced. Put the rule back; if it is meant to go, add --yes");
@@ -162,7 +163,7 @@ function judgeSync(context: CommandContext, sync: PlannedSync): Promise<Verdict>
 async function confirmSync(context: CommandContext, sync: PlannedSync): Promise<void> {
   const { wanted, seen: { found, status }, plan, forecast } = sync;
   const source = quoteText(wanted.folder);
-  if (plan.mayBeNoSite && Deno.stdin.isTerminal()) {
+  if (plan.mayBeNoSite && mayAsk()) {
     const verdict = await judgeSync(context, sync);
     assertAccepted(verdict);
     const files = mergeFiles(verdict.opened, verdict.added);

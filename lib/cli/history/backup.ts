@@ -3,6 +3,7 @@ import { dirname } from "node:path";
 import { isOwnFile } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
+import { mayAsk } from "../../runtime/question.ts";
 import { makeBackup } from "../../sync/backup/backup.ts";
 import { planBackup } from "../../sync/backup/backup_plan.ts";
 import { reportBackup } from "../../sync/backup/backup_report.ts";
@@ -100,7 +101,7 @@ async function backUp(
     const lack = reportLack(context, { next, folder });
     return { json: { folder, ...planned, ...lack, ...reportRotation(context, rotation) } };
   }
-  if (!yes && Deno.stdin.isTerminal() && isKeptBackup(folder)) confirmOverwrite(folder);
+  if (mayAsk({ yes }) && isKeptBackup(folder)) confirmOverwrite(folder);
   const tally = new Tally(context);
   // A user at a terminal sees a failure there, and its cause may be a typing error.
   const report = async (failure?: string, held?: string) => {

@@ -4,6 +4,7 @@ import { isFolderName, isWithin, quoteText } from "../../protocol/records/name.t
 import { isLive } from "../../ring/membership/member.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { countText } from "../../runtime/counts.ts";
+import { mayAsk } from "../../runtime/question.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { keepMsDefault } from "../../storage/versions/version_rules.ts";
 import { asideDays, asideFolder } from "../../sync/mirror/aside_files.ts";
@@ -83,7 +84,7 @@ export async function purge(
   const earlier = await listEarlierNames(context, names);
   await warnOfEarlierNames(context, earlier);
   const earlierNames = earlier.map(({ name }) => name);
-  if (!isFolder && (dryRun || (!yes && Deno.stdin.isTerminal()))) await confirmSeveral(context, { name, dryRun });
+  if (!isFolder && (dryRun || mayAsk({ yes }))) await confirmSeveral(context, { name, dryRun });
   const remaining = {
     mirrors: mirrors.map(({ machine, path, folder }) => ({ machine, path, folder })),
     ...(earlierNames.length > 0 && { earlierNames }),

@@ -12,6 +12,7 @@ import { logsOf } from "../../protocol/records/sqlite_files.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { PlanAnswer, PlannedStep } from "../../ring/request.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
+import { mayAsk } from "../../runtime/question.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { askReaders, findNewLinks, ruledFolders } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -162,7 +163,7 @@ async function undo(
     const when = formatAgo(Date.now() - undone.until);
     context.print(`takes back ${command}, ${when}: ${describeCommand(undone)}`);
   }
-  if (rival !== undefined) await confirmChoice(context, { command, rival, asks: !yes && !dryRun });
+  if (rival !== undefined) await confirmChoice(context, { command, rival, asks: mayAsk({ yes, dryRun }) });
   const json = { id: command };
   const planMs = performance.now() - began;
   if (dryRun) return await printSteps(context, { steps, json, moved: undone?.moved });
@@ -184,7 +185,7 @@ async function confirmChoice(
   context: CommandContext,
   { command, rival, asks }: { readonly command: string; readonly rival: string; readonly asks: boolean },
 ): Promise<void> {
-  const other = Deno.stdin.isTerminal() ? await context.askPast((client) => findCommand(client, rival)) : undefined;
+  const other = mayAsk() ? await context.askPast((client) => findCommand(client, rival)) : undefined;
   if (other === undefined) return;
   context.warn(`Also from this machine is ${rival}, ${formatAgo(Date.now() - other.until)}: ${describeCommand(other)}`);
   if (!asks || confirm(`Take back ${command}?`)) return;
@@ -233,9 +234,9 @@ export async function restoreFiles(
   });
   context.print(`${name} as of ${formatTime(time)}`);
   const json = { name, at: new Date(time) };
-  confirmMirrors(context, { prefix, steps, mirrors, asks: !yes && !dryRun });
+  confirmMirrors(context, { prefix, steps, mirrors, asks: mayAsk({ yes, dryRun }) });
   const earlier = steps.find(({ item, to }) => to && to.name.normalize() !== item.normalize())?.to?.name;
-  if (earlier !== undefined) await confirmEarlierName(context, { name, earlier, asks: !yes && !dryRun });
+  if (earlier !== undefined) await confirmEarlierName(context, { name, earlier, asks: mayAsk({ yes, dryRun }) });
   if (dryRun) return await printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
   // A database and its logs change together, or not at all.
@@ -256,7 +257,7 @@ async function confirmEarlierName(
   if (!isPublic && links.length === 0) return;
   const readers = isPublic ? "in a public folder" : `shared with ${links.map((link) => quoteText(link)).join(", ")}`;
   const warning = `That version was private, and ${quoteText(name)} is ${readers}`;
-  if (asks && Deno.stdin.isTerminal()) confirmPublic(warning);
+  if (asks) confirmPublic(warning);
   else context.warn(warning);
 }
 
@@ -289,7 +290,7 @@ function confirmMirrors(
   });
   if (lines.length === 0) return;
   for (const line of ["This restore also takes back the work in mirrored folders:", ...lines]) context.warn(line);
-  if (!asks || !Deno.stdin.isTerminal() || confirm("Restore these folders, too?")) return;
+  if (!asks || confirm("Restore these folders, too?")) return;
   throw new LocalError(
     "Nothing was restored. Name a folder or a file instead, or take back one command: `ring log` shows them",
   );

@@ -23,6 +23,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { databaseOf } from "../../protocol/records/sqlite_files.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
+import { declines } from "../../runtime/question.ts";
 import { askBeforeRules } from "../../sync/access/readers_report.ts";
 import { leaveOut } from "../../sync/backup/backup_databases.ts";
 import type { BackedFile } from "../../sync/backup/backup_list.ts";
@@ -80,7 +81,7 @@ export async function restoreBackup(
   const whole = leaveOut(chosen, ({ path }) => damaged.has(join(folder, path)));
   const newer = whole.map(({ name }) => name).filter((name) => chosen.newer.has(name));
   for (const name of newer) context.warn(`${quoteText(name)} is newer in the ring than in the backup`);
-  const keepsNewer = newer.length > 0 && !dryRun && !yes && Deno.stdin.isTerminal() && !confirm(newerQuestion(newer));
+  const keepsNewer = newer.length > 0 && declines(newerQuestion(newer), { yes, dryRun });
   const files = leaveOut({ ...chosen, files: whole }, ({ name }) => keepsNewer && chosen.newer.has(name));
   const restored = new Set(files.map(({ name }) => name));
   const deletions = chosen.laterLogs.filter((log) => restored.has(databaseOf(log)))

@@ -2,6 +2,7 @@
 import { RingError } from "../../client/ring_error.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
 import type { Forgotten } from "../../ring/computer_request.ts";
+import { agrees } from "../../runtime/question.ts";
 import { isMeant } from "../../server/peers/gone_member.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
@@ -36,7 +37,7 @@ async function forget(context: CommandContext, name: string): Promise<Outcome> {
   }
   const computers = first === undefined ? [] : [first];
   for (const other of first?.sameMachine ?? []) {
-    const isWanted = !context.json && Deno.stdin.isTerminal() && confirm(`Forget ${other} on that machine, too?`);
+    const isWanted = agrees(`Forget ${other} on that machine, too?`, { json: context.json });
     const forgotten = isWanted ? await forgetComputer(context, other) : undefined;
     if (forgotten !== undefined) computers.push(forgotten);
   }

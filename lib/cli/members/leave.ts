@@ -4,6 +4,7 @@ import { RingError } from "../../client/ring_error.ts";
 import type { JoinedRing } from "../../library/joined_rings.ts";
 import { type Address, isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
 import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
+import { mayAsk } from "../../runtime/question.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
@@ -22,7 +23,7 @@ It waits until another server has all older versions of files, for \`ring undo\`
   flags: [yesFlag],
   ring: "stopsServer",
   async run(context, given) {
-    await chooseServer(context, { asks: !given.has("yes") && Deno.stdin.isTerminal() });
+    await chooseServer(context, { asks: mayAsk({ yes: given.has("yes") }) });
     return await context.askPast(async (client) => {
       await client.leave({ safely: !given.has("yes") });
       context.print(`${client.address} leaves the ring`);

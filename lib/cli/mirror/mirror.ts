@@ -17,6 +17,7 @@ import { type Clock, systemClock } from "../../runtime/clock.ts";
 import { numberText } from "../../runtime/counts.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { isGranted, refuseWithoutPrompt } from "../../runtime/permissions.ts";
+import { mayAsk } from "../../runtime/question.ts";
 import { realPath } from "../../runtime/system/files.ts";
 import { isDataDirectory } from "../../storage/disk/data_directory.ts";
 import type { WatchFs } from "../../sync/folder/folder_events.ts";
@@ -276,7 +277,7 @@ async function prepareRing(
   }
   const isKnown = before !== undefined && !flags.dryRun;
   const assertState = isKnown ? guardState(path, { state, place: before }) : () => {};
-  const canAsk = !context.json && Deno.stdin.isTerminal() && Deno.stdout.isTerminal();
+  const canAsk = mayAsk({ json: context.json, isLasting: true });
   let answer: boolean | undefined;
   const askOnce = (prefix: string) => answer ??= askPrivate(prefix);
   let isConfirmed = before !== undefined || flags.dryRun || flags.yes;

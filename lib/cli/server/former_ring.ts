@@ -18,6 +18,7 @@ import { insertRetryMs, insertTimeoutMs } from "../../ring/membership/join_and_l
 import type { Member } from "../../ring/membership/member.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { logger } from "../../runtime/log.ts";
+import { agrees } from "../../runtime/question.ts";
 import { openStore } from "../../server/open_store.ts";
 import { ServerError, type ServerOptions } from "../../server/options.ts";
 import { Dialler } from "../../server/peers/dialler.ts";
@@ -67,7 +68,7 @@ export async function keepRingsApart(joining: Joining, given: ServerOptions): Pr
   const { folder } = joining;
   const question = `${quoteText(folder)} has the files of another ring than that of ` +
     `${options.previous}. Merge them? They can replace or delete files there, and become public`;
-  if (Deno.stdin.isTerminal() && confirm(question)) return;
+  if (agrees(question)) return;
   const kept = quoteText(setAside(folder));
   log.warn(
     `This server joins without the files of its former ring. They are kept in ${kept}: ` +

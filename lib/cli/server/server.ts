@@ -7,6 +7,7 @@ import type { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, parseAddress } from "../../ring/address.ts";
 import { configureLog, jsonLine, logger, logsJson, logsToJournal } from "../../runtime/log.ts";
 import { flagAdvice, isGranted, readVariable } from "../../runtime/permissions.ts";
+import { mayAsk } from "../../runtime/question.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../server/options.ts";
 import { startServer } from "../../server/server.ts";
 import type { AuthorityOptions } from "../../server/sites/site_certificate.ts";
@@ -93,7 +94,7 @@ Exit codes
     configureLog({ verbose, format, quiet: context.isQuiet, isJournal: writesToJournal() });
     for (const warning of warningsAboutMinutes(command.lastingFlags)) log.warn(warning);
     try {
-      const canAsk = !context.json && Deno.stdin.isTerminal() && Deno.stdout.isTerminal();
+      const canAsk = mayAsk({ json: context.json, isLasting: true });
       await serve(context, withSavedFlags(canAsk ? askForFormerFlags(command) : command));
       return { json: {} };
     } catch (error) {

@@ -4,6 +4,7 @@ import type { Remote } from "../../../client/remote.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import type { ListedFile } from "../../../ring/request.ts";
 import { countText } from "../../../runtime/counts.ts";
+import { declines } from "../../../runtime/question.ts";
 import { LocalError } from "../../local_error.ts";
 import { namesText } from "../../words.ts";
 import { describeRenamed, findPublicIn } from "./deploy_readers.ts";
@@ -11,8 +12,7 @@ import { findRenamed } from "./renamed_files.ts";
 
 /** At a terminal, asks before closed files are published under another name. A script goes on, and gets the report. */
 export function confirmRenamed(renamed: ReadonlyMap<string, string>, notDone: "synced" | "published"): void {
-  if (renamed.size === 0 || !Deno.stdin.isTerminal()) return;
-  if (confirm(`Publish ${describeRenamed(renamed)}?`)) return;
+  if (renamed.size === 0 || !declines(`Publish ${describeRenamed(renamed)}?`)) return;
   throw new LocalError(
     `Nothing was ${notDone}. First close the new folder with \`ring private FOLDER/\`, or ` +
       "correct its path in _headers or .ringprivate; or add --yes",
@@ -21,8 +21,8 @@ export function confirmRenamed(renamed: ReadonlyMap<string, string>, notDone: "s
 
 /** At a terminal, asks before files lose their password. A script goes on, and gets the report. */
 export function confirmLosingPassword(names: readonly string[]): void {
-  if (names.length === 0 || !Deno.stdin.isTerminal()) return;
-  if (confirm(`Remove the password of ${countText(names.length, "file")}${namesText(names)}?`)) return;
+  const question = `Remove the password of ${countText(names.length, "file")}${namesText(names)}?`;
+  if (names.length === 0 || !declines(question)) return;
   throw new LocalError("Nothing was synced. Check that the local folder has _headers with its passwords; or add --yes");
 }
 
