@@ -4,21 +4,31 @@
  * The ring itself does not need names, so its messages and files have none. A server that has a name asks each member
  * for its STATUS, once in each incarnation of that member. The answer has the member's name, and the names that it has
  * learned: so a server that starts learns the names of servers that are down. Older servers answer without names.
+ *
+ * The names are saved in `server-names.json` in the data folder: in a ring of two, no other server knows that of a dead one.
  */
 import metadata from "../../../deno.json" with { type: "json" };
+import { parseFields } from "../../protocol/wire/frame.ts";
+import { isServerName } from "../../protocol/wire/server_name.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { ListedMember } from "../../ring/request.ts";
+import { logger } from "../../runtime/log.ts";
+import { ifFound, replaceFile } from "../../storage/disk/data_directory.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import type { Dialler } from "./dialler.ts";
 
 /** How long to wait for an answer, in milliseconds. */
 const answerMsMax = 3000;
 
+const log = logger("server");
+
 /** Dependencies and settings of {@linkcode ServerNames}. */
 export interface ServerNamesOptions {
   readonly self: MemberId;
   /** The name of this server. Without one, it asks for no names. */
   readonly name: string | undefined;
+  /** The data folder, if the server has one. */
+  readonly folder?: string | undefined;
   readonly jobs: Jobs;
   readonly dialler: Pick<Dialler, "ask">;
   /** All members, including those that are down. */
@@ -41,9 +51,17 @@ export class ServerNames implements Job {
   readonly #known = new Map<MemberId, Known>();
   /** Whether the circle has changed since the members were read, or one of them has not answered. */
   #isDue = false;
+  readonly #path: string | undefined;
+  /** The text of the file. */
+  #saved: string;
 
   constructor(options: ServerNamesOptions) {
     this.#options = options;
+    const path = this.#path = options.folder && `${options.folder}/server-names.json`;
+    this.#saved = (path && ifFound(() => Deno.readTextFileSync(path))) ?? "{}";
+    for (const [id, name] of Object.entries(parseFields(this.#saved))) {
+      if (typeof name === "string" && isServerName(name)) this.#known.set(id, { name });
+    }
   }
 
   /** Adds its name and its version to a member, as far as they are known. */
@@ -69,6 +87,7 @@ export class ServerNames implements Job {
   async run(signal: AbortSignal): Promise<void> {
     this.#isDue = false;
     const members = this.#options.members();
+    if (members.length === 0) return;
     const ids = new Set(members.map(({ id }) => id));
     for (const id of this.#known.keys()) if (!ids.has(id)) this.#known.delete(id);
     const failures: string[] = [];
@@ -77,9 +96,21 @@ export class ServerNames implements Job {
       if (signal.aborted || member.id === this.#options.self || !isLive(member) || isKnown) continue;
       await this.#ask(member).catch((error) => failures.push(`${member.address} does not answer: ${String(error)}`));
     }
+    this.#save();
     if (failures.length === 0) return;
     this.#isDue = true;
     throw new Error(failures.join("; "));
+  }
+
+  #save(): void {
+    const text = JSON.stringify(Object.fromEntries(this.#known.entries().map(([id, { name }]) => [id, name])));
+    if (this.#path === undefined || text === this.#saved) return;
+    try {
+      replaceFile(this.#path, text);
+      this.#saved = text;
+    } catch (error) {
+      log.debug(() => `Cannot save the names of the servers: ${String(error)}`);
+    }
   }
 
   async #ask({ id, address, incarnation }: Member): Promise<void> {

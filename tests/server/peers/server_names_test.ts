@@ -6,6 +6,7 @@ import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { isServerName } from "../../../lib/protocol/wire/server_name.ts";
 import type { RunningServer } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
+import { testInDirectory } from "../../storage/in_directory.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { ip } from "../ring.ts";
@@ -17,7 +18,7 @@ const timeoutMs = 20_000;
 /** Starts a server that stops with the stack. */
 async function start(
   stack: AsyncDisposableStack,
-  { name, after }: { name?: string; after?: RunningServer },
+  { name, after, folder }: { name?: string; after?: RunningServer; folder?: string },
 ): Promise<RunningServer> {
   const server = await startServer({
     ip,
@@ -25,6 +26,7 @@ async function start(
     secret,
     web: { port: 0 },
     ...(name !== undefined && { name }),
+    ...(folder !== undefined && { dataDirectory: () => folder }),
     ...(after !== undefined && { previous: after.address }),
   });
   return stack.adopt(server, () => server.stop());
@@ -55,6 +57,16 @@ testWithNet("servers learn each other's names, also of those that have stopped",
   await kitchen.stop();
   const cellar = await start(stack, { name: "cellar", after: attic });
   await untilNames(cellar, "? Küche attic cellar");
+});
+
+testInDirectory("a server knows the name of a stopped one after its own restart", async (folder) => {
+  await using stack = new AsyncDisposableStack();
+  const attic = await start(stack, { name: "attic", folder });
+  const kitchen = await start(stack, { name: "kitchen", after: attic });
+  await untilNames(attic, "attic kitchen");
+  await kitchen.stop();
+  await attic.stop();
+  await untilNames(await start(stack, { name: "attic", folder }), "attic kitchen");
 });
 
 testWithNet("people with a key for a folder get no names of servers", async () => {
