@@ -108,6 +108,11 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
     synonyms: ["signin", "web", "browser", "share"],
     help: "print a link that opens the ring's page in your browser, logged in",
     load: async () => (await import("./access/login.ts")).loginCommand,
+  }, {
+    name: "access",
+    synonyms: ["who", "devices", "sessions"],
+    help: "list all that can get into the ring, and how to end each",
+    load: async () => (await import("./access/access.ts")).accessCommand,
   }],
   "The past": [{
     name: "log",

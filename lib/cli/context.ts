@@ -3,10 +3,9 @@ import type { ConnectOptions, RingClient } from "../client/client.ts";
 import { RateLimit } from "../client/rate_limit.ts";
 import { Remote, type RemoteOptions } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
-import { type JoinedRing, JoinedRings } from "../library/joined_rings.ts";
+import { haveSameSecret, type JoinedRing, JoinedRings } from "../library/joined_rings.ts";
 import { optional } from "../protocol/field.ts";
 import { printable } from "../protocol/records/name.ts";
-import { fingerprintsOf } from "../protocol/wire/fingerprint.ts";
 import { HandshakeError } from "../protocol/wire/protocol_error.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import { portDefault } from "../ring/address.ts";
@@ -21,6 +20,8 @@ import { ProgressBar } from "./progress.ts";
 
 /** The most notes in the object of `--json`. A mirror may run for months. */
 const notesMax = 10_000;
+
+const newKeyText = "Using the new key of this computer";
 
 /** Properties for the object of `--json`. */
 export type JsonFields = Readonly<Record<string, unknown>>;
@@ -84,6 +85,16 @@ export class CommandContext extends Remote implements Report {
     return this.#options.joined !== undefined;
   }
 
+  /** Whether this machine has a service whose secret only root may read. */
+  get isServiceClosed(): boolean {
+    return this.#options.isServiceClosed === true;
+  }
+
+  /** The name of this computer in the joined ring, if it has a key of its own. */
+  get computerName(): string | undefined {
+    return this.#options.joined?.name;
+  }
+
   /** The joined ring in which `ring leave` may look for its server, as nothing else names one. */
   get fallbackRing(): JoinedRing | undefined {
     return this.#options.isDefault && this.#options.unnamed;
@@ -97,8 +108,8 @@ export class CommandContext extends Remote implements Report {
   }
 
   /** Proves this secret from now on, in place of that of the flags. */
-  async useSecret(secret: Secret): Promise<void> {
-    const options = { ...await this.connectOptions(), secret };
+  async useSecret(secret: Secret, others: Pick<ConnectOptions, "skipsNote"> = {}): Promise<void> {
+    const options = { ...await this.connectOptions(), secret, ...others };
     this.useRing({ ...remoteOptionsOf(this.#options), readOptions: () => Promise.resolve(options) });
   }
 
@@ -122,15 +133,18 @@ export class CommandContext extends Remote implements Report {
     // A server with the former secret may be a stolen one.
     for (const client of this.#clients) client.close();
     this.remark(
-      haveSameSecret(later, joined) ? "Using the new key of this computer" : "Using the new secret of the ring",
+      haveSameSecret(later, joined) ? newKeyText : "Using the new secret of the ring",
     );
     return true;
   }
 
   override async connect(): Promise<RingClient> {
+    const { joined } = this.#options;
     try {
       return await super.connect();
     } catch (error) {
+      const isRefused = error instanceof RingError && error.cause instanceof HandshakeError;
+      if (isRefused && await this.#takeUpKey(joined)) return await this.connect();
       this.onNoConnection?.(error);
       const { secret } = this.#options.joined ?? {};
       const hasSecret = secret !== undefined && (secret.user ?? secret.computer) === undefined;
@@ -142,6 +156,17 @@ export class CommandContext extends Remote implements Report {
       }
       throw error;
     }
+  }
+
+  /** Switches to the new key of this computer, if a `ring join` has replaced that of `refused`. Returns whether it has. */
+  async #takeUpKey(refused: JoinedRing | undefined): Promise<boolean> {
+    const later = refused && await JoinedRings.ofUser().findNewKey(refused, { waits: this.#clients.length > 0 });
+    // Another connection of this command may have switched meanwhile.
+    if (later !== undefined && this.#options.joined === refused) {
+      this.useJoined(later);
+      this.remark(newKeyText);
+    }
+    return later !== undefined;
   }
 
   protected override noteConnection(client: RingClient): void {
@@ -246,13 +271,6 @@ export class CommandContext extends Remote implements Report {
   }
 }
 
-/** Whether two joins were made with one secret of a ring. */
-function haveSameSecret(a: JoinedRing, b: JoinedRing): boolean {
-  const proofsOf = ({ secret, fingerprints = fingerprintsOf(secret) }: JoinedRing) =>
-    fingerprints.map(({ proof }) => proof);
-  return proofsOf(a).some((proof) => proofsOf(b).includes(proof));
-}
-
 function remoteOptionsOf(options: CommonSettings & FoundRing): RemoteOptions {
   const { addresses, joined } = options;
   return {
@@ -267,10 +285,11 @@ function remoteOptionsOf(options: CommonSettings & FoundRing): RemoteOptions {
 
 /** @throws {LocalError} if the files with the secret or the certificates cannot be read. */
 async function readConnectOptions(
-  { timeoutMs, rateMax, secretFile, secret, tls }: CommonSettings & FoundRing,
+  { timeoutMs, rateMax, secretFile, secret, tls, isAtServer }: CommonSettings & FoundRing,
 ): Promise<ConnectOptions> {
   return {
     timeoutMs,
+    ...optional("skipsNote", isAtServer),
     ...optional("rateLimit", rateMax === undefined ? undefined : new RateLimit(rateMax)),
     ...optional("secret", secretFile === undefined ? secret : await readSecret(secretFile)),
     ...optional("credentials", tls && await readCredentials(tls)),

@@ -34,6 +34,8 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal;
   /** The ring's secret, if it has one. */
   readonly secret?: Secret;
+  /** Keeps this client out of `ring access`: the ring knows already that its machine has the secret. */
+  readonly skipsNote?: boolean;
   /**
    * Certificates, if the ring uses a certificate authority. With a secret, the connection is encrypted without them.
    */

@@ -24,8 +24,8 @@ const clientsMax = 1000;
 export interface Requester extends Origin {
   /** Its IP address, or the name of its key. */
   readonly by: string;
-  /** The computer that has asked for the login of this browser. */
-  readonly loginOf?: { readonly id: string; readonly name: string } | undefined;
+  /** The ID of the computer that has asked for the login of this browser. */
+  readonly computerId?: string | undefined;
   /** Whether it has a link: its files are only data (`lib/protocol/records/guest_files.ts`). */
   readonly isGuest?: boolean;
   /** Gets the sentences about the links that its writes have moved or ended. */
@@ -53,8 +53,8 @@ export class ImpliedCommands {
   readonly #latest = new BoundedMap<string, { readonly id: string; readonly writtenAt: number }>(clientsMax);
 
   /** The command ID for a write at the time `now`, in milliseconds since 1970. */
-  idFor({ by, computer = "", what = "" }: Requester, now: number): string {
-    const key = `${by}/${computer}/${what}`;
+  idFor({ by, computer = "", login = "", what = "" }: Requester, now: number): string {
+    const key = `${by}/${computer}/${login}/${what}`;
     const latest = this.#latest.get(key);
     const isSame = latest !== undefined && Math.abs(now - latest.writtenAt) < commandPauseMs;
     const id = isSame ? latest.id : commandId(now);

@@ -1,5 +1,6 @@
 /** The backend: the server as its web front uses it. */
 import type { DeletedAnswer, DeletedRequest, EmptyAnswer, EmptyRequest } from "../ring/bin_request.ts";
+import type { AccessList, SecretUse } from "../ring/computer_request.ts";
 import type { PartUploads } from "../storage/bucket/part_uploads.ts";
 import type { Activity } from "../status/traffic/activity.ts";
 import type { FileRecord } from "../ring/file_record.ts";
@@ -204,7 +205,13 @@ export interface Backend extends FileBackend {
   health?(options?: { readonly ageMsMax?: number }): Promise<Health>;
   /** Absent if the ring has no secret. Only for the owner. `forget` returns `undefined` if no computer has the name. */
   readonly computerKeeper?:
-    | { readonly computers: Computers; forget(name: string): Promise<Forgotten | undefined> }
+    | {
+      readonly computers: Computers;
+      readonly secretUses: { note(use: Pick<SecretUse, "client" | "program">): void };
+      forget(name: string): Promise<Forgotten | undefined>;
+      /** `asker` has the IDs of the client's computer and login. */
+      listAccess(asker: { computer?: string | undefined; login?: string | undefined }): Promise<AccessList>;
+    }
     | undefined;
   /** Forgets a member that is gone for good; `text` is its address, or the first digits of its id. */
   forget(text: string): MemberAnswer;

@@ -12,6 +12,9 @@ import { userFolder } from "../runtime/system/files.ts";
 /** How long commands begin with the server that has answered in place of the first one, in milliseconds. */
 const answeringMs = 5 * 60_000;
 
+/** How long a refused client waits for a `ring join` to save its new key, and how often it looks, in milliseconds. */
+const newKey = { waitMs: 1000, lookMs: 50 };
+
 /** A ring that the user has joined. */
 export interface JoinedRing {
   /** The addresses of its servers, beginning with the one in the invitation. */
@@ -59,6 +62,23 @@ export class JoinedRings {
         : [{ ...ring, ...optional("answering", readAnswering(`${folder}/${fileOf(ring)}`)) }];
     });
     return rings.toSorted((a, b) => b.joinedAt - a.joinedAt);
+  }
+
+  /**
+   * Finds the key that a later join of the same ring has saved. A join ends the earlier key a moment before it saves the
+   * new one, so with `waits`, this looks again for a second.
+   *
+   * @throws {LocalError} if a file cannot be read.
+   */
+  async findNewKey(joined: JoinedRing, { waits }: { readonly waits: boolean }): Promise<JoinedRing | undefined> {
+    for (let leftMs = waits ? newKey.waitMs : 0;; leftMs -= newKey.lookMs) {
+      // An address proves nothing: the servers of two homes may have the same.
+      const later = this.read().find((ring) =>
+        ring.joinedAt > joined.joinedAt && haveSameSecret(ring, joined) && !ring.secret.is(joined.secret.reveal())
+      );
+      if (later !== undefined || leftMs <= 0 || joined.secret.computer === undefined) return later;
+      await new Promise((resolve) => setTimeout(resolve, newKey.lookMs));
+    }
   }
 
   /**
@@ -125,6 +145,13 @@ export class JoinedRings {
       if (!(error instanceof LocalError)) throw error;
     }
   }
+}
+
+/** Whether two joins were made with one secret of a ring. */
+export function haveSameSecret(a: JoinedRing, b: JoinedRing): boolean {
+  const proofsOf = ({ secret, fingerprints = fingerprintsOf(secret) }: JoinedRing) =>
+    fingerprints.map(({ proof }) => proof);
+  return proofsOf(a).some((proof) => proofsOf(b).includes(proof));
 }
 
 /** The name of the files about a joined ring, without their endings. */

@@ -17,7 +17,7 @@ import type { Secret } from "../protocol/wire/secret.ts";
 import { type Address, isHidden } from "../ring/address.ts";
 import { messageOf } from "../runtime/errors.ts";
 import { checkContent, checkOptions, checkText } from "./arguments.ts";
-import { JoinedRings } from "./joined_rings.ts";
+import { type JoinedRing, JoinedRings } from "./joined_rings.ts";
 import type { Change, ConnectOptions, Ring, RingFile } from "./library.d.ts";
 import { isUnanswered, ServerPool } from "./server_pool.ts";
 
@@ -32,10 +32,7 @@ const checkMs = 1000;
 /** How long a call whose time is over may still look for another server, in milliseconds. */
 const graceMs = 1000;
 
-interface Target {
-  readonly addresses: readonly Address[];
-  readonly secret: Secret | undefined;
-}
+type Target = JoinedRing | { readonly addresses: readonly Address[]; readonly secret: Secret | undefined };
 
 /** Connects to a ring. */
 export async function connect(options: ConnectOptions = {}): Promise<Ring> {
@@ -67,7 +64,7 @@ async function findTarget(
 }
 
 class ConnectedRing implements Ring {
-  readonly #target: Target;
+  #target: Target;
   readonly #timeoutMs: number;
   readonly #end = new AbortController();
   /** The last pool takes new calls. Earlier ones finish theirs. */
@@ -136,6 +133,7 @@ class ConnectedRing implements Ring {
     let client: RingClient | undefined;
     try {
       while (!this.#end.signal.aborted) {
+        const target = this.#target;
         try {
           client ??= await (await this.#pool()).connect();
           const answer = await client.watch(prefix, next);
@@ -146,7 +144,7 @@ class ConnectedRing implements Ring {
           }
         } catch (error) {
           if (this.#end.signal.aborted) return;
-          if (!isUnavailable(error)) throw asRingError(error);
+          if (!isUnavailable(error) && !await this.#takeUpKey(target, error)) throw asRingError(error);
           client?.close();
           client = undefined;
           await delay(delayMs);
@@ -174,7 +172,7 @@ class ConnectedRing implements Ring {
 
   /** Asks once more, at another server if there is one, if the first has not answered and has written nothing. */
   async #ask<Result>(ask: (client: RingClient) => Promise<Result>): Promise<Result> {
-    const endsAt = performance.now() + this.#timeoutMs;
+    const [endsAt, target] = [performance.now() + this.#timeoutMs, this.#target];
     try {
       const pool = await this.#pool();
       try {
@@ -185,8 +183,20 @@ class ConnectedRing implements Ring {
         return await next.ask(ask);
       }
     } catch (error) {
+      if (await this.#takeUpKey(target, error)) return await this.#ask(ask);
       throw asRingError(error);
     }
+  }
+
+  /** Switches to the new key of this computer, if a `ring join` has replaced the one that was refused with `error`. */
+  async #takeUpKey(refused: Target, error: unknown): Promise<boolean> {
+    if (!("joinedAt" in refused) || asRingError(error).kind !== "forbidden") return false;
+    const later = await JoinedRings.ofUser().findNewKey(refused, { waits: true });
+    if (later !== undefined && this.#target === refused) {
+      this.#target = later;
+      for (const pool of this.#pools) pool.retire();
+    }
+    return later !== undefined;
   }
 
   /** The pool for new calls. */

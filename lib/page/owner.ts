@@ -4,6 +4,6 @@
  */
 export { openSharing } from "./files/sharing.ts";
 export { HistoryParts } from "./history/history_parts.ts";
-export { showLogins } from "./login/logins.ts";
+export { showAccess } from "./login/access.ts";
 export { showPhoneCode } from "./login/phone.ts";
 export { ServerParts } from "./servers/server_parts.ts";

@@ -169,9 +169,9 @@ document.addEventListener("click", ({ target }) => {
 find("use-phone", HTMLButtonElement).addEventListener("click", async () => {
   (await loadOwnerParts()).showPhoneCode();
 });
-find("logins", HTMLButtonElement).addEventListener("click", async () => {
-  (await loadOwnerParts()).showLogins();
-});
+for (const id of ["who-access", "access-open"]) {
+  find(id, HTMLButtonElement).addEventListener("click", async () => (await loadOwnerParts()).showAccess());
+}
 find("share", HTMLButtonElement).addEventListener("click", () => share({ name: files.folder }));
 find("download-all", HTMLButtonElement).addEventListener("click", () => download(files.wholeList));
 // A browser does not say why a download has failed, and a link may refuse some files.

@@ -10,7 +10,7 @@ import type { StatusAnswer } from "./status_answer.ts";
 
 /** The releases, the oldest first. Those before 0.9.0 all call themselves 0.1.0, so they go by their commits. */
 const unnumbered = ["298c1a54", "10f43019", "1cb40d3e", "acb5577a", "b001c4b7", "a824f753"] as const;
-export const releases = [...unnumbered, "0.9.0", "0.10.0", "1.0.0"] as const;
+export const releases = [...unnumbered, "0.9.0", "0.10.0", "1.0.0", "1.1.0"] as const;
 
 interface Row {
   /** The first release that has the ability. */
@@ -50,6 +50,8 @@ export const abilities = {
   bin: { since: "1.0.0", absence: "does not know the bin", isConstant: true },
   judges: { since: "1.0.0", absence: "cannot check a change without making it", isConstant: true },
   knowsComputers: { since: "1.0.0", absence: "does not know the keys of computers", isConstant: true },
+
+  listsAccess: { since: "1.1.0", absence: "does not note who uses the secret", isConstant: true },
 } as const satisfies { readonly [Name in keyof StatusAnswer | "keepsDeleted"]?: Row };
 
 /** The name of a row of {@linkcode abilities}. */

@@ -84,8 +84,10 @@ export interface LoggedCommand {
   readonly id: string;
   /** The IP address of the client. */
   readonly by?: string;
-  /** The name of the computer, if the client has its key. */
+  /** The name of the computer, if the client has its key, or is a browser that it has logged in. */
   readonly computer?: string;
+  /** The ID of the login, if the client is a browser of the owner. */
+  readonly login?: string;
   readonly what?: string;
   /** When its first and its last write were made, in milliseconds since 1970. */
   readonly from: number;

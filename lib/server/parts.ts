@@ -149,6 +149,7 @@ export class ServerParts {
     this.#names = new ServerNames({
       self: store.id,
       name: options.name,
+      folder,
       jobs,
       dialler,
       members: () => this.driver.members,
@@ -336,7 +337,7 @@ export class ServerParts {
       this.#olderGuestFiles,
       this.backend.links,
       this.backend.mirrors,
-      ...computerKeeper === undefined ? [] : [computerKeeper, computerKeeper.disclosures],
+      ...computerKeeper === undefined ? [] : [computerKeeper, computerKeeper.disclosures, computerKeeper.secretUses],
       this.#names,
       this.#legacyObjects,
       this.droppedLog,

@@ -5,9 +5,9 @@ import { countText } from "../runtime/counts.ts";
 import type { State } from "./state.ts";
 import { formatPast } from "./units.ts";
 
-/** The machine of a mirror, and its key. */
-export function nameMirror({ machine, key }: Pick<ListedMirror, "machine" | "key">): string {
-  return key === undefined ? machine : `${machine} (key ${key})`;
+/** The computer of a mirror or a backup; or else its host name, and its key. */
+export function nameMirror({ machine, computer, key }: Pick<ListedMirror, "machine" | "computer" | "key">): string {
+  return key === undefined ? computer ?? machine : `${machine} (key ${key})`;
 }
 
 /** For example `up to date`, or `last seen today at 07:43`. */

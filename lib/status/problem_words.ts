@@ -276,7 +276,7 @@ export function dropped(name: string, { versions, bytes }: DroppedEarly): Words 
 }
 
 export function backup(
-  { machine, doneAt, triedAt, held }: ListedBackup,
+  { machine: host, computer: machine = host, doneAt, triedAt, held }: ListedBackup,
   { trouble, now }: { trouble: BackupTrouble; now: number },
 ): Words {
   if (held !== undefined && trouble === "failed") {

@@ -1,10 +1,11 @@
 /** The name of this machine: for a server without `--name`, and for the copies that a mirror makes in a conflict. */
-import { isServerName } from "../protocol/wire/server_name.ts";
+import { isServerName, serverNameLengthMax } from "../protocol/wire/server_name.ts";
 import { isGranted } from "../runtime/permissions.ts";
 
-/** The name of this machine without its domain; `undefined` if it has none that can be used. */
-export function hostName(): string | undefined {
+/** The name of this machine without its domain; `undefined` if it has none that can be used. `cuts` a long one. */
+export function hostName({ cuts = false } = {}): string | undefined {
   if (!isGranted({ name: "sys", kind: "hostname" })) return undefined;
-  const [name = ""] = Deno.hostname().split(".");
+  const [whole = ""] = Deno.hostname().split(".");
+  const name = cuts ? whole.slice(0, serverNameLengthMax) : whole;
   return isServerName(name) && name !== "localhost" ? name : undefined;
 }

@@ -95,7 +95,8 @@ export const routes: readonly Route[] = [
     path: "_ring/status.json",
     ...forReaders,
     whileCatchingUp: "secret",
-    handle: report((control, request) => control.status(request)),
+    handle: (routes, call) =>
+      routes.controlFor(call).status(call.request, routes.parts.authorization.loginOf(call.request)),
   },
   {
     path: "_ring/health.json",
@@ -107,7 +108,7 @@ export const routes: readonly Route[] = [
   { path: "_ring/folder.json", ...forReaders, handle: report((control, request) => control.folder(request)) },
   { path: "_ring/locks.json", ...forReaders, handle: report((control) => control.listLocks()) },
   { path: "_ring/events", ...forReaders, takesTicket: true, handle: (routes, call) => routes.listen(call) },
-  { path: "_ring/metrics", ...forReaders, forKeys: writesAll, handle: (routes, call) => routes.metrics(call) },
+  { path: "_ring/metrics", ...forReaders, forKeys: readsAll, handle: (routes, call) => routes.metrics(call) },
 
   // Older versions, previews, links and mirrors.
   { path: "_ring/log.json", ...forWriters, forKeys: writesAll, handle: past(replyWithLog) },
@@ -187,6 +188,7 @@ export const routes: readonly Route[] = [
   { path: "_ring/publish", ...action(actions.publish) },
   { path: "_ring/forget", ...action(actions.forget) },
   { path: "_ring/computers.json", ...action(actions.listComputers), methods: get },
+  { path: "_ring/access.json", ...action(actions.listAccess), methods: get, needsSecret: true },
   { path: "_ring/forget-computer", ...action(actions.forgetComputer) },
   { path: "_ring/leave", ...action(actions.leave) },
   { path: "_ring/invite", ...action(actions.invite) },
@@ -222,6 +224,10 @@ function toFolder(_: RingRoutes, { request }: Call): Reply {
 
 function sendPageFile(_: RingRoutes, { request, path }: Call): Promise<Reply> {
   return pageReply(request, `/${path}`);
+}
+
+function readsAll(key: Key): boolean {
+  return key.mayRead("") && !key.isLink;
 }
 
 function writesAll(key: Key): boolean {

@@ -39,6 +39,8 @@ export interface Result {
   readonly wrongRotation?: readonly string[];
   /** The differences between a list of deleted files and the model. */
   readonly wrongBin?: readonly string[];
+  /** The differences between the list of access and the model. */
+  readonly wrongAccess?: readonly string[];
   /** How many bytes of a large file have travelled, and how many may. */
   readonly travelled?: { readonly bytes: number; readonly bytesMax: number };
   /** The findings of a key that has named the hash of a file beyond its folder. */

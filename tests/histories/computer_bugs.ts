@@ -1,4 +1,4 @@
-/** Planted bugs that let a forgotten computer in, or lock another one out. */
+/** Planted bugs that let a forgotten computer in, or lock another one out, or hide who has access. */
 import type { PlantedBug } from "./planted_bugs.ts";
 
 const keeper = "lib/server/computers/computer_keeper.ts";
@@ -40,5 +40,19 @@ export const computerBugs: readonly PlantedBug[] = [
     file: keeper,
     find: "keysOf(name, await this.computers.all())",
     replace: "await this.computers.all()",
+  },
+  {
+    name: "the list of access keeps a forgotten computer",
+    rule: "access",
+    file: "lib/server/computers/access_list.ts",
+    find: "...computers.filter(isActive).map(",
+    replace: "...computers.map(",
+  },
+  {
+    name: "the list of access lacks the links",
+    rule: "access",
+    file: keeper,
+    find: "const keys = [...lists.shares ?? [], ...lists.ended ?? []];",
+    replace: "const keys = lists.shares?.filter(({ isLink }) => !isLink) ?? [];",
   },
 ];

@@ -6,6 +6,7 @@ import { RingClient } from "../../lib/client/client.ts";
 import { acceptInvitation } from "../../lib/client/invitation.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import { parseInvitation } from "../../lib/protocol/wire/invitation.ts";
+import type { AccessRow } from "../../lib/ring/computer_request.ts";
 import type { Model } from "./model.ts";
 import type { Person } from "./people.ts";
 import type { Server } from "./servers.ts";
@@ -63,6 +64,25 @@ export function* wrongComputers(visits: readonly ComputerVisit[]): Generator<str
   for (const { computer: { person: { name }, hasEnded }, server, doors } of visits) {
     if (hasEnded) yield* doors.map((door) => `${name} gets into ${server} after its end, by ${door}`);
     else if (!doors.includes("a new connection")) yield `${server} refuses ${name}, which nobody has forgotten`;
+  }
+}
+
+/** The findings of the rule `access` about a list, as JSON. */
+export function* wrongAccess(json: string, { computers, browsers, guests }: Model): Generator<string> {
+  const { access, rows = access }: Partial<Record<"access" | "rows", AccessRow[]>> = JSON.parse(json);
+  // A link whose folder is gone may come back, so either is right.
+  const all = [
+    ...computers.values().map(({ person, hasEnded }) => ({ ...person, isIn: !hasEnded, isOut: hasEnded })),
+    ...browsers.values().map(({ id, until }) => ({ name: id, isIn: until > Date.now(), isOut: until < Date.now() })),
+    ...guests.values().map((one) => ({ ...one, isIn: one.grant !== undefined, isOut: !one.grant && !one.shared })),
+  ];
+  for (const { name, isIn, isOut } of all) {
+    const isListed = rows?.some((row) => row.name === name);
+    if (isListed ? isOut : isIn) yield `the list ${isListed ? "has" : "lacks"} ${name}`;
+  }
+  for (const { name, login, link } of [...computers.values().map(({ person }) => person), ...guests.values()]) {
+    const password = login?.password ?? link?.slice(-16);
+    if (password !== undefined && json.includes(password)) yield `the list has the password of ${name}`;
   }
 }
 

@@ -167,6 +167,9 @@ export const rules = {
   /** A forgotten computer gets nothing at any door, also of a server that was away. All other computers go on. */
   computers: ({ computerVisits }: Evidence) => wrongComputers(computerVisits),
 
+  /** The list of access has the computers, logins, keys and links that work, no others, and no password. */
+  access: ({ result }: Evidence) => result.wrongAccess ?? [],
+
   /** All doors and all servers have the same names and contents, and let in the same people. */
   *agreement({ after, views, sent, listed, setup }: Evidence) {
     for (const [server, view] of views) {

@@ -48,13 +48,13 @@ Deno.test("describeCommands() calls a move a move, also with spaces in its names
   assertEquals(texts, [whole, whole, "moved trip to Our trip", "moved 2 files"]);
 });
 
-Deno.test("describeCommands() names the computer, and calls no moved file added or deleted", () => {
+Deno.test("describeCommands() calls no moved file added or deleted", () => {
   const commands = [
     { put: 1, deleted: 1, moved: 1, move: { from: "a", to: "b/a", files: 1 } },
     { put: 24, deleted: 24, moved: 24, move: { from: "a/", to: "", files: 24 } },
     { put: 3, deleted: 3, moved: 3, move: { from: "a/", to: "b/", files: 2 } },
     { put: 5, deleted: 4, moved: 3 },
-  ].map((change, index) => command(index, { ...change, computer: "laptop" }));
+  ].map((change, index) => command(index, { ...change, by: "laptop" }));
   assertEquals(describeCommands(commands, true).map(({ by, text }) => `${by} ${text}`), [
     "laptop moved a to b/a",
     "laptop moved 24 files from a/ to /",
@@ -84,16 +84,24 @@ Deno.test("a sitting has the changes of one person up to a pause of half an hour
   ]);
 });
 
-Deno.test("authorOf() says You, the name of a key, or the name of a machine", () => {
+Deno.test("authorOf() says You only for this login, its computer and its key", () => {
   const attic = { id: "a", incarnation: 1, status: "alive", position: "0", name: "attic" } as const;
   const members = [{ ...attic, address: "10.0.0.1:4043" }];
   const client = "10.0.0.7";
-  const authors = (status: { client: string; user?: string }, hasSecret: boolean) =>
-    [client, "10.0.0.1", "fd00::8", "Anna"].map((by) => authorOf(by, { status, members, hasSecret }));
-  assertEquals(authors({ client }, true), ["You", "You (attic)", "You (fd00::8)", "Anna"]);
-  assertEquals(authorOf("127.0.0.1", { status: { client }, members, hasSecret: true }), "You");
-  assertEquals(authors({ client, user: "Anna" }, true), [client, "attic", "fd00::8", "You"]);
-  assertEquals(authors({ client }, false), ["You", "attic", "fd00::8", "Anna"]);
+  const all = [
+    { by: client, login: "mine" },
+    { by: client, computer: "laptop" },
+    { by: client, login: "other" },
+    { by: client, login: "third", computer: "desk" },
+    { by: "10.0.0.1" },
+    { by: "Anna" },
+  ];
+  const authors = (status: Parameters<typeof authorOf>[1]["status"], hasSecret = true) =>
+    all.map((author) => authorOf(author, { status, members, hasSecret }));
+  assertEquals(authors({ client, login: "mine", computer: "laptop" }), ["You", "You", client, "desk", "attic", "Anna"]);
+  assertEquals(authors({ client, login: "mine" }), ["You", "laptop", client, "desk", "attic", "Anna"]);
+  assertEquals(authors({ client, user: "Anna" }), [client, "laptop", client, "desk", "attic", "You"]);
+  assertEquals(authors({ client }, false), ["You", "You", "You", "You", "attic", "Anna"]);
 });
 
 Deno.test("describeCommands() offers Undo, except for undone commands and purges", () => {

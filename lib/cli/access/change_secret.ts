@@ -106,8 +106,9 @@ async function changeSecret(context: CommandContext, given: GivenFlags): Promise
   if (left.some(isLive)) await take("finish");
   const mounts = await context.ask((client) => encryptMounts(client, change));
   await noteLastCommand(context, "secret change");
-  // A computer may not remove the files of the others, but it knows the new secret until this command ends.
-  await context.useSecret(change.next);
+  // A computer may not remove the files of the others, but it knows the new secret until this command ends. The
+  // servers have noted that as a disclosure.
+  await context.useSecret(change.next, change.former.computer === undefined ? {} : { skipsNote: true });
   context.useServers(servers.map(({ address }) => address));
   const ended = await context.ask((client) => removeEndedAccess(client, { context, kept }));
   await take("finish");

@@ -33,6 +33,9 @@ that has made it, or with: ring secret change
 
 async function invite(context: CommandContext, given: GivenFlags): Promise<Outcome> {
   const { secret } = await context.connectOptions();
+  if (secret === undefined && context.isServiceClosed) {
+    throw new LocalError("Cannot invite, as only root may read the secret of this machine's service: sudo ring invite");
+  }
   if (secret === undefined) {
     throw new LocalError(
       "Cannot invite, as there is no secret here: run this in the folder where you started a " +

@@ -111,12 +111,29 @@ async function joinRing(context: CommandContext, invitation: NamedInvitation): P
           "`ring join --forget` there before it joins again, or it ends this key in turn",
       );
     }
-  } else if ("secret" in invitation) context.print(`the key ${secret.user ?? "of the computer"} is saved in ${path}`);
-  else {
+  } else if ("secret" in invitation) {
+    context.print(`the key ${secret.user ?? "of the computer"} is saved in ${path}`);
+    if (secret.user !== undefined) warnOfOwnersKey(context, { earlier, addresses });
+  } else {
     context.print(`the ring's secret is saved in ${path}`);
     context.warn(`This computer has no key of its own, as ${printable(obstacle)}. So \`ring forget\` cannot end it`);
   }
   return { json: { address, path, ...(computer && { computer: computer.name }) } };
+}
+
+/** Warns if the key for some folders is saved beside one that opens the whole ring, as on a laptop that is handed down. */
+function warnOfOwnersKey(
+  context: CommandContext,
+  { earlier, addresses }: { readonly earlier: readonly JoinedRing[]; readonly addresses: readonly string[] },
+): void {
+  const kept = earlier.find((ring) => ring.secret.user === undefined && addresses.some((one) => hasServer(ring, one)));
+  if (kept === undefined) return;
+  const [what, end] = kept.secret.computer === undefined
+    ? ["the secret", "ring secret change"]
+    : ["the owner's key", `ring forget ${shellWord(kept.name ?? "NAME")}`];
+  context.warn(
+    `This machine still has ${what} of an earlier join, which opens all files. To end it, type on another machine: ${end}`,
+  );
 }
 
 /** Describes this computer for a ring that it joins. */
@@ -135,7 +152,8 @@ async function applicationOf(
   );
   return (fingerprints) => ({
     // After a change of the secret, only this machine still knows its earlier name.
-    name: name ?? earlier.find(({ addresses }) => addresses.includes(address))?.name ?? hostName() ?? "computer",
+    name: name ?? earlier.find(({ addresses }) => addresses.includes(address))?.name ?? hostName({ cuts: true }) ??
+      "computer",
     isNamed: name !== undefined,
     machine: hash("sha256", `ring machine ${machineId() || hostName() || crypto.randomUUID()}`, "hex").slice(0, 16),
     hadSecret: secrets.some((secret) => fingerprints.some((one) => containsSecret(secret.reveal(), one))),

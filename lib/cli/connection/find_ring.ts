@@ -67,6 +67,8 @@ export interface FoundRing {
   readonly secret?: Secret;
   /** Set if the user has joined this ring. */
   readonly joined?: JoinedRing;
+  /** Set if the secret is that of a server on this machine. */
+  readonly isAtServer?: true;
   /** Set if the server is the service of this machine. */
   readonly isService?: true;
   /** Set if a server runs as a service on this machine, and the user may not read its address and secret. */
@@ -126,6 +128,7 @@ export function findRing(
   return {
     addresses,
     ...optional("secret", secret === undefined ? given : new Secret(secret.reveal(), more)),
+    ...((settings?.secret ?? ofService[0] ?? successor) !== undefined && { isAtServer: true }),
     ...(own !== undefined && own === settings && { isService: true }),
     ...(service === "closed" && ip === undefined && { isServiceClosed: true }),
     ...optional("unnamed", last),

@@ -2,10 +2,12 @@
 import { RingError } from "../../client/ring_error.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
 import type { Forgotten } from "../../ring/computer_request.ts";
-import { agrees } from "../../runtime/question.ts";
+import { agrees, mayAsk } from "../../runtime/question.ts";
 import { isMeant } from "../../server/peers/gone_member.ts";
+import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
+import { yesFlag } from "../flags/common_flags.ts";
 import { noteLastCommand } from "../history/last_command.ts";
 
 /** `ring forget`. */
@@ -15,12 +17,30 @@ export const forgetCommand: Command = {
   ring forget laptop    a lost computer: its key, its logins and its invitations end
   ring forget attic     a server that is gone for good, by its name, address or ID
 
-\`ring status\` shows the names. For a computer, the command says whether that is enough.
+\`ring access\` shows the names. For a computer, the command says whether that is enough.
 `,
-  run: (context, given) => forget(context, given.argument.text),
+  flags: [yesFlag],
+  async run(context, given) {
+    if (mayAsk({ yes: given.has("yes"), json: context.json })) await confirmOwn(context, given.argument.text);
+    return await forget(context, given.argument.text, { yes: given.has("yes") });
+  },
 };
 
-async function forget(context: CommandContext, name: string): Promise<Outcome> {
+/** Asks before this computer ends itself. It may have had the name of the lost one, if its key is a copy. */
+async function confirmOwn(context: CommandContext, name: string): Promise<void> {
+  if ((await context.connectOptions()).secret?.computer === undefined) return;
+  // If the ring cannot list its computers, it cannot end one either.
+  const listed = await context.ask((client) => client.askComputers({ act: "list" })).catch((error) => {
+    if (!(error instanceof RingError)) throw error;
+  });
+  const { ownNames = [context.computerName] } = listed ?? {};
+  if (!ownNames.includes(name.normalize())) return;
+  const known = ownNames.length > 1 ? `, which has had the names ${ownNames.join(", ")}` : "";
+  if (confirm(`${name} is this computer${known}. It would have to join again. Forget it?`)) return;
+  throw new LocalError("Nothing was forgotten. `ring access` lists the computers");
+}
+
+async function forget(context: CommandContext, name: string, { yes }: { yes: boolean }): Promise<Outcome> {
   const { members, knowsComputers, rotates } = await context.status();
   const isServer = members.some((member) => isMeant(member, name));
   let first: Forgotten | undefined;
@@ -37,7 +57,8 @@ async function forget(context: CommandContext, name: string): Promise<Outcome> {
   }
   const computers = first === undefined ? [] : [first];
   for (const other of first?.sameMachine ?? []) {
-    const isWanted = agrees(`Forget ${other} on that machine, too?`, { json: context.json });
+    const own = other === context.computerName ? " That is this computer." : "";
+    const isWanted = agrees(`Forget ${other} on that machine, too?${own}`, { yes, json: context.json });
     const forgotten = isWanted ? await forgetComputer(context, other) : undefined;
     if (forgotten !== undefined) computers.push(forgotten);
   }
@@ -60,7 +81,7 @@ async function forgetComputer(context: CommandContext, name: string): Promise<Fo
 async function forgetServer(context: CommandContext, name: string): Promise<JsonFields> {
   const { id, address } = await context.ask((client) => client.forget(name)).catch((error) => {
     if (!(error instanceof RingError && error.kind === "notFound")) throw error;
-    const advice = "`ring status` lists servers and computers. A key ends with `ring key remove`, " +
+    const advice = "`ring access` lists servers and computers. A key ends with `ring key remove`, " +
       "and a laptop that has joined with the secret ends with `ring secret change`";
     throw new RingError("notFound", `${error.message}. ${advice}`, { cause: error });
   });

@@ -195,7 +195,7 @@ function mirrorLines({ mirrors, events, backups }: MirrorList): string[] {
       `mirror   ${nameMirror(mirror)}:${mirror.path} of ${mirror.folder || "/"}: ${describeMirror(mirror)}`,
       ...describeStuck(mirror).map((line) => `  stuck  ${line}`),
     ]),
-    ...backups.map((backup) => `backup   ${backup.machine}:${backup.path}: ${describeBackup(backup, Date.now())}`),
+    ...backups.map((backup) => `backup   ${nameMirror(backup)}:${backup.path}: ${describeBackup(backup, Date.now())}`),
     ...events.slice(0, eventsShownMax).map(describeEvent),
   ];
   return lines.length === 0 ? [] : ["", ...lines];

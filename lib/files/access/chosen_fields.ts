@@ -50,6 +50,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   outerSites: true,
   rotates: false,
   knowsComputers: false,
+  listsAccess: false,
   mirrors: true,
   deployed: true,
   pastBytes: true,
@@ -84,8 +85,9 @@ const factChoice: Choice<Facts> = {
   executable: true,
   series: true,
   mounted: true,
-  // This can tell whose machine it is.
+  // These can tell whose machine it is.
   computer: false,
+  login: false,
   // These can name other files.
   what: false,
   from: false,
@@ -126,12 +128,12 @@ export function chooseEvent(event: RingEvent): RingEvent {
   return { type: "file", record, isNew: event.isNew };
 }
 
-/** The log for a key: without the names of computers. */
+/** The log for a key: without computers and logins. */
 export function chooseLog(answer: LogAnswer): LogAnswer {
-  return { ...answer, commands: answer.commands.map(({ computer: _, ...command }) => command) };
+  return { ...answer, commands: answer.commands.map(({ computer: _computer, login: _login, ...command }) => command) };
 }
 
-/** A record for a key. One that reads all files gets all of it but the name of the computer. */
+/** A record for a key. One that reads all files gets all of it but the computer and the login. */
 export function chooseRecord(record: FileRecord, key: Key): FileRecord {
   if (record.more === undefined) return record;
   const other = movedFrom(record) ?? movedTo(record);
@@ -164,8 +166,8 @@ export function chooseDeleted(page: DeletedAnswer, key: Key): DeletedAnswer {
 }
 
 function withoutComputer(record: FileRecord): FileRecord {
-  if (factOf(record, "computer") === undefined) return record;
-  return { ...record, more: withFacts(record.more, { computer: undefined }) };
+  if ((factOf(record, "computer") ?? factOf(record, "login")) === undefined) return record;
+  return { ...record, more: withFacts(record.more, { computer: undefined, login: undefined }) };
 }
 
 /** The text of a command, with only its kind. `name` is a file that it has written. */

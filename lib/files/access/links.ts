@@ -2,6 +2,7 @@
 import { type AccessKey, atPlace, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
 import { encodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { originOf } from "../../protocol/records/origin.ts";
 import { type Stamp, stampLast, stampMillis } from "../../ring/stamp.ts";
 import { nextTurn } from "../../runtime/turn.ts";
 import { type ClientFile, isInRing, StatusError } from "../backend.ts";
@@ -9,6 +10,7 @@ import { receiveFile, sourceOf } from "../file_request.ts";
 import { effectOf } from "../place_end.ts";
 import type { Backend } from "../server_backend.ts";
 import { untilOf } from "./key.ts";
+import { listAll } from "./newest_records.ts";
 import { markFolder } from "./private_folders.ts";
 
 /** The most keys in the list. */
@@ -29,9 +31,11 @@ const pageRecords = 1000;
 /**
  * A key without what its password is made from, with the place that it opens now. Times are milliseconds since 1970.
  */
-type Share = Omit<AccessKey, "nonce" | "met" | "until"> & {
+export type Share = Omit<AccessKey, "nonce" | "met" | "until"> & {
   readonly until: number | undefined;
   readonly made: number;
+  /** The name of the computer that has made it, or else an IP address. */
+  readonly madeBy: string | undefined;
   /** When a link has lost its place, and when the owner has given it that place. */
   readonly lost?: number;
   readonly given?: number;
@@ -39,12 +43,16 @@ type Share = Omit<AccessKey, "nonce" | "met" | "until"> & {
 
 /**
  * Lists the keys that work as `shares`, the links that have `ended` with their file or folder, and those that have
- * recently `expired`. Returns `undefined` if no server with all files answers.
+ * recently `expired`. Returns `undefined` if no server with all files answers. Lists only the first keys of very many,
+ * unless `isWhole`.
  */
 export async function listKeys(
   backend: Backend,
+  { isWhole = false } = {},
 ): Promise<Partial<Record<"shares" | "ended" | "expired", readonly Share[]>> | undefined> {
-  const records = await backend.list({ prefix: ownNames.keys, after: "", limit: sharesMax });
+  const records = isWhole
+    ? await listAll(backend, { prefix: ownNames.keys }, () => true)
+    : await backend.list({ prefix: ownNames.keys, after: "", limit: sharesMax });
   if (records === undefined) return undefined;
   const lists: { shares?: Share[]; ended?: Share[]; expired?: Share[] } = {};
   for (const record of records.filter(isInRing)) {
@@ -63,6 +71,7 @@ export async function listKeys(
       ...share,
       until: until < Infinity ? until : undefined,
       made: stampMillis(record.stamp),
+      madeBy: originOf(record).computer ?? originOf(record).by,
       ...(ended && { lost: stampMillis(ended) }),
       ...(given && { given: stampMillis(given) }),
     });

@@ -41,7 +41,7 @@ export class CommandList {
    * full.
    */
   add(record: FileRecord): boolean {
-    const { command: id = "", by, computer, what } = originOf(record);
+    const { command: id = "", by, computer, login, what } = originOf(record);
     const time = stampMillis(record.stamp);
     const index = this.list.findIndex((command) => command.id === id && (id !== "" || mayHaveWritten(command, time)));
     const known = this.list[index];
@@ -57,6 +57,7 @@ export class CommandList {
       until: known?.until ?? time,
       ...(by === undefined ? {} : { by }),
       ...(computer === undefined ? {} : { computer }),
+      ...(login === undefined ? {} : { login }),
       ...(what === undefined ? {} : { what }),
       put: (known?.put ?? 0) + (record.deleted ? 0 : 1),
       deleted: (known?.deleted ?? 0) + (record.deleted ? 1 : 0),

@@ -15,8 +15,10 @@ export function lastCommandFileOf({ by = "", computer }: Client): string {
   return ownNames.lastCommands + hash("sha256", computer ?? (isLoopback(by) ? "" : by), "hex").slice(0, 16);
 }
 
-export function isSameClient(a: Client, b: Client): boolean {
-  return a.computer === b.computer && (a.computer !== undefined || isSameMachine(a, b));
+/** Whether a write is that of a client. A browser is known by its address: a computer may have logged in a phone. */
+export function isSameClient(write: Client & Pick<Origin, "login">, client: Client): boolean {
+  const computer = write.login === undefined ? write.computer : undefined;
+  return computer === client.computer && (computer !== undefined || isSameMachine(write, client));
 }
 
 /** Whether two clients have one address. A local client can appear with any loopback address. */

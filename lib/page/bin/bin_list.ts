@@ -75,7 +75,7 @@ export class BinList {
   }
 
   #row(file: Deleted, shownName = lastPart(file.name)): HTMLElement {
-    const { name, size, contentType, written, until, by, computer, onlyByName, isOther } = file;
+    const { name, size, contentType, written, until, onlyByName, isOther } = file;
     const picture = element("span", { class: "deleted-picture" }, fileIcon(contentType));
     if (contentType.startsWith("image/")) {
       const image = picture.appendChild(element("img", { alt: "" }));
@@ -83,7 +83,7 @@ export class BinList {
     }
     const facts = [
       formatSize(size),
-      computer ?? (by && authorOf(by, this.#options.ring)),
+      authorOf(file, this.#options.ring),
       `stays until ${dayFormat.format(new Date(until))}`,
       onlyByName && "affects other files, so restore it by itself",
       isOther && "its name was used again",

@@ -1,8 +1,9 @@
 /** Finds the files in the bin that were deleted together with their folder. */
 import { foldersAbove } from "../../protocol/records/name.ts";
+import type { Author } from "../history/authors.ts";
 
 /** A file, as `deleted.json` has it. */
-export interface Deleted {
+export interface Deleted extends Author {
   name: string;
   size: number;
   sha256: string;
@@ -15,8 +16,6 @@ export interface Deleted {
   deletion: string;
   /** The command that has deleted it. */
   id?: string;
-  by?: string;
-  computer?: string;
   onlyByName?: boolean;
   /** Its folder that is gone, and whether its deletion has named that folder. */
   folder?: string;

@@ -1,26 +1,23 @@
-/**
- * Authors: the words for the client that has made a change. The servers store the name of its key, or its IP address.
- */
+/** Authors: the words for the client that has made a change. */
+import type { Origin } from "../../protocol/records/origin.ts";
 import { isIp, splitAddress } from "../../status/members.ts";
 import type { Ring } from "../servers/ring.ts";
 
-/**
- * For example `You`, `Anna`, or `You (attic)`: clients without a key have the ring's secret, as this user has.
- *
- * @param by the name of a key, or an IP address
- */
+/** The fields of an origin that tell the client. `by` is the name of a key, or an IP address. */
+export type Author = Pick<Origin, "by" | "computer" | "login">;
+
+/** `You` for this login, its computer and its key. Otherwise the name of a computer, a key or a server, or an address. */
 export function authorOf(
-  by: string,
-  { status: { user, client } = {}, members, hasSecret, labels }: Pick<Ring, "status" | "members" | "hasSecret"> & {
+  { by, computer, login }: Author,
+  { status = {}, members, hasSecret, labels }: Pick<Ring, "status" | "members" | "hasSecret"> & {
     labels?: ReadonlyMap<string, string>;
   },
-): string {
-  if (by === (user ?? client)) return "You";
+): string | undefined {
+  // Without a secret, there are no logins, and the address is all that tells people apart.
+  const own = [[login, status.login], [computer, status.computer], [by, hasSecret ? status.user : status.client]];
+  if (own.some(([theirs, ours]) => theirs !== undefined && theirs === ours)) return "You";
+  if (computer !== undefined || by === undefined) return computer;
   const host = by.includes(":") ? `[${by}]` : by;
   if (!isIp(host)) return labels?.get(by) ?? by;
-  // The server's own machine has this address, whichever server that was.
-  const isLocal = /^127\.|^::1$/.test(by);
-  if (isLocal && hasSecret && user === undefined) return "You";
-  const machine = members.find(({ address }) => splitAddress(address).host === host)?.name ?? by;
-  return hasSecret && user === undefined ? `You (${machine})` : machine;
+  return members.find(({ address }) => splitAddress(address).host === host)?.name ?? by;
 }

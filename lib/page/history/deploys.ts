@@ -103,7 +103,7 @@ export class Deploys {
       element(
         "small",
         { title: `Kept until ${formatExactly(Date.parse(until))}` },
-        `${by === undefined ? "" : `${authorOf(by, this.#ring)}, `}not live yet`,
+        `${by === undefined ? "" : `${authorOf({ by }, this.#ring)}, `}not live yet`,
       ),
       element(
         "div",

@@ -4,7 +4,7 @@
  */
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { countText } from "../../runtime/counts.ts";
-import { authorOf } from "./authors.ts";
+import { type Author, authorOf } from "./authors.ts";
 import { describeSharing, linksIn, type Sharing } from "./sharing_deeds.ts";
 import { isLive, shortNames } from "../../status/members.ts";
 import { readJson } from "../read_json.ts";
@@ -13,13 +13,9 @@ import type { MemberChange, Ring } from "../servers/ring.ts";
 import { serverName } from "../../status/state.ts";
 
 /** A command as `log.json` has it. */
-interface Command {
+interface Command extends Author {
   /** Empty if the writes were sent without an ID. */
   id: string;
-  /** The IP address of the client. */
-  by?: string;
-  /** The name of its computer. */
-  computer?: string;
   /** The command as users type it, or the name of the program that has written the files. */
   what?: string;
   /** When it began, and when it ended. */
@@ -126,9 +122,11 @@ export class History {
       ? []
       : describeSharing(this.#sharing, this.#ring.labels).filter(({ at }) => at >= from);
     return [
-      ...[...describeCommands(this.#commands, canUndo), ...sharing].map((deed) =>
-        deed.by === undefined ? deed : { ...deed, by: authorOf(deed.by, this.#ring) }
+      ...describeCommands(
+        this.#commands.map((command) => ({ ...command, by: authorOf(command, this.#ring) })),
+        canUndo,
       ),
+      ...sharing,
       ...describeChanges(status?.changes ?? [], names),
     ].sort((a, b) => b.at - a.at);
   }
@@ -195,8 +193,7 @@ function readLog(before?: string): Promise<{ commands: Command[]; next?: string;
 export function describeCommands(commands: readonly Command[], canUndo: boolean): Deed[] {
   const undone = new Set<string>();
   return commands.map((command) => {
-    const { id, until, from = until, put, deleted, names, folder = "", pictures = 0 } = command;
-    const by = command.computer ?? command.by;
+    const { id, by, until, from = until, put, deleted, names, folder = "", pictures = 0 } = command;
     const kind = commandKindOf(command);
     const target = kind.type === "undo" ? kind.id : "";
     const isUndone = undone.has(id);

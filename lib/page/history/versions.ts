@@ -1,6 +1,6 @@
 /** The versions of a file: reads and lists them. */
 import { home, ringUrl } from "../addresses.ts";
-import { authorOf } from "./authors.ts";
+import { type Author, authorOf } from "./authors.ts";
 import { element } from "../shared/element.ts";
 import { encodeName } from "../files/names.ts";
 import { readJson } from "../read_json.ts";
@@ -8,7 +8,7 @@ import type { Ring } from "../servers/ring.ts";
 import { daysBetween, formatMoment, formatSize } from "../../status/units.ts";
 
 /** A version, as `versions.json` has it. */
-export interface Version {
+export interface Version extends Author {
   /** When the version was written. */
   written: string;
   stamp: string;
@@ -21,9 +21,6 @@ export interface Version {
   size?: number;
   sha256?: string;
   contentType?: string;
-  /** The IP address of the client. */
-  by?: string;
-  computer?: string;
 }
 
 /** How many versions are shown. */
@@ -56,10 +53,10 @@ export function versionList(
   { seen, ring, onView }: { seen: string; ring: Ring; onView: (version: Version) => void },
 ): HTMLElement {
   const items = versions.slice(0, shownMax).map((version, index) => {
-    const { name, movedFrom, movedTo, stamp, deleted, size = 0, by, computer } = version;
+    const { name, movedFrom, movedTo, stamp, deleted, size = 0 } = version;
     const moment = momentOf(version);
     const details = [
-      ...(by === undefined ? [] : [computer ?? authorOf(by, ring)]),
+      authorOf(version, ring),
       movedTo ? `moved to ${movedTo}` : deleted ? "deleted" : formatSize(size),
       name && `as ${name}`,
       movedFrom && `moved from ${movedFrom}`,

@@ -43,6 +43,7 @@ export class LoginMenu {
     // Moves the focus to the menu, as the login button is hidden now.
     if (hadFocus && !isReader) this.#menu.querySelector("summary")?.focus();
     const { user } = status ?? {};
+    find("who-access", HTMLElement).hidden = user !== undefined;
     const text = user === undefined
       ? "This browser can change files and servers for up to a week."
       : `This browser uses the key ${user}, for up to a week.`;

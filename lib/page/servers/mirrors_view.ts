@@ -67,5 +67,5 @@ function mirrorItem(mirror: ListedMirror): HTMLLIElement {
 
 function backupItem(backup: ListedBackup): HTMLLIElement {
   const state = element("span", {}, describeBackup(backup, Date.now()));
-  return element("li", {}, element("b", {}, backup.machine), ` backup in ${backup.path} `, state);
+  return element("li", {}, element("b", {}, nameMirror(backup)), ` backup in ${backup.path} `, state);
 }

@@ -61,6 +61,9 @@ export interface OwnStatus {
   members?: readonly Member[];
   /** The IP address of this browser, as the history has it. */
   client?: string;
+  /** The ID of its login, and the name of the computer that has logged it in. */
+  login?: string;
+  computer?: string;
   takesInvitations?: boolean;
   /** Whether this user has to log in to change files. */
   needsLogin?: boolean;
@@ -74,7 +77,6 @@ export interface OwnStatus {
   rights?: { read: readonly string[]; write: readonly string[]; add: readonly string[] };
   /** Present if the ring has a list of mirrors. */
   mirrorDigest?: string;
-  knowsComputers?: boolean;
   /** Whether this key is that of a link. */
   isLink?: boolean;
   /** Whether nobody can read files without a login. */

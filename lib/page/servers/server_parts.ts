@@ -4,7 +4,6 @@ import type { Panel } from "../controls/panel.ts";
 import type { Toast } from "../controls/toast.ts";
 import { readRoute } from "../route.ts";
 import { find } from "../shared/element.ts";
-import { ComputersView } from "./computers_view.ts";
 import type { ListedFacts } from "./facts.ts";
 import { showLegend } from "./legend.ts";
 import { MirrorsView } from "./mirrors_view.ts";
@@ -18,7 +17,6 @@ export class ServerParts {
   readonly #ring: Ring;
   readonly #panel: Panel;
   readonly #servers = new ServersView();
-  readonly #computers = new ComputersView();
   readonly #mirrors = new MirrorsView();
   readonly #serverPanel: ServerPanel;
   /** Browsers allow notifications only over HTTPS, and for pages from the same machine. */
@@ -42,7 +40,7 @@ export class ServerParts {
     if (part !== "servers") return;
     this.#servers.show(servers, rest);
     this.#servers.showInvitation(this.#ring);
-    this.#computers.show(this.#ring);
+    find("access-open", HTMLElement).hidden = !this.#ring.isOwner || !this.#ring.hasSecret;
     this.#mirrors.show(this.#ring);
     const chosen = servers.find(({ address }) => address === rest);
     if (chosen !== undefined) this.#serverPanel.show(chosen);

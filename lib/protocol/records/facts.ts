@@ -18,6 +18,7 @@ import {
   readBoolean,
   readCount,
   type Reader,
+  readLabel,
   readStamp,
   readTrue,
   textThat,
@@ -64,8 +65,10 @@ export const storedFieldNames: ReadonlyMap<string, string> = new Map(
 export interface Facts {
   /** The IP address of the client that has made the write. */
   readonly by?: string | undefined;
-  /** The name of the computer that has made the write. Keys and guests do not get it. */
+  /** The name of the computer that has made the write, or has logged its browser in. Keys and guests do not get it. */
   readonly computer?: string | undefined;
+  /** The ID of the owner's login, if a browser has made the write. Keys and guests do not get it. */
+  readonly login?: string | undefined;
   /** The ID of the command that the write belongs to (`command_id.ts`): all its writes have the same. */
   readonly command?: string | undefined;
   /** The command as people write it, such as `sync site/`; or the program that made the write, such as `WebDAV`. */
@@ -179,6 +182,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
   {
     by: readText,
     computer: readComputerName,
+    login: readLabel,
     command: readCommand,
     what: readText,
     from: readText,
@@ -260,10 +264,10 @@ export function withFacts(more: string | undefined, facts: Facts): string {
  * long, `what` is left out, and then `from`.
  */
 export function encodeMore(
-  { by, computer, command, what, from }: Pick<Facts, "by" | "computer" | "command" | "what" | "from">,
+  { by, computer, login, command, what, from }: Pick<Facts, "by" | "computer" | "login" | "command" | "what" | "from">,
   facts?: string,
 ): string {
-  let more = withFacts(facts, { by, computer, command, what, from });
+  let more = withFacts(facts, { by, computer, login, command, what, from });
   if (isLongerThan(more, moreBytesMax)) more = withFacts(more, { what: undefined });
   if (isLongerThan(more, moreBytesMax)) more = withFacts(more, { from: undefined });
   assert(!isLongerThan(more, moreBytesMax), `"more" has over ${moreBytesMax} bytes`);

@@ -16,7 +16,7 @@ export { commandId, commandTime, isCommandId, isCommandIdStart } from "./command
 export { encodeMore } from "./facts.ts";
 
 /** The origin of a write, as far as it is known. */
-export type Origin = Pick<Facts, "by" | "computer" | "command" | "what">;
+export type Origin = Pick<Facts, "by" | "computer" | "login" | "command" | "what">;
 
 /** The most bytes in {@linkcode Origin.what}: with it `more` is short enough, even if each character is escaped. */
 export const whatBytesMax = 512;
@@ -39,10 +39,11 @@ const knownOrigins = new BoundedMap<string | undefined, Origin>(64);
 export function originOf({ more }: Pick<FileRecord, "more">): Origin {
   const known = knownOrigins.get(more);
   if (known !== undefined) return known;
-  const { by, computer, command, what } = factsOf({ more });
+  const { by, computer, login, command, what } = factsOf({ more });
   const origin = {
     ...(by !== undefined && { by }),
     ...(computer !== undefined && { computer }),
+    ...(login !== undefined && { login }),
     ...(command !== undefined && { command }),
     ...(what !== undefined && { what }),
   };
@@ -87,6 +88,7 @@ export function factsWithoutOrigin(record: Pick<FileRecord, "more">): string | u
   const none = {
     by: undefined,
     computer: undefined,
+    login: undefined,
     command: undefined,
     what: undefined,
     from: undefined,

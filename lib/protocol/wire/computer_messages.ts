@@ -1,12 +1,16 @@
 /** Decodes the requests about computers, and their answers (`lib/ring/computer_request.ts`). */
 import {
+  accessKinds,
+  accessRowsMax,
   type ComputerAct,
   type ComputerAnswer,
   type ComputerRequest,
   computersMax,
   disclosuresMax,
+  secretUsesMax,
 } from "../../ring/computer_request.ts";
 import { inlineBytesMax, nameBytesMax } from "../../ring/file_record.ts";
+import { membersMax } from "../../ring/membership/member.ts";
 import {
   emptyOr,
   listOf,
@@ -17,6 +21,7 @@ import {
   readDate,
   type Reader,
   readError,
+  readId,
   readLabel,
   readStamp,
   readTrue,
@@ -45,8 +50,21 @@ export const readDisclosures = listOf(
   disclosuresMax,
 );
 
+export const readSecretNotes = objectOf({
+  uses: listOf(objectOf({ client: readLabel, program: readLabel, at: readDate, secretMark: readLabel }), secretUsesMax),
+  begunAt: readDate,
+  upgradedAt: readDate,
+  handedOver: listOf(objectOf({ id: readId, incarnation: readCount }), membersMax),
+});
+
+const readAccessRow = objectOf(
+  { kind: oneOf(accessKinds), name: readError, detail: readError, end: readError },
+  { madeBy: readError, madeAt: readDate, usedAt: readDate, isOwn: readTrue },
+);
+
 const actReaders: Readonly<Record<ComputerAct["act"], Reader<ComputerAct>>> = {
   list: objectOf({ act: oneOf(["list"]) }),
+  access: objectOf({ act: oneOf(["access"]), skip: readCount }),
   forget: objectOf({ act: oneOf(["forget"]), name: textUpTo(nameBytesMax) }),
   done: objectOf({ act: oneOf(["done"]), what: textUpTo(whatBytesMax) }),
   invite: objectOf({ act: oneOf(["invite"]), validMs: readCount }),
@@ -54,11 +72,11 @@ const actReaders: Readonly<Record<ComputerAct["act"], Reader<ComputerAct>>> = {
   key: objectOf({ act: oneOf(["key"]), name: readLabel, file: readFile, replaces: emptyOr(readStamp) }),
   seal: objectOf({ act: oneOf(["seal"]), folder: textUpTo(nameBytesMax), file: readFile }),
   reseal: objectOf({ act: oneOf(["reseal"]) }),
-  disclosures: objectOf({ act: oneOf(["disclosures"]), disclosures: readDisclosures }),
+  disclosures: objectOf({ act: oneOf(["disclosures"]), disclosures: readDisclosures }, { notes: readSecretNotes }),
 };
 
 const readAct = objectOf({
-  act: oneOf(["list", "forget", "done", "invite", "login", "key", "seal", "reseal", "disclosures"]),
+  act: oneOf(["list", "access", "forget", "done", "invite", "login", "key", "seal", "reseal", "disclosures"]),
 });
 
 export const readComputerRequest: Reader<ComputerRequest> = (value, at) => ({
@@ -71,6 +89,8 @@ export const readComputerAnswer: Reader<ComputerAnswer> = objectOf(
   {
     text: readFile,
     computers: listOf(objectOf({ name: readComputerName, joinedAt: readDate, usedAt: readDate }), computersMax),
+    ownNames: readNames,
+    access: objectOf({ rows: listOf(readAccessRow, accessRowsMax), limits: listOf(readError, linesMax) }),
     forgotten: objectOf({
       names: readNames,
       verdict: oneOf(["enough", "change", "unknown"]),
@@ -80,5 +100,6 @@ export const readComputerAnswer: Reader<ComputerAnswer> = objectOf(
     disclosures: readDisclosures,
     keptFrom: readDate,
     notifies: readBoolean,
+    notes: readSecretNotes,
   },
 );

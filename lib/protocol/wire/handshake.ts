@@ -18,6 +18,7 @@
  * - A client with a key (`lib/protocol/own_files/access_key.ts`) sends `"key":NAME` in its HELLO. The proofs are then
  *   made with the key's password. A computer does the same, and asks for its key with `"wantsKey":true` beside its
  *   invitation.
+ * - The server notes each client that proves the secret itself, unless its HELLO has `"skipsNote":true`.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { releasesWithout } from "../../ring/abilities.ts";
@@ -70,14 +71,17 @@ export interface Party {
   readonly passwordOf?: (key: string) => Secret | undefined | Promise<Secret | undefined>;
   /** Whether an invited side asks for a key of its own. Older servers send the secret. */
   readonly wantsKey?: boolean;
+  /** Whether the ring knows already that this client's machine has the secret, as that of a server does. */
+  readonly skipsNote?: boolean | undefined;
   /** Finds the secret of the invitation with this end, if a computer has made it. */
   readonly inviterOf?: (end: number) => Promise<Secret | undefined>;
 }
 
 /**
- * The result of a handshake: the other side knows the secret, has an invitation, asks for a key with one, or has a key.
+ * The result of a handshake: the other side is a server or on the machine of one, is another client with the secret, has
+ * an invitation, asks for a key with one, or has a key.
  */
-export type Admitted = "member" | "guest" | "applicant" | "key";
+export type Admitted = "member" | "client" | "guest" | "applicant" | "key";
 
 /**
  * Performs the handshake on a connection that this side has opened. Returns the secret that both sides know.
@@ -86,7 +90,7 @@ export type Admitted = "member" | "guest" | "applicant" | "key";
  * @throws {ConnectionError} if the connection ends, or the other side is too busy.
  */
 export async function greet(connection: FrameConnection, party: Party): Promise<Secret> {
-  const { secret, id, invitation, wantsKey } = party;
+  const { secret, id, invitation, wantsKey, skipsNote } = party;
   const key = secret.computer === undefined ? secret.user : keyNameOfComputer(secret.computer);
   const nonce = makeNonce(party);
   send(connection, {
@@ -95,6 +99,7 @@ export async function greet(connection: FrameConnection, party: Party): Promise<
     id,
     ...(invitation === undefined ? {} : { invitation }),
     ...(wantsKey ? { wantsKey } : {}),
+    ...(skipsNote ? { skipsNote } : {}),
     ...(key === undefined ? {} : { key }),
   });
   const hello = await receive(connection);
@@ -153,7 +158,7 @@ export async function welcome(connection: FrameConnection, party: Party): Promis
   }
   if (isDowngraded(party, dialler)) throw unproven(downgraded);
   if (dialler.key !== undefined) return "key";
-  if (dialler.invitation === undefined) return "member";
+  if (dialler.invitation === undefined) return dialler.id === "" && hello.skipsNote !== true ? "client" : "member";
   return hello.wantsKey === true ? "applicant" : "guest";
 }
 

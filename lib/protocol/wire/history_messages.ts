@@ -98,6 +98,7 @@ const readLogged = objectOf(
   {
     by: readLabel,
     computer: readComputerName,
+    login: readLabel,
     what: readWhat,
     folder: textUpTo(nameBytesMax),
     pictures: readCount,

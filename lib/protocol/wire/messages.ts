@@ -586,6 +586,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         outerSites: readSites,
         rotates: readTrue,
         knowsComputers: readTrue,
+        listsAccess: readTrue,
         deployed: emptyOr(readStamp),
         mounts: readMounts,
         mirrorDigest: readDigest,

@@ -1,5 +1,7 @@
 /** The name by which people know a server, such as `attic`. It identifies nothing: two servers may have the same. */
 
+export const serverNameLengthMax = 32;
+
 /** The names that are valid, as the end of a sentence. */
 export const serverNameRule = "up to 32 letters, digits, spaces, - and _, with at least one letter";
 

@@ -7,6 +7,8 @@
  */
 import { randomBytes } from "node:crypto";
 import { Computers } from "../../files/access/computers.ts";
+import { listKeys } from "../../files/access/links.ts";
+import { unlisted } from "../../files/access/newest_records.ts";
 import { ResourceError } from "../../files/backend.ts";
 import { OwnFiles } from "../../files/own_files.ts";
 import {
@@ -18,7 +20,7 @@ import {
   passwordOf,
 } from "../../protocol/own_files/access_key.ts";
 import { type Computer, computerPassword, isActive } from "../../protocol/own_files/computer.ts";
-import { decodeLogin } from "../../protocol/own_files/login_files.ts";
+import { currentLogins, decodeLogin } from "../../protocol/own_files/login_files.ts";
 import { decodeMount, encodeMount } from "../../protocol/own_files/mount.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { originOf } from "../../protocol/records/origin.ts";
@@ -29,6 +31,8 @@ import { makeLoginReference } from "../../protocol/wire/token.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import {
+  type AccessList,
+  accessRowsMax,
   type ComputerAct,
   type ComputerAnswer,
   computersMax,
@@ -36,17 +40,21 @@ import {
   invitedMsMax,
 } from "../../ring/computer_request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
-import { randomId } from "../../storage/store.ts";
+import { randomId, type Store } from "../../storage/store.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { Driver } from "../driver.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import type { RingSecrets } from "../ring_secrets.ts";
+import { type AccessFacts, type Asker, listAccess } from "./access_list.ts";
 import { Disclosures, type DisclosuresOptions } from "./disclosures.ts";
-import { type Grant, isAtHost, judgeForgotten, keysOf } from "./verdict.ts";
+import { isAtHost, SecretUses } from "./secret_uses.ts";
+import { type Grant, judgeForgotten, keysOf, stemOf } from "./verdict.ts";
+import { mergeAnswers } from "./witnesses.ts";
 
-/** The most characters of a name that stay before its number. */
-const stemLengthMax = 27;
+/** How long a server that stops tries to hand over its notes, in milliseconds. */
+const handOverMs = 3000;
 
 /** The error for a request of a computer that has ended. */
 const endedText = "This computer was forgotten, or has a newer key: type `ring join` with a new invitation";
@@ -69,6 +77,7 @@ export class ComputerKeeper implements Job {
   readonly retryMs = 60_000;
   readonly computers: Computers;
   readonly disclosures: Disclosures;
+  readonly secretUses: SecretUses;
   readonly #backend: ServerBackend;
   readonly #files: OwnFiles;
   readonly #secrets: RingSecrets;
@@ -81,7 +90,11 @@ export class ComputerKeeper implements Job {
 
   constructor(
     backend: ServerBackend,
-    options: Omit<DisclosuresOptions, "backend"> & { readonly jobs: Jobs; readonly driver: Driver },
+    options: Omit<DisclosuresOptions, "backend"> & {
+      readonly jobs: Jobs;
+      readonly driver: Driver;
+      readonly store: Store;
+    },
   ) {
     this.#backend = backend;
     this.#files = new OwnFiles(backend);
@@ -90,6 +103,25 @@ export class ComputerKeeper implements Job {
     this.#driver = options.driver;
     this.computers = new Computers(backend);
     this.disclosures = new Disclosures({ ...options, backend });
+    const isNew = options.store.load().incarnation === 0;
+    this.secretUses = new SecretUses({ ...options, disclosures: this.disclosures, isNew });
+  }
+
+  /** Saves the notes about the secret, and gives them to another server. Call this before the server leaves. */
+  async handOver(): Promise<void> {
+    const [self] = this.#driver.node.circle;
+    const timeout = new AbortController();
+    const timer = setTimeout(() => timeout.abort(), handOverMs);
+    try {
+      if (self !== undefined) {
+        await this.secretUses.handOver({ id: self.id, incarnation: self.incarnation }, timeout.signal);
+      }
+      this.secretUses.save();
+    } catch (error) {
+      log.warn(`Cannot ${this.secretUses.purpose}: ${messageOf(error)}`);
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   /** Throws if a computer has ended. Otherwise notes its use. */
@@ -205,10 +237,47 @@ export class ComputerKeeper implements Job {
     log.info(`The computer ${name} is forgotten`);
     await this.#removeLogins(own);
     await this.#backend.mirrors.dropForgotten();
-    const witnesses = await this.disclosures.askAll();
-    const [computers, grants] = [await this.computers.all(), await this.#listGrants()];
-    const secretUsers = await this.#backend.mirrors.listSecretUsers();
-    return judgeForgotten(name, { computers, grants, witnesses, secretUsers, now: Date.now() });
+    return judgeForgotten(name, { ...await this.#readFacts(), grants: await this.#listGrants() });
+  }
+
+  /** Lists everything that can get into the ring. */
+  async listAccess(asker: Asker): Promise<AccessList> {
+    return listAccess(await this.#readFacts(), asker);
+  }
+
+  async #readFacts(): Promise<AccessFacts> {
+    const { id } = this.#backend.status();
+    const witnesses = (await this.disclosures.askAll())
+      .map(({ member, answer }) => ({
+        member,
+        answer: member.id === id ? this.#exchange({ disclosures: [] }) : answer,
+      }));
+    const computers = (await this.computers.all()).map((one) => ({ ...one, usedAt: this.computers.usedAt(one) }));
+    const lists = await listKeys(this.#backend, { isWhole: true });
+    if (lists === undefined) throw new ResourceError(unlisted.status, unlisted.error ?? "");
+    const keys = [...lists.shares ?? [], ...lists.ended ?? []];
+    const stored = [...await this.#readAll(ownNames.logins)].flatMap(([, text]) => decodeLogin(text) ?? []);
+    const logins = currentLogins(stored, (name) => keys.some((key) => key.name === name))
+      .filter(({ computer }) => computer === undefined || isActive(computers.find(({ id }) => id === computer)));
+    const invitations = new Map((await this.#readAll(ownNames.invitations)).map(([end, id]) => [Number(end), id]));
+    const testimony = mergeAnswers(witnesses, this.#driver.node.members);
+    return { ...testimony, computers, logins, keys, invitations, now: Date.now() };
+  }
+
+  /** The names and the texts of the files in one of the ring's own folders. */
+  async #readAll(folder: string): Promise<readonly (readonly [string, string])[]> {
+    const files = await this.#files.list(folder);
+    return await Array.fromAsync(
+      files,
+      async ([rest, { name }]) => [rest, await this.#files.text(name) ?? ""] as const,
+    );
+  }
+
+  /** Stores the disclosures of another server, and only then its notes: these may say that it has handed all over. */
+  #exchange({ disclosures, notes }: Omit<Extract<ComputerAct, { act: "disclosures" }>, "act">): ComputerAnswer {
+    const answer = this.disclosures.exchange(disclosures);
+    if (notes !== undefined) this.secretUses.merge(notes);
+    return { ...answer, notes: this.secretUses.notes };
   }
 
   /** Takes the logins of ended computers off the list. They have stopped working already. */
@@ -222,7 +291,7 @@ export class ComputerKeeper implements Job {
     }
   }
 
-  /** The keys and links that computers have made, extended, or given another place. */
+  /** The keys, links and mounts that computers have made, extended, or given another place. */
   async #listGrants(): Promise<readonly Grant[]> {
     const keys = await this.#files.list(ownNames.keys);
     const deeds = [
@@ -240,6 +309,11 @@ export class ComputerKeeper implements Job {
         grants.push({ kind, name, deed, computer, at: stampMillis(stamp) });
       }
     }
+    for (const [path, { more, stamp = "" }] of await this.#files.list(ownNames.mounts)) {
+      const { computer } = more === undefined ? {} : originOf({ more });
+      if (computer === undefined) continue;
+      grants.push({ kind: "mount", name: `${path}/`, deed: "made", computer, at: stampMillis(stamp) });
+    }
     return grants;
   }
 
@@ -249,8 +323,14 @@ export class ComputerKeeper implements Job {
     computer: Computer | undefined,
   ): Promise<Omit<ComputerAnswer, "type" | "status">> {
     switch (request.act) {
-      case "list":
-        return { computers: await this.computers.list() };
+      case "list": {
+        const own = computer === undefined ? [] : keysOf(computer.name, await this.computers.all());
+        return { computers: await this.computers.list(), ownNames: [...new Set(own.map(({ name }) => name))] };
+      }
+      case "access": {
+        const { rows, limits } = await this.listAccess({ computer: computer?.id });
+        return { access: { rows: rows.slice(request.skip, request.skip + accessRowsMax), limits } };
+      }
       case "forget": {
         const forgotten = await this.forget(request.name);
         return forgotten === undefined ? {} : { forgotten };
@@ -259,7 +339,7 @@ export class ComputerKeeper implements Job {
         await this.#reseal();
         return {};
       case "disclosures":
-        return this.disclosures.exchange(request.disclosures);
+        return this.#exchange(request);
       default: {
         if (computer === undefined) throw new ResourceError(400, "A client with the secret does this itself");
         const text = await this.#make(request, computer);
@@ -314,10 +394,7 @@ export class ComputerKeeper implements Job {
 
 /** The wanted name, or that name with a number. */
 function freeName(wanted: string, taken: ReadonlySet<string>): string {
-  const start = [...wanted].slice(0, stemLengthMax).join("");
-  // A name needs a letter.
-  const stem = /\p{L}/u.test(start) ? start : "computer";
   let name = wanted;
-  for (let number = 2; taken.has(name); number++) name = `${stem}-${number}`;
+  for (let number = 2; taken.has(name); number++) name = stemOf(wanted) + number;
   return name;
 }

@@ -5,11 +5,11 @@
  * of the ring. The other servers get a copy, and one with `--notify` sends the message.
  */
 import { ResourceError } from "../../files/backend.ts";
-import { objectOf, readDate } from "../../protocol/field.ts";
+import { objectOf, optional, readDate } from "../../protocol/field.ts";
 import { readDisclosures } from "../../protocol/wire/computer_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
-import { type ComputerAnswer, type Disclosure, disclosuresMax } from "../../ring/computer_request.ts";
+import { type ComputerAnswer, type Disclosure, disclosuresMax, type SecretNotes } from "../../ring/computer_request.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
 import { messageOf } from "../../runtime/errors.ts";
@@ -54,6 +54,7 @@ export class Disclosures implements Job {
   readonly #path: string | undefined;
   #all: readonly Disclosure[] = [];
   #keptFrom = 0;
+  #isClosed = false;
 
   constructor(options: DisclosuresOptions) {
     this.#options = options;
@@ -74,6 +75,16 @@ export class Disclosures implements Job {
     return this.#all.filter(({ isUnsent, at }) => isUnsent && Date.now() - at < newsMs);
   }
 
+  /** Whether this server has lost none. */
+  get isWhole(): boolean {
+    return this.#keptFrom === 0;
+  }
+
+  /** Refuses all further notes of this server: it is about to hand its notes over. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
   noteSent(sent: readonly Disclosure[]): void {
     // Changes the memory first: a full disk must not repeat the message.
     this.#all = this.#all.map((one) => sent.some(({ id }) => id === one.id) ? asSent(one) : one);
@@ -88,15 +99,22 @@ export class Disclosures implements Job {
   async note(secret: Secret, notes: readonly Pick<Disclosure, "id" | "computer" | "way">[]): Promise<void> {
     const fresh = notes.filter(({ id }) => !this.#all.some((known) => known.id === id))
       .map((note) => ({ ...note, at: Date.now(), secretMark: markOf(secret) }));
-    if (fresh.length === 0) return;
-    this.#add(fresh.map((one) => ({ ...one, isUnsent: true })));
-    for (const one of fresh) log.info(describeDisclosure(one));
-    await this.askAll(fresh);
+    // In a full list, the first note about a computer has to do for its later ones.
+    const isFull = this.#all.length + fresh.length > disclosuresMax;
+    const known = new Set(isFull ? this.#all.map(subjectOf) : []);
+    const added = fresh.filter((one) => !known.has(subjectOf(one)));
+    if (added.length === 0) return;
+    if (this.#isClosed) throw unsaved("it is stopping");
+    this.#add(added.map((one) => ({ ...one, isUnsent: true })));
+    for (const one of added) log.info(describeDisclosure(one));
+    await this.askAll(added);
   }
 
   /** Stores the disclosures of another server, and returns those of the present secret. */
   exchange(disclosures: readonly Disclosure[]): ComputerAnswer {
-    if (disclosures.length > 0) this.#add(disclosures);
+    const ids = new Set(this.#all.map(({ id }) => id));
+    const news = disclosures.filter(({ id, isUnsent }) => isUnsent || !ids.has(id));
+    if (news.length > 0) this.#add(news);
     const { notifies } = this.#options;
     return { type: "COMPUTER", status: 200, disclosures: this.#current, keptFrom: this.#keptFrom, notifies };
   }
@@ -106,8 +124,23 @@ export class Disclosures implements Job {
     const { id, members } = this.#options.backend.status();
     return Promise.all(members.map(async (member) => ({
       member,
-      answer: member.id === id ? this.exchange([]) : await this.#ask(member, disclosures),
+      answer: member.id === id ? this.exchange([]) : await this.#ask(member, { disclosures }),
     })));
+  }
+
+  /**
+   * Gives notes, and all disclosures, to the next server that takes notes. Returns `away` if none has, and one has not
+   * answered.
+   */
+  async passOn(notes: SecretNotes, signal: AbortSignal): Promise<"away" | undefined> {
+    const { id, members } = this.#options.backend.status();
+    let result: "away" | undefined;
+    for (const member of members.filter((member) => member.id !== id && isLive(member))) {
+      const answer = await this.#ask(member, { disclosures: this.#current.map(asSent), notes, signal });
+      if (typeof answer === "object" && answer.notes !== undefined) return undefined;
+      if (answer === "away") result = answer;
+    }
+    return result;
   }
 
   isDue(): boolean {
@@ -117,21 +150,32 @@ export class Disclosures implements Job {
   async run(): Promise<void> {
     const { unsent } = this;
     const sender = (await this.askAll()).find(({ answer }) => typeof answer === "object" && answer.notifies);
-    if (sender !== undefined && typeof await this.#ask(sender.member, unsent) === "object") this.noteSent(unsent);
+    if (sender !== undefined && typeof await this.#ask(sender.member, { disclosures: unsent }) === "object") {
+      this.noteSent(unsent);
+    }
   }
 
-  async #ask(member: ListedMember, disclosures: readonly Disclosure[]): Promise<Witness["answer"]> {
-    if (!isLive(member)) return "away";
+  async #ask(
+    member: ListedMember,
+    { signal, ...given }: { disclosures: readonly Disclosure[]; notes?: SecretNotes; signal?: AbortSignal },
+  ): Promise<Witness["answer"]> {
+    if (!isLive(member) || signal?.aborted) return "away";
     try {
-      const connection = await this.#options.dialler.dial(member.address, { stallMs: answerMsMax });
+      const connection = await this.#options.dialler.dial(member.address, {
+        stallMs: answerMsMax,
+        ...optional("signal", signal),
+      });
+      const close = () => connection.close();
+      signal?.addEventListener("abort", close);
       try {
         const status = await askOn(connection, { type: "STATUS" });
         if (status?.type !== "STATUS" || status.id !== member.id) return "away";
         if (!status.knowsComputers) return "older";
-        const answer = await askOn(connection, { type: "COMPUTER", act: "disclosures", disclosures });
+        const answer = await askOn(connection, { type: "COMPUTER", act: "disclosures", ...given });
         return answer?.type === "COMPUTER" ? answer : "away";
       } finally {
-        connection.close();
+        signal?.removeEventListener("abort", close);
+        close();
       }
     } catch (error) {
       log.debug(() => `Cannot ask ${member.address} about computers: ${String(error)}`);
@@ -178,8 +222,12 @@ export function describeDisclosure({ computer, way }: Disclosure): string {
 }
 
 /** Stands for a secret. It is so short that nobody can check a guess with it. */
-function markOf(secret: Secret): string {
+export function markOf(secret: Secret): string {
   return secret.prove("ring disclosure", []).slice(0, 6);
+}
+
+function subjectOf({ computer, way, secretMark }: Disclosure): string {
+  return `${way} ${secretMark} ${computer}`;
 }
 
 function asSent({ isUnsent: _, ...disclosure }: Disclosure): Disclosure {

@@ -1,19 +1,26 @@
 /** The verdict of `ring forget`: decides whether the end of a computer locks a thief out, and puts that into words. */
 import { type Computer, isActive } from "../../protocol/own_files/computer.ts";
 import { printable } from "../../protocol/records/name.ts";
-import { releasesWithout } from "../../ring/abilities.ts";
-import { isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
+import { isLoopback } from "../../ring/address.ts";
 import type { Forgotten } from "../../ring/computer_request.ts";
-import type { ListedMember } from "../../ring/request.ts";
 import { utcText } from "../../ring/utc_text.ts";
-import { describeDisclosure, type Witness } from "./disclosures.ts";
+import { type AccessFacts, changeLine, dayOf, forgetLine } from "./access_list.ts";
+import { describeDisclosure } from "./disclosures.ts";
+import { isAtHost } from "./secret_uses.ts";
+import { describeServer } from "./witnesses.ts";
 
 /** The most lines in each list of the report. */
 const listedMax = 1000;
 
-/** A key or a link that a computer has made or extended. */
+/** The most names in one line of the report. */
+const namedMax = 20;
+
+/** The most characters of a name that stay before its number. */
+const stemLengthMax = 27;
+
+/** A key, a link or a mount that a computer has made or extended. */
 export interface Grant {
-  readonly kind: "key" | "link";
+  readonly kind: "key" | "link" | "mount";
   readonly name: string;
   readonly deed: "made" | "extended" | "moved";
   /** The name of the computer. */
@@ -21,15 +28,9 @@ export interface Grant {
   readonly at: number;
 }
 
-/** The facts that the verdict depends on. Times are in milliseconds since 1970. */
-export interface Evidence {
-  /** All computers, after the end of the forgotten one. */
-  readonly computers: readonly Computer[];
-  readonly witnesses: readonly Witness[];
+/** The facts that the verdict depends on, after the end of the forgotten computer. */
+export interface Evidence extends AccessFacts {
   readonly grants: readonly Grant[];
-  /** The mirrors and backups that use the secret. An older release saves it at a join, and records that nowhere. */
-  readonly secretUsers: readonly { readonly machine: string; readonly path: string }[];
-  readonly now: number;
 }
 
 /** The keys that the computer of this name has had: a thief must not escape by joining again under another name. */
@@ -37,14 +38,16 @@ export function keysOf(name: string, computers: readonly Computer[]): readonly C
   return closureOf(computers.filter((one) => one.name === name), { computers, follows: isRejoined });
 }
 
-/** Whether a server runs on the machine that has this address in its own network. */
-export function isAtHost({ address }: ListedMember, host: string): boolean {
-  return !isLoopback(host) && parseAddress(localAddressOf(address))?.host === host;
+/** The name of a further computer that wants this name, without the number at its end. */
+export function stemOf(wanted: string): string {
+  const start = [...wanted].slice(0, stemLengthMax).join("");
+  // A name needs a letter.
+  return `${/\p{L}/u.test(start) ? start : "computer"}-`;
 }
 
 /** Works out the verdict about the computer of this name. */
 export function judgeForgotten(name: string, evidence: Evidence): Forgotten {
-  const { computers, grants } = evidence;
+  const { computers, grants, keys, notedSince } = evidence;
   const own = keysOf(name, computers);
   // The computers that a thief may have joined.
   const suspects = closureOf(own, {
@@ -56,7 +59,9 @@ export function judgeForgotten(name: string, evidence: Evidence): Forgotten {
   const ended = namesOf(suspects.filter((one) => !keysOf(one.name, computers).some(isActive)));
   const made = [
     ...grants.filter(({ computer }) => ended.includes(computer)).map(({ kind, name, deed, computer, at }) =>
-      `the ${kind} ${name}, ${deed} by ${computer} on ${utcText(at)}: ring key remove ${name}`
+      `the ${kind} ${printable(name)}, ${deed} by ${computer} on ${utcText(at)}: ${
+        kind === "mount" ? `ring unmount ${quoteFolder(name)}` : `ring key remove ${name}`
+      }`
     ),
     ...suspects.filter(isActive).map((one) => {
       const inviter = suspects.find(({ id }) => id === one.invitedBy);
@@ -69,8 +74,10 @@ export function judgeForgotten(name: string, evidence: Evidence): Forgotten {
   );
   const reasons = [...findDisclosed(suspects, evidence), ...own.flatMap((one) => findRisks(one, evidence))];
   const doubts = findDoubts(own, evidence);
-  const verdict = reasons.length > 0 ? "change" : doubts.length > 0 ? "unknown" : "enough";
-  const rest = made.length + sameMachine.length > 0 ? ", apart from what is listed below" : "";
+  const possible = findPossible(own, evidence);
+  const verdict = reasons.length > 0 ? "change" : doubts.length + possible.length > 0 ? "unknown" : "enough";
+  const keyNames = keys.filter(({ isLink }) => !isLink).map(({ name }) => name);
+  const rest = made.length + sameMachine.length + keyNames.length > 0 ? ", apart from what is listed below" : "";
   const lines = [
     ...verdict === "enough" ? [`That is enough${rest}: no server has given the ring's secret to ${name}.`] : [],
     ...section(`If ${name} is in other hands, that is not enough. Type \`ring secret change\`, because:`, reasons),
@@ -78,12 +85,17 @@ export function judgeForgotten(name: string, evidence: Evidence): Forgotten {
       `The ring cannot tell whether ${name} has got the secret. To be safe, type \`ring secret change\`:`,
       doubts,
     ),
+    ...section(`That is not enough if one of these is on ${name}, too. Each still has access:`, possible),
     ...section("These go on. End each that you do not know:", made),
     ...section(
       "These computers are on the same machine, and go on:",
       sameMachine.map((one) => `${one}: ${forgetLine(one)}`),
     ),
-    "A thief may have read the address of any link: `ring key list` shows them.",
+    ...keyNames.length === 0
+      ? []
+      : [`These keys go on: ${listOf(keyNames)}. If a program on ${name} had one, type \`ring key remove NAME\`.`],
+    ...keys.length > keyNames.length ? ["A thief may have read the address of any link."] : [],
+    `The servers note who uses the secret since ${dayOf(notedSince)}. \`ring access\` lists all that can get in.`,
     "`ring log` shows which files were changed, and `ring private` who can read them.",
   ];
   return { names: namesOf(own), verdict, sameMachine, lines };
@@ -98,8 +110,30 @@ function findDisclosed(suspects: readonly Computer[], { witnesses, computers }: 
     .map((one) => `${describeDisclosure(one)}, on ${utcText(one.at)}. If that was you, it is no sign of a thief.`);
 }
 
+/** The access that may be on the same machine, each with the command that ends it. The ring cannot know where it is. */
+function findPossible(own: readonly Computer[], { computers, logins, uses }: Evidence): readonly string[] {
+  // A new installation of a machine gets the name of the old one with a number.
+  const isNumbered = (name: string, wanted: string) =>
+    name.startsWith(stemOf(wanted)) && /^\d+$/.test(name.slice(stemOf(wanted).length));
+  const isOf = (wanted: string) => ({ name }: Computer) => name === wanted || isNumbered(name, wanted);
+  const namesakes = namesOf(computers).filter((wanted) => own.some(isOf(wanted)))
+    .flatMap((wanted) => computers.filter(isOf(wanted)).flatMap(({ name }) => keysOf(name, computers)))
+    .filter((one) => isActive(one) && !own.some(({ machine }) => machine === one.machine));
+  return [
+    ...namesakes.map(({ name, joinedAt }) =>
+      `the computer ${name}, which joined on ${dayOf(joinedAt)} with a name like that: ${forgetLine(name)}`
+    ),
+    ...logins.filter(({ user, computer }) => (user ?? computer) === undefined).map(({ id, browser, client, since }) =>
+      `the login of ${browser} at ${client}, of ${dayOf(since)}, which belongs to no computer: ring login end ${id}`
+    ),
+    ...uses.map(({ client, program, at }) =>
+      `${program} at ${client}, which used the secret on ${dayOf(at)}: ${changeLine}`
+    ),
+  ];
+}
+
 /** The ways to the secret that the machine itself has. */
-function findRisks(computer: Computer, { computers, witnesses, secretUsers, now }: Evidence): readonly string[] {
+function findRisks(computer: Computer, { computers, witnesses, uses, now }: Evidence): readonly string[] {
   const { name, host, hadSecret, invitation, invitedBy } = computer;
   const isInvited = invitation * 1000 > now &&
     (invitedBy === undefined || isActive(computers.find(({ id }) => id === invitedBy)));
@@ -109,25 +143,24 @@ function findRisks(computer: Computer, { computers, witnesses, secretUsers, now 
     ...isInvited
       ? [`The invitation with which ${name} has joined is still valid, until ${utcText(invitation * 1000)}.`]
       : [],
-    ...servers.map(({ member }) => `The server ${nameOf(member)} has the secret, and the name or address of ${name}.`),
-    ...secretUsers.filter(({ machine }) => machine === name)
-      .map(({ machine, path }) => `A mirror or a backup has used the secret at ${machine}:${printable(path)}.`),
+    ...servers.map(({ member }) =>
+      `The server ${describeServer(member)} has the secret, and the name or address of ${name}.`
+    ),
+    ...uses.filter(({ client }) => client === host && !isLoopback(host))
+      .map(({ program, at }) => `${program} has used the secret at the address of ${name}, last on ${dayOf(at)}.`),
   ];
 }
 
-/** The servers that may know of a disclosure, and have not told. */
-function findDoubts(own: readonly Computer[], { witnesses }: Evidence): readonly string[] {
-  const gone = own.flatMap(({ servers }) => servers).filter((id) => !witnesses.some(({ member }) => member.id === id));
+/** The servers that may know of a disclosure or of a client with the secret, and have not told. */
+function findDoubts(own: readonly Computer[], { witnesses, settled, gaps }: Evidence): readonly string[] {
+  const gone = own.flatMap(({ servers }) => servers)
+    .filter((id) => !settled.has(id) && !witnesses.some(({ member }) => member.id === id));
+  const forgetful = witnesses.filter(({ answer }) =>
+    typeof answer === "object" && own.some(({ joinedAt }) => joinedAt <= (answer.keptFrom ?? 0))
+  );
   return [
-    ...witnesses.flatMap(({ member, answer }) => {
-      if (answer === "away") return `${nameOf(member)} is away. Repeat this command when it is back.`;
-      if (answer === "older") {
-        return `${nameOf(member)} runs ${releasesWithout("knowsComputers")}. Upgrade it, and repeat this command.`;
-      }
-      return own.some(({ joinedAt }) => joinedAt <= (answer.keptFrom ?? 0))
-        ? `${nameOf(member)} has lost its notes.`
-        : [];
-    }),
+    ...gaps,
+    ...forgetful.map(({ member }) => `${describeServer(member)} has lost its notes.`),
     ...gone.map((id) => `The server ${id.slice(0, 8)} was forgotten since the computer joined, and cannot be asked.`),
   ];
 }
@@ -152,14 +185,16 @@ function section(title: string, lines: readonly string[]): readonly string[] {
   return lines.length === 0 ? [] : [title, ...[...distinct.slice(0, listedMax), ...rest].map((line) => `  ${line}`)];
 }
 
-function forgetLine(name: string): string {
-  return `ring forget ${name.startsWith("-") ? "-- " : ""}${/^[\w-]+$/.test(name) ? name : `"${name}"`}`;
+function listOf(names: readonly string[]): string {
+  const rest = names.length > namedMax ? ` and ${names.length - namedMax} more` : "";
+  return names.slice(0, namedMax).join(", ") + rest;
+}
+
+/** A folder as a word for a shell. */
+function quoteFolder(folder: string): string {
+  return /^\w[\w./-]*$/.test(folder) ? folder : `'${printable(folder).replaceAll("'", `'\\''`)}'`;
 }
 
 function namesOf(computers: readonly Computer[]): readonly string[] {
   return [...new Set(computers.map(({ name }) => name))];
-}
-
-function nameOf({ name, address }: ListedMember): string {
-  return name === undefined ? localAddressOf(address) : `${name} (${localAddressOf(address)})`;
 }

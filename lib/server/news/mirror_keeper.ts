@@ -132,15 +132,6 @@ export class MirrorKeeper implements Job {
     return { computerId, ...optional("computer", this.#backend.computerKeeper?.computers.look(computerId)?.name) };
   }
 
-  /** The mirrors and backups that have used the ring's present secret, or may have. */
-  async listSecretUsers(): Promise<readonly Pick<ListedMirror, "machine" | "path">[]> {
-    const { mirrors, backups } = await this.#file.read();
-    const current = mirrors.filter(({ key, secretMark }) =>
-      key === undefined && (secretMark === undefined || this.secretMarks.includes(secretMark))
-    );
-    return [...current, ...backups].filter(({ computerId }) => computerId === undefined);
-  }
-
   /** Takes the entries of forgotten computers off the list. If that fails, the next write of the list does it. */
   async dropForgotten(): Promise<void> {
     try {

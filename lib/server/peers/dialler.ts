@@ -56,7 +56,8 @@ export class Dialler {
     const timer = setTimeout(() => timeout.abort(), routes ? routeTimeoutMs : dialTimeoutMs);
     try {
       const options: WayOptions = {
-        party: party && { ...party, secret: secrets?.known ?? party.secret },
+        // A server that is starting has no ID yet.
+        party: party && { ...party, secret: secrets?.known ?? party.secret, skipsNote: party.id === "" },
         credentials: credentials?.(),
         signal: cancel === undefined ? timeout.signal : AbortSignal.any([timeout.signal, cancel]),
         frame: (stream) => new FrameConnection(stream, stall),

@@ -255,7 +255,8 @@ export class Session {
     this.#provenBy = 0;
     refusedHosts.reportAccepted(remote);
     if (admitted === "key" && computer !== undefined) this.#access = accessOfComputer(computer, backend);
-    if (admitted === "key" || admitted === "member") return undefined;
+    if (admitted === "client") backend.computerKeeper?.secretUses.noteCommand(this.#client);
+    if (admitted !== "guest" && admitted !== "applicant") return undefined;
     return { invitation, inviter: computer, wantsKey: admitted === "applicant" };
   }
 

@@ -79,16 +79,22 @@ export async function invite({ backend, secret, takesInvitations }: ActionContex
   }
   const end = invitationEnd(Date.now() + invitedMs);
   const address = entranceOf(backend.status());
-  const { loginOf } = currentRequester() ?? {};
-  const invitation = loginOf === undefined
+  const { computerId } = currentRequester() ?? {};
+  const invitation = computerId === undefined
     ? formatInvitation(secret, { address, end })
-    : await backend.computerKeeper?.computers.invite(loginOf.id, { secret, validMs: invitedMs });
+    : await backend.computerKeeper?.computers.invite(computerId, { secret, validMs: invitedMs });
   return jsonReply({ invitation, until: end * 1000 });
 }
 
 /** Lists the computers that have joined. */
 export async function listComputers({ backend }: ActionContext): Promise<Reply> {
   return jsonReply({ computers: await backend.computerKeeper?.computers.list() ?? [] });
+}
+
+/** Lists everything that can get into the ring. */
+export async function listAccess({ backend }: ActionContext): Promise<Reply> {
+  const { computerId: computer, login } = currentRequester() ?? {};
+  return jsonReply(await backend.computerKeeper?.listAccess({ computer, login }));
 }
 
 /** Ends the `computer` of this name, and says whether that is enough. */
@@ -101,7 +107,7 @@ export async function forgetComputer({ backend, query }: ActionContext): Promise
 export function pass({ secret }: ActionContext): Reply {
   return secret === undefined
     ? { status: 409, detail: "This ring has no secret: its page needs no login" }
-    : jsonReply({ link: makeLoginReference(secret, currentRequester()?.loginOf?.id) });
+    : jsonReply({ link: makeLoginReference(secret, currentRequester()?.computerId) });
 }
 
 /** Undoes a part of the command `id`; `after` is the `next` of the previous reply. */

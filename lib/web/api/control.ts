@@ -1,6 +1,7 @@
 /** Control: answers requests about the server itself, under `/_ring/`. */
 import type { Key } from "../../files/access/key.ts";
 import { type ClientFile, ResourceError } from "../../files/backend.ts";
+import type { Requester } from "../../files/client_changes.ts";
 import { ownerText } from "../../files/lock_file.ts";
 import type { ReplyFields } from "../../files/problem.ts";
 import type { Backend } from "../../files/server_backend.ts";
@@ -118,7 +119,8 @@ export class Control {
     return { ...textReply(textType, text), status: isReady ? 200 : 503 };
   }
 
-  status(request: WebRequest): Reply {
+  /** @param own The login of the client, and its computer: the page calls their changes the user's own. */
+  status(request: WebRequest, own: Pick<Requester, "login" | "computer"> = {}): Reply {
     const { web, activity } = this.#backend;
     const { requests, puts } = activity.traffic;
     const uptimeSeconds = Math.floor((performance.now() - activity.begunAt) / 1000);
@@ -127,6 +129,8 @@ export class Control {
     return jsonReply({
       ...this.#backend.status(),
       isReady,
+      login: own.login,
+      computer: own.computer,
       // Behind a proxy, the client is that proxy.
       ...this.#backend.isForGuest
         ? { isLink: true }

@@ -18,6 +18,7 @@
  * releases are treated like those of links. So are those that begin while the ring cannot store files: the owner has to
  * be able to log in to a full ring, to delete something. These last only for an hour.
  */
+import { StatusError } from "../../files/backend.ts";
 import { isActive } from "../../protocol/own_files/computer.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
@@ -290,6 +291,26 @@ export class Logins {
         write(output);
       },
     };
+  }
+
+  /** Sends a download only while the login or the key of its client has not ended. */
+  whileAdmitted(request: WebRequest, reply: Reply): Reply {
+    const { body } = "detail" in reply ? {} : reply;
+    if (typeof body !== "object" || body instanceof Uint8Array) return reply;
+    const [session, key, { activity }] = [this.sessionOf(request), this.#keys.of(request), this.#backend];
+    if (session === undefined && key === undefined) return reply;
+    const hasEnded = () =>
+      (session !== undefined && this.#hasEnded(session)) ||
+      (key !== undefined && this.#backend.look(key.record.name)?.stamp !== key.record.stamp);
+    async function* chunks(source: AsyncIterable<Uint8Array | string>) {
+      let ownFiles: number | undefined;
+      for await (const chunk of source) {
+        if (activity.ownFiles !== ownFiles && hasEnded()) throw new StatusError(401, "This login or key has ended");
+        ownFiles = activity.ownFiles;
+        yield chunk;
+      }
+    }
+    return { ...reply, body: chunks(body) };
   }
 
   /** Whether a session is made for the origin of this side. */

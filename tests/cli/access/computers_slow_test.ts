@@ -1,14 +1,10 @@
 /** Computers with keys of their own: `ring join`, `ring forget`, and the other commands with such a key. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import { acceptInvitation } from "../../../lib/client/invitation.ts";
 import { connect } from "../../../lib/library/library.ts";
-import { decodeComputer, encodeComputer } from "../../../lib/protocol/own_files/computer.ts";
 import { decodeMount, encodeMount, mountFileOf } from "../../../lib/protocol/own_files/mount.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
-import { parseInvitation } from "../../../lib/protocol/wire/invitation.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import type { ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { readText } from "../../../lib/sync/ring_files.ts";
 import { ip, Ring, untilAlive } from "../../server/ring.ts";
@@ -17,47 +13,8 @@ import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";
 import { type Owner, testWithoutSite } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
+import { addServer, backdate, crash, forget, put, redeem } from "./household.ts";
 import { Browser, invitationOf, Laptop } from "./laptop.ts";
-
-/** Gets the secret with an invitation, as a new server does. */
-async function redeem(invitation: string): Promise<Secret> {
-  return (await acceptInvitation(parseInvitation(invitation), { timeoutMs: 60_000 })).secret;
-}
-
-function put(client: RingClient, [name, text]: readonly [string, string]): Promise<unknown> {
-  const body = new TextEncoder().encode(text);
-  return client.put(name, { size: body.length, body });
-}
-
-/** Lets a computer have joined in 1970, with an invitation of that time, on a machine of this name. */
-function backdate({ owner, joined }: Laptop, machine = joined.name ?? ""): Promise<unknown> {
-  return owner.context().ask(async (client) => {
-    const name = ownNames.computers + joined.secret.computer;
-    const computer = decodeComputer(await readText(client, name));
-    assert(computer !== undefined);
-    return await put(client, [
-      name,
-      encodeComputer({ ...computer, machine, joinedAt: 1, invitation: computer.invitation % 1e8 }),
-    ]);
-  });
-}
-
-async function addServer({ ring, secret }: Owner, options: Partial<ServerOptions> = {}) {
-  const server = await startServer({
-    ip,
-    port: 0,
-    previous: ring.server().address,
-    ...secret && { secret },
-    ...options,
-  });
-  ring.servers.push(server);
-  for (const { address } of ring.servers) await untilAlive(address, ring.servers.length, secret);
-  return server;
-}
-
-async function forget(owner: Owner, name: string): Promise<string> {
-  return (await owner.run(`forget ${name}`)).output;
-}
 
 async function listed(owner: Owner): Promise<readonly string[]> {
   return (await owner.run("status")).output.match(/(?<=^computer ).*(?=, last used on \d{4}-\d\d-\d\d$)/gm)?.sort() ??
@@ -182,7 +139,9 @@ testWithoutSite(
   async (owner) => {
     const lost = await Laptop.join(owner, "lost");
     await lost.type("key add ben --read docs/");
-    await owner.send({ method: "POST", target: "/_ring/share?folder=a/&kind=add&name=oma&days=1" });
+    await (await (await Laptop.join(owner, "desk")).logIn()).send(
+      "POST _ring/share?folder=a/&kind=add&name=oma&days=1",
+    );
     await owner.addKey({ name: "mine", read: [""], write: [] });
     const browser = await lost.logIn();
     await browser.send("POST _ring/extend?name=oma");
@@ -190,14 +149,16 @@ testWithoutSite(
     await Laptop.join(owner, "second", await lost.invite());
     assertMatch(await forget(owner, "lost"), /secret change.*\n.*invitation with which lost has joined is still valid/);
     await backdate(lost);
-    assertEquals((await forget(owner, "lost")).replaceAll(/ on [\d :-]+ UTC/g, "").split("\n").slice(1, -1), [
+    assertEquals((await forget(owner, "lost")).replaceAll(/ (on|since) [\d :-]+(UTC)?/g, "").split("\n").slice(1, -1), [
       "That is enough, apart from what is listed below: no server has given the ring's secret to lost.",
       "These go on. End each that you do not know:",
       "  the key ben, made by lost: ring key remove ben",
       "  the link oma, extended by lost: ring key remove oma",
       "  the link opa, made by lost: ring key remove opa",
       "  the computer second, which joined with an invitation of lost: ring forget second",
-      "A thief may have read the address of any link: `ring key list` shows them.",
+      "These keys go on: ben, mine. If a program on lost had one, type `ring key remove NAME`.",
+      "A thief may have read the address of any link.",
+      "The servers note who uses the secret. `ring access` lists all that can get in.",
       "`ring log` shows which files were changed, and `ring private` who can read them.",
     ]);
   },
@@ -257,8 +218,7 @@ testWithoutSite(
     for (const name of ["lost", "attic"]) await backdate(await Laptop.join(owner, name));
     const members = async () => (await owner.context().status()).members;
     await eventually(async () => (await members()).some(({ name }) => name === "attic"));
-    await attic.stop();
-    await eventually(async () => (await members()).some(({ status }) => status === "left" || status === "dead"));
+    await crash(owner, attic);
     assertMatch(await forget(owner, "lost"), /cannot tell.*\n {2}attic \S+ is away/);
     assertMatch(
       await forget(owner, "attic"),
@@ -499,6 +459,8 @@ testWithoutSite("a computer mounts a bucket, and no undo skips that", async (own
   await assertRejects(() => laptop.type("undo"), Error, "ring unmount films/");
   await laptop.type("unmount films/");
   await assertRejects(() => laptop.type("undo"), Error, "ring mount films/");
+  await laptop.type(`mount films/ ${store.server().web}bucket`);
+  assertMatch(await forget(owner, "laptop"), /the mount films\/, made by laptop .*: ring unmount films\/\n/);
 });
 
 testWithoutSite("forget says where the names are, and how a key ends", async (owner) => {
@@ -514,13 +476,6 @@ async function reportBackup(
   await client.watch("", "", { backup: { ...backup, path: "/backup" } }).finally(() => client.close());
 }
 
-testWithoutSite("forget is not enough if a backup on that machine uses the secret", async (owner) => {
-  for (const name of ["lost", "other"]) await backdate(await Laptop.join(owner, name));
-  await reportBackup(owner, { secret: owner.secret, machine: "lost" });
-  assertMatch(await forget(owner, "lost"), /not enough.*\n.*has used the secret at lost:\/backup/);
-  assertStringIncludes(await forget(owner, "other"), "That is enough");
-});
-
 testWithoutSite("two computers with one host name do not hide each other's failures", async (owner) => {
   const [ada, ben] = [await Laptop.join(owner, "ada"), await Laptop.join(owner, "ben")];
   const countBackups = async () => (await owner.run("status")).output.match(/^backup /gm)?.length;
@@ -530,7 +485,7 @@ testWithoutSite("two computers with one host name do not hide each other's failu
   assertStringIncludes((await owner.run("status")).output, "no disk");
   await ada.type(`join ${invitationOf(owner)}`);
   await reportBackup(owner, { secret: ada.joined.secret, machine: "pi" });
-  assertEquals(await countBackups(), 2);
+  assertEquals((await owner.run("status")).output.match(/(?<=^backup +)\w+/gm)?.sort(), ["ada", "ben"]);
   await forget(owner, "ben");
   assertEquals(await countBackups(), 1);
 });

@@ -1,9 +1,11 @@
 /** A user on a computer with a configuration folder of their own, who types commands in this process. */
 import { assert } from "@std/assert";
 import { findRing } from "../../../lib/cli/connection/find_ring.ts";
+import type { CommonSettings } from "../../../lib/cli/flags/common_flags.ts";
 import { perform } from "../../../lib/cli/runner.ts";
 import { makeInvitation } from "../../../lib/client/invitation.ts";
 import { type JoinedRing, JoinedRings } from "../../../lib/library/joined_rings.ts";
+import { replaceMethod } from "../../server/double.ts";
 import { ask, type HttpAnswer } from "../../web/exchange.ts";
 import { CollectingContext, type Owner } from "../owner.ts";
 import { parseRun } from "../parse.ts";
@@ -54,22 +56,22 @@ export class Laptop {
     return [...Deno.readDirSync(folder)].map(({ name }) => Deno.readTextFileSync(`${folder}/${name}`)).join();
   }
 
-  /** Makes this the user of the process, until the result is disposed of. */
+  /** Makes this the user until the result is disposed of. Sets no variable: other test files would see it. */
   use(): Disposable {
-    const before = Deno.env.get("XDG_CONFIG_HOME");
-    Deno.env.set("XDG_CONFIG_HOME", this.#config);
-    return {
-      [Symbol.dispose]: () =>
-        before === undefined ? Deno.env.delete("XDG_CONFIG_HOME") : Deno.env.set("XDG_CONFIG_HOME", before),
-    };
+    return replaceMethod(Deno.env, "get", (get) => (name) => name === "XDG_CONFIG_HOME" ? this.#config : get(name));
+  }
+
+  /** The context of a command that starts now. */
+  context(settings: Parameters<typeof findRing>[0] & Partial<CommonSettings> = {}): CollectingContext {
+    const ring = findRing(settings, { settingsIn: () => undefined, joined: () => this.rings.read() });
+    return new LaptopContext({ json: false, quiet: false, verbose: false, ...settings, ...ring, timeoutMs: 60_000 });
   }
 
   /** Runs a command, and returns its output, or with `--json` its object as a text. `~` is the owner's folder. */
   async type(line: string): Promise<string> {
     using _ = this.use();
     const call = await parseRun(line.split(" ").map((word) => word.replace(/^~/, this.owner.home)));
-    const ring = findRing(call.settings, { settingsIn: () => undefined, joined: () => this.rings.read() });
-    const context = new LaptopContext({ ...call.settings, ...ring, timeoutMs: 60_000 });
+    const context = this.context(call.settings);
     const { json, exitCode = 0 } = await perform(call, context);
     assert(exitCode === 0, context.output);
     return context.json ? JSON.stringify(json) : context.output;

@@ -1,4 +1,4 @@
-/** The page lists the computers, and forgets one. */
+/** The page lists who has access, and forgets a computer. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
@@ -18,13 +18,16 @@ Deno.test({
     const { page } = watched;
     await page.waitForSelector("body.owner");
     await page.evaluate('location.hash = "#/servers"');
-    await watched.waitForText("#computers li", "last used on");
+    await page.click("#access-open");
+    await watched.waitForText("dialog.access [aria-label=Computers] li", "(this computer)");
+    await watched.assertAccessible();
     await page.getByLabel("Forget Ada's laptop").click();
+    await page.getByText("You are using this computer now").waitFor();
     await page.click("#question-confirm");
-    await watched.waitForText("#computers p", "is still valid");
-    await watched.waitForCount("#computers li", 0);
+    await watched.waitForText("dialog.access [role=status]", "is still valid");
+    await watched.waitForCount("dialog.access li", 0);
     await watched.waitForText("#state h1", "Your login has ended");
-    await page.waitForSelector("#computers p", { state: "visible" });
+    await page.waitForSelector("dialog.access [role=status]", { state: "visible" });
     await page.waitForSelector("#servers-list", { state: "hidden" });
     assertStringIncludes((await type("list")).stderr, "does not accept this computer");
   },

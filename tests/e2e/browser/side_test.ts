@@ -80,11 +80,12 @@ Deno.test({
       assertEquals(await opened.title(), "data");
 
       await watched.page.click("#who summary");
-      await watched.page.click("#logins");
-      await watched.waitForCount("dialog[open] li", 2);
+      await watched.page.click("#who-access");
+      const logins = "dialog[open] [aria-label=Logins] li";
+      await watched.waitForCount(logins, 2);
       await watched.assertAccessible();
-      await watched.page.click("dialog[open] li button");
-      await watched.waitForCount("dialog[open] li", 1);
+      await watched.page.click(`${logins}:not(:has-text("this login")) button`);
+      await watched.waitForCount(logins, 1);
       assertEquals((await phone.page.goto(`${page}/tax/a.html`))?.status(), 401);
     } finally {
       await browser.close();

@@ -49,3 +49,21 @@ testReleases(
   },
   { only: ["bc8057f2"] },
 );
+
+testReleases("forget cannot tell beside a server that notes no uses of the secret", async (machine, then) => {
+  const env = { XDG_CONFIG_HOME: machine.path("ada") };
+  await Deno.writeTextFile(machine.path("secret"), Secret.generate(), { mode: 0o600 });
+  const owner = ["--secret-file", "secret", "--timeout", "60s"];
+  const now = await machine.startServer([...owner.slice(0, 2), "--data", "now"]);
+  const invitation = (await machine.run(["invite", ...now.clientFlags, ...owner])).stdout.trim();
+  const old = await machine.startServer(["--port", "4044", "--data", "old", "--join", invitation], then);
+  await waitForRing([now, old]);
+  assertEquals((await machine.run(["join", invitation, "--name", "ada", "--timeout", "60s"], { env })).code, 0);
+  const doubt = /:4044.* runs ring 1\.0\.0 or older.*does not note who uses the secret/;
+  assertMatch((await machine.run(["access", ...now.clientFlags, ...owner])).stdout, doubt);
+  assertMatch((await machine.run(["access", ...old.clientFlags, ...owner])).stderr, doubt);
+  for (const options of [{}, then]) {
+    const { stdout } = await machine.run(["forget", "ada", ...now.clientFlags, ...owner], options);
+    assertMatch(stdout.split("cannot tell")[1] ?? "", doubt);
+  }
+}, { only: ["c5a9f00d"] });

@@ -1,6 +1,7 @@
-/** Steps in which a computer joins, and is forgotten. */
+/** Steps in which a computer joins, and is forgotten, and in which the owner asks who has access. */
 import { JoinedRings } from "../../../lib/library/joined_rings.ts";
 import type { Result } from "../actor.ts";
+import { wrongAccess } from "../computers.ts";
 import { personWithKey } from "../people.ts";
 import { login } from "./logins.ts";
 import type { StepKind } from "./step.ts";
@@ -46,6 +47,21 @@ export const forget: StepKind<{ readonly computer: number; readonly via: "cli" |
       computer.hasEnded = result.isOk;
       if (result.isOk && browser !== undefined) browser.until = 0;
       return result;
+    };
+    return { run, mustSucceed: true };
+  },
+};
+
+/** Lists what can get in. */
+export const listAccess: StepKind<{ readonly via: "cli" | "page" }> = {
+  weight: 3,
+  choose: (dice) => ({ via: dice.oneOf("cli", "page") }),
+  plan({ via }, { actor, model }) {
+    const run = async () => {
+      const result = via === "cli"
+        ? await actor.ring("access", "--json")
+        : await actor.http({ method: "GET", path: "_ring/access.json" });
+      return result.isOk ? { ...result, wrongAccess: [...wrongAccess(result.text, model)] } : result;
     };
     return { run, mustSucceed: true };
   },

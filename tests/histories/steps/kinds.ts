@@ -6,7 +6,7 @@ import { changeSecret, close, key, link, open, password, revoke } from "./access
 import { add, resume, upload } from "./additions.ts";
 import { lackingBackup, nights } from "./backups.ts";
 import { listDeleted, purgeDeleted, restoreMoved, undelete } from "./bin.ts";
-import { forget, join } from "./computers.ts";
+import { forget, join, listAccess } from "./computers.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { fillingDisk } from "./filling_disk.ts";
@@ -58,6 +58,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     logout,
     join,
     forget,
+    listAccess,
     lookAt,
     putFilm,
     placelessLink,

@@ -50,6 +50,7 @@ const pagePaths = [...["", "health", "ready", "status.json", "locks.json", "metr
   "shares.json",
   "mirrors.json",
   "computers.json",
+  "access.json",
   "health.json",
   "logins.json",
   "login",

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { disclosuresMax } from "../../../lib/ring/computer_request.ts";
 import { Disclosures } from "../../../lib/server/computers/disclosures.ts";
@@ -48,3 +48,14 @@ testInDirectory("a server with a damaged file of disclosures says that it has lo
     assert(openIn(folder).exchange([]).keptFrom, text);
   }
 });
+
+testInDirectory(
+  "a full list needs no second note about a computer, and refuses that of another one",
+  async (folder) => {
+    const disclosures = openIn(folder);
+    const note = (id: string, computer: string) => ({ id, computer, way: "used" } as const);
+    await disclosures.note(secret, Array.from({ length: disclosuresMax }, (_, index) => note(`${index}`, "laptop")));
+    await disclosures.note(secret, [note("a", "laptop")]);
+    await assertRejects(() => disclosures.note(secret, [note("b", "desk")]), Error, "cannot note");
+  },
+);

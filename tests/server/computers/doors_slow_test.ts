@@ -56,6 +56,7 @@ const ofClients: { readonly [Type in Exclude<ClientRequest["type"], "ENDED" | "C
 
 const acts: { readonly [Act in Exclude<ComputerAct["act"], "disclosures" | "seal">]: object } = {
   list: {},
+  access: { skip: 0 },
   forget: { name: "none" },
   done: { what: "key add ben" },
   invite: { validMs: 60_000 },

@@ -42,7 +42,9 @@ export function* describeNeeds(
   yield* describeDeploys(plan, survey);
   yield* describeKeys(plan, survey);
   for (const mirror of survey.mirrors.filter(({ folder }) => folder === "")) {
-    yield `The mirror ${quoteText(mirror.path)} on ${mirror.machine} follows the move: save pages in its ${site}`;
+    yield `The mirror ${quoteText(mirror.path)} on ${
+      mirror.computer ?? mirror.machine
+    } follows the move: save pages in its ${site}`;
   }
   if (copied.length > 0) {
     yield "These keep their place in a mirror or a link, and visitors read a copy that does not follow later changes" +

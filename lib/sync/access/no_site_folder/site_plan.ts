@@ -60,7 +60,7 @@ export interface RingSurvey {
   readonly domains: readonly SiteAddress[];
   /** The folders that were the site until `ring site --off`. */
   readonly formerSites: readonly string[];
-  readonly mirrors: readonly Pick<ListedMirror, "folder" | "machine" | "path" | "key">[];
+  readonly mirrors: readonly Pick<ListedMirror, "folder" | "machine" | "computer" | "path" | "key">[];
   /** The keys and the links. */
   readonly keys: readonly ReachingKey[];
 }

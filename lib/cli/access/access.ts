@@ -1,0 +1,54 @@
+/** `ring access`: lists everything that can get into the ring, each with the command that ends it. */
+import type { RingClient } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
+import { type AccessList, type AccessRow, accessRowsMax } from "../../ring/computer_request.ts";
+import { describeAccess } from "../../status/access.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import type { Command } from "../command.ts";
+import { assertNoKey } from "../connection/credential_files.ts";
+import type { CommandContext, Outcome } from "../context.ts";
+
+/** `ring access`. */
+export const accessCommand: Command = {
+  usage: `\
+  ring access
+
+Lists the servers, computers, logins, keys, links and invitations, and the programs that
+use the ring's secret itself. Each has the command that ends it. No password is shown.
+`,
+  ring: "reads",
+  run: showAccess,
+};
+
+async function showAccess(context: CommandContext): Promise<Outcome> {
+  const { secret } = await context.connectOptions();
+  assertNoKey(secret, "list who has access");
+  const { rows, limits } = await context.ask(readAccess);
+  for (const row of rows) {
+    const { title, facts } = describeAccess(row);
+    context.print(`${row.kind.padEnd("invitation".length)} ${title}`);
+    context.print(`${"".padEnd("invitation".length)}   ${[...facts, `to end it: ${row.end}`].join("; ")}`);
+  }
+  for (const line of ["", "This list cannot show:", ...limits.map((limit) => `  ${limit}`)]) context.print(line);
+  return { json: { access: rows, limits } };
+}
+
+async function readAccess(client: RingClient): Promise<AccessList> {
+  const { listsAccess, address } = await client.status();
+  if (client.secret === undefined) {
+    throw new LocalError("This ring has no secret, so everybody who reaches a server has full access");
+  }
+  if (!listsAccess) {
+    const remedy = "Upgrade it, or type `ring status`, `ring login list` and `ring key list`";
+    throw new RingError("failed", `${describeAbsence("listsAccess", address)}. ${remedy}`);
+  }
+  for (let rows: readonly AccessRow[] = [];;) {
+    const { access: { rows: part = [], limits = [] } = {} } = await client.askComputers({
+      act: "access",
+      skip: rows.length,
+    });
+    rows = rows.concat(part);
+    if (part.length < accessRowsMax) return { rows, limits };
+  }
+}

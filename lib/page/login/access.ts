@@ -1,0 +1,110 @@
+/** "Who has access": a dialog that lists all that can get into the ring, each with the way to end it. */
+import { type AccessList, type AccessRow, describeAccess, type Forgotten } from "../../status/access.ts";
+import { home, ringUrl } from "../addresses.ts";
+import { send } from "../command.ts";
+import { ask } from "../controls/question.ts";
+import { readJson } from "../read_json.ts";
+import { element } from "../shared/element.ts";
+
+const headings: Readonly<Record<AccessRow["kind"], string>> = {
+  secret: "Programs with the ring's secret",
+  computer: "Computers",
+  login: "Logins",
+  key: "Keys",
+  link: "Links",
+  invitation: "Invitations",
+  server: "Servers",
+};
+
+/** The button of a row. `path` is its action, without the name of the row at its end. */
+interface Ending {
+  readonly verb: string;
+  readonly path: string;
+  readonly effect: string;
+}
+
+/** The other kinds end with a command. */
+const endings: Readonly<Partial<Record<AccessRow["kind"], Ending>>> = {
+  computer: {
+    verb: "Forget",
+    path: "forget-computer?computer=",
+    effect: "Its key, its logins and its invitations end. To come back, it has to join again.",
+  },
+  login: { verb: "End", path: "end-login?id=", effect: "That browser has to log in again." },
+  key: { verb: "End", path: "unshare?name=", effect: "Its password stops working. This cannot be undone." },
+  link: { verb: "End", path: "unshare?name=", effect: "Its address stops working. This cannot be undone." },
+};
+
+/** Shows the dialog. */
+export async function showAccess(): Promise<void> {
+  const list = element("div", {}, element("p", { class: "soft" }, "Asking all servers…"));
+  const result = element("div", { role: "status" });
+  const close = element("button", { type: "button", autofocus: true }, "Close");
+  const dialog = element(
+    "dialog",
+    { class: "access", "aria-labelledby": "access-title" },
+    element("div", { class: "head" }, element("h2", { id: "access-title" }, "Who has access"), close),
+    ...[result, list],
+  );
+  close.addEventListener("click", () => dialog.close());
+  dialog.addEventListener("close", () => dialog.remove());
+
+  async function end(row: AccessRow, { verb, path, effect }: Ending): Promise<void> {
+    const name = nameOf(row);
+    const text = row.isOwn ? `You are using this ${row.kind} now, so this browser is logged out. ${effect}` : effect;
+    const asks = row.kind !== "login" || row.isOwn;
+    if (asks && await ask({ title: `${verb} ${name}?`, text, confirm: verb }) === undefined) return;
+    const answer = await send(ringUrl(home, path + encodeURIComponent(row.name)), { method: "POST" });
+    const { lines = [] }: Partial<Forgotten> = "error" in answer ? {} : await answer.reply.json();
+    const outcome = "error" in answer ? `Not ended: ${answer.error}` : `The access of ${name} has ended.`;
+    result.replaceChildren(
+      ...[outcome, ...lines].map((line) =>
+        element("p", line.startsWith(" ") ? { class: "reason" } : {}, withCode(line))
+      ),
+    );
+    close.focus();
+    await showList();
+  }
+
+  async function showList(): Promise<void> {
+    const found: AccessList | undefined = await readJson("access.json");
+    if (found === undefined) return list.replaceChildren(element("p", {}, "The server did not send the list."));
+    const sections = Object.entries(headings).flatMap(([kind, heading]) => {
+      const items = found.rows.filter((row) => row.kind === kind).map((row) => itemOf(row, end));
+      const rows = element("ul", { class: "shares", "aria-label": heading });
+      for (const item of items) rows.append(item);
+      return items.length === 0 ? [] : [element("h3", {}, heading), rows];
+    });
+    const limits = found.limits.map((limit) => element("li", {}, withCode(limit)));
+    list.replaceChildren(
+      ...sections,
+      element("h3", {}, "This list cannot show"),
+      element("ul", { class: "limits small soft" }, ...limits),
+    );
+  }
+
+  document.body.append(dialog);
+  dialog.showModal();
+  await showList();
+}
+
+function itemOf(row: AccessRow, onEnd: (row: AccessRow, ending: Ending) => void): HTMLLIElement {
+  const [{ title, facts }, ending] = [describeAccess(row), endings[row.kind]];
+  const text = element("span", {}, element("b", {}, title), element("span", { class: "small soft" }, facts.join("; ")));
+  if (ending === undefined) {
+    text.append(element("span", { class: "small soft" }, "To end it: ", element("code", {}, row.end)));
+    return element("li", {}, text);
+  }
+  const button = element("button", { type: "button", "aria-label": `${ending.verb} ${nameOf(row)}` }, ending.verb);
+  button.addEventListener("click", () => onEnd(row, ending));
+  return element("li", {}, text, button);
+}
+
+/** A sentence of the server, which has commands between backticks. */
+function withCode(text: string): HTMLElement {
+  return element("span", {}, ...text.split("`").map((part, index) => index % 2 ? element("code", {}, part) : part));
+}
+
+function nameOf({ kind, name, detail }: AccessRow): string {
+  return kind === "computer" ? name : kind === "login" ? `the login of ${detail}` : `the ${kind} ${name}`;
+}
