@@ -99,7 +99,8 @@ case "$*" in *--permissions*) echo --allow-net=a.example ;; *) printf '%s\\n' "$
     const page = await Deno.readTextFile(new URL("../../../docs/reference/library.md", import.meta.url));
     const [hello, more] = ["hello.mjs", "more.mjs"].map((name) => machine.path("npm/lib", name)) as [string, string];
     await Deno.writeTextFile(machine.path("npm/lib/package.json"), "{}");
-    await Deno.writeTextFile(hello, /^```js\n([^`]+)/m.exec(page)?.[1] ?? "");
+    const example = /^```js\n([^`]+)/m.exec(page)?.[1] ?? "";
+    await Deno.writeTextFile(hello, example.replace("connect()", "connect({ invitation: process.env.INVITATION })"));
     await Deno.writeTextFile(more, furtherCalls);
     await Deno.writeTextFile(machine.path("secret"), Secret.generate(), { mode: 0o600 });
     const servers = await machine.startRing(3, ["--secret-file", "secret", "--memory"]);

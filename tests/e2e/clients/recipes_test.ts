@@ -1,6 +1,7 @@
 /** Types the recipes of the manual in one ring, with the real programs, and then looks at the ring as a stranger. */
 import { assert, assertEquals } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import type { AccessRow } from "../../../lib/ring/computer_request.ts";
 import { readPage } from "../../support/manual_pages.ts";
 import { type Machine, ringCommand, type ServerProcess, waitForRing, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
@@ -18,14 +19,14 @@ const needsPrograms = needsProgram(
  * Lines that other tests type: those that start servers or services, and those that never end. `davfs_test.ts` has a
  * mount, and `rclone sync` sends the same requests.
  */
-const skipped = /^(?:(?:rclone )?mount|sudo|systemctl|ring (?:server|join)) |--watch/;
+const skipped = /^(?:(?:rclone )?mount|sudo|systemctl|ring (?:server|join|key add apps)) |--watch/;
 
 /** The parts of recipes that wait for a person or name another machine, and what the test types instead. */
 const typed: readonly (readonly [string | RegExp, string])[] = [
-  ["curl -u ring ", "curl -f -u ring:SECRET "],
-  ["--ask-password", "--password SECRET -O got.txt"],
-  ["git clone http://ring@", "git clone http://ring:SECRET@"],
-  ["lftp -u ring ", "lftp -u ring,SECRET "],
+  ["curl -u apps ", "curl -f -u apps:PASSWORD "],
+  ["--ask-password", "--password PASSWORD -O got.txt"],
+  ["git clone http://apps@", "git clone http://apps:PASSWORD@"],
+  ["lftp -u apps ", "lftp -u apps,PASSWORD "],
   [/^cadaver .*/gm, "printf 'put a.txt cadaver.txt\\nquit\\n' | $&"],
   [/^lftp .*/gm, "echo 'put a.txt -o lftp.txt' | $&"],
   [/^ring mirror .*/gm, "until_equal $&"],
@@ -49,7 +50,7 @@ function readRecipes() {
       codeUnder("docs/reference/programs.md", "# Programs"),
       "git -C project -c user.name=a -c user.email=a@ring.test commit --allow-empty -m one",
       "git -C project push origin HEAD:main",
-      "restic -r rest:http://ring:SECRET@10.0.0.1:4043/backups/ backup docs",
+      "restic -r rest:http://apps:PASSWORD@10.0.0.1:4043/backups/ backup docs",
     ),
     innerSite: codeUnder("docs/reference/sites.md", "## Upload and update a site"),
     terraform: "cd infra && terraform init && terraform apply -auto-approve",
@@ -84,8 +85,13 @@ function codeUnder(page: string, heading: string, language = "sh"): string {
 class Computer {
   private constructor(readonly machine: Machine, readonly server: ServerProcess) {}
 
+  /** The password of the key that the manual gives to programs. */
+  #password = "";
+
   static async open(machine: Machine, server: ServerProcess): Promise<Computer> {
     const computer = new Computer(machine, server);
+    const addKey = quoted("docs/reference/programs.md", /^(ring key add .*)/m);
+    computer.#password = JSON.parse(await computer.type(`${addKey} --json`)).password;
     const backend = codeUnder("docs/reference/programs.md", "## Terraform", "hcl");
     await makeFiles(machine.directory, {
       "site/index.html": "first",
@@ -96,7 +102,7 @@ class Computer {
       "docs/b.txt": "b",
       "Documents/c.txt": "c",
       "Pictures/summer/d.jpg": "d",
-      ".netrc": `machine ${machine.ip} login ring password ${secret}\n`,
+      ".netrc": `machine ${machine.ip} login apps password ${computer.#password}\n`,
       "infra/main.tf": `${computer.#fillIn(backend)}\nresource "terraform_data" "a" {}\n`,
     });
     return computer;
@@ -150,7 +156,7 @@ class Computer {
 
   #fillIn(text: string): string {
     return text.replaceAll("10.0.0.1:8043", new URL(webOrigin(this.server)).host)
-      .replaceAll("10.0.0.1:4043", new URL(pageOrigin(this.server)).host).replaceAll(/\bSECRET\b/g, secret);
+      .replaceAll("10.0.0.1:4043", new URL(pageOrigin(this.server)).host).replaceAll(/\bPASSWORD\b/g, this.#password);
   }
 }
 
@@ -193,6 +199,8 @@ for (const order of orders) {
       topFoldersOf(names),
       "Documents Pictures album archive b backup backups docs infra notes project.git www",
     );
+    const { access } = JSON.parse(await computer.type("ring access --json"));
+    assertEquals(access.filter(({ kind }: AccessRow) => kind === "secret"), []);
     const published = ["b/index.html", "www/docs/index.html", "www/index.html", "www/infra/index.html"];
     const addressOf = (name: string) => name.replace(/^www\//, "");
     const paths = [...names, ...names.map(addressOf), "old.html"];

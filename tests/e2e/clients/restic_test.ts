@@ -68,7 +68,9 @@ testOnMachine("restic cannot delete backups from a server with the manual's flag
   const secret = Secret.generate();
   const server = await machine.startServer(["--site", "www/", ...flags.split(" ")], { env: { RING_SECRET: secret } });
   const [, example = ""] = /`rest:(http:.*?)`/.exec(manual) ?? [];
-  const repository = example.replace("10.0.0.1", machine.ip).replace("SECRET", secret);
+  const addKey = ["key", "add", "apps", "--write", "/", "--json", ...server.clientFlags];
+  const { password } = JSON.parse((await machine.run(addKey, { env: { RING_SECRET: secret } })).stdout);
+  const repository = example.replace("10.0.0.1", machine.ip).replace("PASSWORD", password);
   // The firewall of the recipe blocks the ring's port.
   assertNotEquals(new URL(repository).port, `${server.port}`);
   const { directory: cwd } = machine;

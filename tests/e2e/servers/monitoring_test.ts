@@ -23,7 +23,7 @@ Deno.test({
     const page = readManual();
     const [configuration = "", rules = ""] = blocksOf("yaml");
     const secret = Secret.generate();
-    const files = { "prometheus.yml": configuration, "ring.rules.yml": rules, "ring.secret": secret };
+    const files = { "prometheus.yml": configuration, "ring.rules.yml": rules, "ring.secret": secret, "ring.key": "" };
     for (const [name, text] of Object.entries(files)) {
       await Deno.writeTextFile(machine.path(name), text, { mode: 0o600 });
     }
@@ -32,7 +32,9 @@ Deno.test({
     assertStringIncludes(checked.stdout, "3 rules found");
 
     const server = await machine.startServer(["--secret-file", "ring.secret"]);
-    const headers = { "Authorization": `Bearer ${secret}` };
+    const addKey = [.../`ring (key add .*?)`/.exec(page)?.[1]?.split(" ") ?? [], "--secret-file", "ring.secret"];
+    const { password } = JSON.parse((await machine.run([...addKey, ...server.clientFlags, "--json"])).stdout);
+    const headers = { "Authorization": `Bearer ${password}` };
     const metrics = await (await fetch(`${pageOrigin(server)}/_ring/metrics`, { headers })).text();
     for (const [name] of page.matchAll(/\bring_\w+/g)) {
       assert(metrics.includes(`# TYPE ${name} `), name);
