@@ -87,6 +87,7 @@ export class MemoryStore implements Store {
   readonly #kept: KeptVersions;
   readonly #trimmer: VersionTrimmer;
   readonly #gauge: VersionGauge;
+  readonly #closed = new AbortController();
   /** Whether the memory for bodies was used up when this was checked last. */
   #isFull = false;
   #saved: SavedRing = { incarnation: 0, members: [], stampCeiling: stampZero };
@@ -126,6 +127,7 @@ export class MemoryStore implements Store {
       versionBytes: () => versions.bytes,
       digest: () => this.#records.totals.digest,
       now,
+      signal: this.#closed.signal,
     });
     this.protection = new Protection({
       versions,
@@ -380,7 +382,9 @@ export class MemoryStore implements Store {
     return { damaged, totalsRepaired: false, ...(last === undefined ? {} : { next: last.name }) };
   }
 
-  close(): void {}
+  close(): void {
+    this.#closed.abort();
+  }
 
   /** Writes one record. Adds the body of the record that it replaces to `replaced`. */
   #writeOne(write: RecordWrite, replaced: Set<string>, isDecided = false): WriteOutcome {
