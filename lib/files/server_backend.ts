@@ -1,4 +1,5 @@
 /** The backend: the server as its web front uses it. */
+import type { ListedPreview } from "../protocol/http_replies.ts";
 import type { DeletedAnswer, DeletedRequest, EmptyAnswer, EmptyRequest } from "../ring/bin_request.ts";
 import type { AccessList, SecretUse } from "../ring/computer_request.ts";
 import type { PartUploads } from "../storage/bucket/part_uploads.ts";
@@ -76,21 +77,6 @@ export interface Preview {
   readonly findLaterChange?: (seen?: Stamp) => Promise<Stamp | undefined>;
 }
 
-/** An entry in the list of previews that can be published. */
-export interface ListedPreview {
-  /** The hash of its list. It is also the key to the preview. */
-  readonly id: string;
-  /** The folder that it changes: empty for all files, else with a slash at its end. */
-  readonly folder: string;
-  /** How many files there will be in the folder, if known. */
-  readonly files?: number;
-  /** The IP address of the client that made it, if known. */
-  readonly by?: string;
-  /** When it was made, and until when it can be published, in milliseconds since 1970. */
-  readonly made: number;
-  readonly until: number;
-}
-
 /**
  * Another server, which answers requests about older versions while this one is full and lacks files. It checks no
  * permissions. Its methods throw a `StatusError` if it does not answer, or refuses the request.
@@ -106,6 +92,8 @@ export interface StandIn {
   openBody(record: FileRecord): Promise<BodyReader | undefined>;
   /** Stores an older version of a file again. */
   restore(ask: Extract<HistoryRequest, { type: "RESTORE" }>): Promise<FileAnswer>;
+  /** Checks a change without making it. The verdict of an older server is empty. */
+  judge(files: readonly ListedFile[]): Promise<Verdict>;
   /** Changes files at one moment, and leaves out those that cannot be changed. */
   changeFiles(files: readonly ListedFile[]): Promise<Pick<ChangeResult, "refused" | "gone" | "copies">>;
 }

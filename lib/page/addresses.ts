@@ -3,11 +3,11 @@
  * the ring below a path.
  */
 
+import type { OwnStatus } from "../protocol/http_replies.ts";
 import { topOf } from "../protocol/records/name.ts";
 import { isIp } from "../status/members.ts";
 import { encodeName, lastPart } from "./files/names.ts";
 import { linkQuery, senderQuery } from "./login/link.ts";
-import type { OwnStatus } from "./servers/ring.ts";
 
 /** The URL of the root folder at the server that the page came from, for example `http://127.0.1.1:8043/`. */
 export const home = new URL("../", import.meta.url).href;
@@ -39,14 +39,14 @@ export function publicUrl(name: string, status: OwnStatus = {}): string {
   const pathIn = (folder: string) => encodeName(path.startsWith(folder) ? path.slice(folder.length) : path);
   const domains = sites.filter(({ url }) => !isIp(new URL(url).hostname));
   const domain = domains.find(({ folder }) => name.startsWith(folder)) ?? domains.find(({ folder }) => folder === root);
-  if (domain !== undefined) return domain.url + (domain.path ?? "") + pathIn(domain.folder);
+  if (domain !== undefined) return domain.url + pathIn(domain.folder);
   const site = sites.find(({ folder }) => root === "" || folder === root);
   if (site === undefined || (status.page === undefined && !lacksFiles(status))) {
     return home + encodeName(path);
   }
   const url = new URL(site.url);
   url.hostname = location.hostname;
-  return url.href + (site.path ?? "") + pathIn(root);
+  return url.href + pathIn(root);
 }
 
 /** Whether the ring has a site folder, and visitors cannot read this file or folder. */

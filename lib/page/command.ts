@@ -2,9 +2,10 @@
  * Commands: each action on the page has an ID, and its requests send this ID. So the history shows all changes of an
  * action as one entry, like a command in the terminal, and can undo them together.
  */
+import type { Replies, Undone } from "../protocol/http_replies.ts";
 import { commandId } from "../protocol/records/command_id.ts";
-import { home, ringUrl } from "./addresses.ts";
 import { logIn } from "./login/log_in.ts";
+import { urlWith } from "./read_json.ts";
 
 /** The result of an action, for a message with Undo. */
 export interface Done {
@@ -38,18 +39,6 @@ export function beginCommand(what: string): { id: string; headers: { "Ring-Comma
   return { id, headers: { "Ring-Command": `${id} ${text}` } };
 }
 
-/** The result of an undo or a restore, with the server's verdict (`lib/web/api/verdicts.ts`). */
-export type Undone = {
-  restored: number;
-  deleted: number;
-  kept: number;
-  names: string[];
-  opened?: number;
-  /** How many files only get an earlier name back. They count as restored and as deleted. */
-  moved?: number;
-  otherPasswords?: number;
-};
-
 /**
  * Undoes a command. Returns the ID of the undo, which can be undone itself, and the number of files; or an error.
  *
@@ -82,7 +71,7 @@ export function restoreAll(
  * @param requests the parameters of one request, or of several that are one command for Undo
  */
 export async function changeBack(
-  action: string,
+  action: "undo" | "restore" | "undelete",
   requests: Record<string, string> | Record<string, string>[],
   what: string,
 ): Promise<{ id: string; done: Undone } | { error: string }> {
@@ -91,16 +80,18 @@ export async function changeBack(
   for (const parameters of [requests].flat()) {
     let after: string | undefined = "";
     while (after !== undefined) {
-      const query = new URLSearchParams({ ...parameters, ...(after === "" ? {} : { after }) });
-      const answer = await send(ringUrl(home, `${action}?${query}`), { method: "POST", headers });
+      const answer = await call(action as "undo", { ...parameters, ...(after && { after }) }, {
+        headers,
+      });
       if ("error" in answer) return answer;
-      const part = await answer.reply.json();
+      const part: Replies["undo"] = answer.json;
       if (part.refusal !== undefined && ("dry-run" in parameters || part.restored + part.deleted === 0)) {
         return { error: part.refusal };
       }
       for (const effect of ["opened", "moved", "otherPasswords"] as const) {
         done[effect] = (done[effect] ?? 0) + (part[effect] ?? 0);
       }
+      done.gains = [...done.gains ?? [], ...part.gains ?? []];
       done.restored += part.restored;
       done.deleted += part.deleted;
       done.kept += part.kept;
@@ -109,6 +100,19 @@ export async function changeBack(
     }
   }
   return { id, done };
+}
+
+/** The reply at a path, or the reason why there is none. */
+export type Answer<Path extends keyof Replies> = { json: Replies[Path] } | { error: string; status?: number };
+
+/** Sends an action, or reads a `.json`, as {@linkcode send} does. */
+export async function call<Path extends keyof Replies>(
+  path: Path,
+  query: Record<string, string> | URLSearchParams = {},
+  init: RequestInit = {},
+): Promise<Answer<Path>> {
+  const answer = await send(urlWith(path, query), { method: path.endsWith(".json") ? "GET" : "POST", ...init });
+  return "error" in answer ? answer : { json: await answer.reply.json() };
 }
 
 /**

@@ -2,6 +2,7 @@
  * The entry point of the page: connects the events of the servers and the actions of the user with the parts of the
  * page.
  */
+import type { Version } from "../protocol/http_replies.ts";
 import { firstList } from "./files/first_list.ts"; // first, as it sends a request
 import { countText } from "../runtime/counts.ts";
 import { home, lacksFiles, publicUrl, ringUrl } from "./addresses.ts";
@@ -38,7 +39,6 @@ import { startTheme } from "./shared/theme.ts";
 import { confirmStart } from "./shared/too_old.ts";
 import { Toast } from "./controls/toast.ts";
 import type { Uploads } from "./uploads/uploads.ts";
-import type { Version } from "./history/versions.ts";
 
 /** How often parts that depend on the time are refreshed, in milliseconds. */
 const refreshMs = 1000;
@@ -481,7 +481,7 @@ async function move(names: readonly string[], { folder, isCopy }: { folder: stri
 }
 
 async function bringBack(name: string, version: Pick<Version, "written" | "stamp" | "name">): Promise<void> {
-  const done = await (await loadParts())?.bringBack(name, version, moving);
+  const done = await (await loadParts())?.bringBack(name, version);
   if (done !== undefined) showDone(done);
 }
 

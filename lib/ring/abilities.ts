@@ -51,6 +51,7 @@ export const abilities = {
   judges: { since: "1.0.0", absence: "cannot check a change without making it", isConstant: true },
   knowsComputers: { since: "1.0.0", absence: "does not know the keys of computers", isConstant: true },
 
+  namesGains: { since: "1.1.0", absence: "does not say which links gain files", isConstant: true },
   listsAccess: { since: "1.1.0", absence: "does not note who uses the secret", isConstant: true },
 } as const satisfies { readonly [Name in keyof StatusAnswer | "keepsDeleted"]?: Row };
 

@@ -1,5 +1,9 @@
 /** The request with which a client asks what a change would do, and the server's verdict. */
 
+/** The most gains in a verdict, and the most names in a gain. */
+export const gainsMax = 50;
+export const gainedNamesMax = 5;
+
 /**
  * Asks the server to check a change without making it. It is no field of a CHANGE, as an older server would ignore that
  * and make the change. The body has the contents of the uploads that are named like `_headers`, and then the list.
@@ -14,6 +18,8 @@ export interface JudgeRequest {
   readonly alone?: true;
   /** In place of a list: the hash of a preview that the client would publish. */
   readonly preview?: string;
+  /** Present, and true, to ask only for the gains, which takes less time. */
+  readonly onlyGains?: true;
 }
 
 /** A number of files, and the names of as many as fit in an answer. */
@@ -36,9 +42,20 @@ export interface ReaderEffects {
   readonly otherPasswords?: CountedFiles;
 }
 
+/** The files that a link or a key reads only after a move, a copy or a restore. */
+export interface Gain extends CountedFiles {
+  /** Its name for people. A client with a key gets one gain for all, without a name. */
+  readonly name?: string;
+  readonly isLink?: true;
+  /** How many of the files were deleted before the link was made. Their names come first. */
+  readonly deletedBefore?: number;
+}
+
 /** The result of a check: why the change would be refused, or its effects. */
 export interface Verdict extends ReaderEffects {
   readonly refusal?: string;
+  /** Also present with a refusal, as a command may leave out the refused files. */
+  readonly gains?: readonly Gain[];
 }
 
 /** The answer to a {@linkcode JudgeRequest}. */

@@ -93,6 +93,8 @@ export interface StatusAnswer extends Privacy {
   readonly keepsSite?: true;
   /** Present, and true, if the server knows JUDGE. */
   readonly judges?: true;
+  /** Present, and true, if its verdicts have `gains`. */
+  readonly namesGains?: true;
   /** Present, and true, if the server knows DELETED and EMPTY, and the marks that EMPTY writes. */
   readonly bin?: true;
   /** Present, and true, if `files` and `bytes` are 0 because they would include files that the client may not read. */

@@ -2,7 +2,7 @@
 import type { AccessRow } from "../ring/computer_request.ts";
 import { formatDay } from "./units.ts";
 
-export type { AccessList, AccessRow, Forgotten } from "../ring/computer_request.ts";
+export type { AccessRow };
 
 /** The name of a row with its detail, and the facts about its origin and its use that are known. */
 export function describeAccess(row: AccessRow): { readonly title: string; readonly facts: readonly string[] } {

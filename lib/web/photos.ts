@@ -41,8 +41,8 @@ export class Photos {
     const query = new URLSearchParams(queryOf(request.url));
     const [folder, after] = [query.get("folder") ?? "", query.get("after") ?? ""];
     const files = this.#filesFor(request);
-    if (query.has("cover")) return jsonReply(await coverOf({ files, folder }, this.#dates));
-    return jsonReply(await this.#dates.pageOf(files, { folder, after }));
+    if (query.has("cover")) return jsonReply<"taken.json?cover">(await coverOf({ files, folder }, this.#dates));
+    return jsonReply<"taken.json">(await this.#dates.pageOf(files, { folder, after }));
   }
 
   /** The first paint of the album that the link of a client opens. */
@@ -121,7 +121,7 @@ export class Photos {
       : query.get("selection");
     const places = selection ? this.#archives.selectionOf(selection) : query.getAll("name");
     const { etag, size, name, files, refused, chunks, close: release } = await this.#archives.open(places, client);
-    if (isPost) return { ...jsonReply({ selection, files, refused, bytes: size }), release };
+    if (isPost) return { ...jsonReply<"zip">({ selection, files, refused, bytes: size }), release };
     const { range = "", "if-match": match = etag } = request.headers;
     if (match !== etag) return { status: 412, detail: "The files have changed", release };
     const verdict = parseRange(allowsRange(request.headers, etag) ? range : "", size);

@@ -158,9 +158,10 @@ export class RingRoutes {
     const problems = health.problems.map((problem) => ({
       ...problem,
       // The folder of a backup is a path on another machine, which `mirrors.json` shows, too.
-      names: problem.names?.filter((name) => problem.kind === "backup" || !this.#isHidden(call, name)),
+      ...problem.kind !== "backup" && problem.names &&
+        { names: problem.names.filter((name) => !this.#isHidden(call, name)) },
     }));
-    return jsonReply({ ...health, problems });
+    return jsonReply<"health.json">({ ...health, problems });
   }
 
   /** Streams the events, until the login of the client ends. */

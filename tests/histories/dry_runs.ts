@@ -1,5 +1,9 @@
-/** The rule that a dry run foretells the real command: whether it is refused, and which files it opens or protects. */
-import { leafOf, mountedFolder } from "./names.ts";
+/**
+ * The rule that a dry run foretells the real command: whether it is refused, which files it opens or protects,
+ * and which links gain files.
+ */
+import type { Gain } from "../../lib/ring/request.ts";
+import { isWithin, leafOf, mountedFolder } from "./names.ts";
 import { isReaderOf } from "./people.ts";
 import type { Evidence } from "./rules.ts";
 
@@ -25,11 +29,13 @@ export interface Foretold {
   readonly refusal?: string;
   readonly opened?: readonly string[];
   readonly addedWithPassword?: number;
+  readonly gains?: readonly Gain[];
   readonly files?: readonly { readonly error?: unknown }[];
 }
 
 /** The differences between a dry run and its command. */
-export function* wrongDryRuns({ result, intent, setup, person, model, before, after }: Evidence): Generator<string> {
+export function* wrongDryRuns(evidence: Evidence): Generator<string> {
+  const { result, intent, setup, person, model, before, after } = evidence;
   const { foretold, isOk } = result;
   if (foretold === undefined) return;
   const { ok, refusal, opened = [], addedWithPassword = 0, files = [] } = foretold;
@@ -43,6 +49,7 @@ export function* wrongDryRuns({ result, intent, setup, person, model, before, af
     return;
   }
   if (refusal !== undefined) yield `the command succeeds, but its dry run has said: ${refusal}`;
+  if (["move", "undo", "restore"].includes(result.command ?? "")) yield* wrongGains(evidence);
   // Other rings get a guess about a deploy.
   if (model.privacy.site === undefined && ["sync", "restore"].includes(result.command ?? "")) return;
   if (result.command === "sync") {
@@ -60,5 +67,27 @@ export function* wrongDryRuns({ result, intent, setup, person, model, before, af
     // The accents of a key in a bucket may be listed in their other encoding.
     const isNamed = opened.some((other) => other.normalize() === name.normalize());
     if (!isNamed && isPublic && wasClosed) yield `the dry run has not said that ${name} is opened`;
+  }
+}
+
+/** The links that a move or a restore shows further files without a word, and those that it names without a reason. */
+function* wrongGains({ result, person, model, before, after }: Evidence): Generator<string> {
+  const { gains = [] } = result.foretold ?? {};
+  for (const guest of model.guests.values().filter(({ link }) => link !== undefined)) {
+    const places = [guest.grant?.place, ...guest.moves?.places ?? []].flatMap((place) => place ?? []);
+    const left = [...before.files].filter(([name, { content }]) =>
+      after.files.get(name)?.content !== content && places.some((place) => isWithin(name, place))
+    );
+    const [gained] = after.files.entries().find(([name, { content }]) =>
+      !before.files.has(name) && isReaderOf(guest, name) && !left.some(([, file]) =>
+        file.content === content
+      )
+    ) ?? [];
+    // A key is told no names.
+    const gain = gains.find(({ name }) => name === guest.name || person.name !== "owner");
+    if (gained !== undefined && gain === undefined) yield `the dry run has not said that ${guest.name} gains ${gained}`;
+    for (const name of gain?.name === guest.name ? gain.names : []) {
+      if (!isReaderOf(guest, name)) yield `the dry run has named ${name}, which ${guest.name} does not read`;
+    }
   }
 }

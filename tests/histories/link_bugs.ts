@@ -4,6 +4,20 @@ import type { PlantedBug } from "./planted_bugs.ts";
 /** These bugs. */
 export const linkBugs: readonly PlantedBug[] = [
   {
+    name: "a dry run does not name the link that its restore revives",
+    rule: "dryRuns",
+    file: "lib/server/access/gains.ts",
+    find: "[...shares, ...ended].flatMap(",
+    replace: "shares.flatMap(",
+  },
+  {
+    name: "a dry run does not name the link that gains a moved file",
+    rule: "dryRuns",
+    file: "lib/server/access/gains.ts",
+    find: "sources.some((source) => shows(now, source))",
+    replace: "sources.length > 0",
+  },
+  {
     name: "the owner's page acts as a link when its login has ended",
     rule: "logins",
     file: "lib/web/auth/logins.ts",

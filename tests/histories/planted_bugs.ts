@@ -262,8 +262,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a link follows its folder to a public name",
     rule: "links",
     file: "lib/server/access/link_ends.ts",
-    find: "!isPrivatePlace(backend, link.place)",
-    replace: "false",
+    find: "isPrivatePlace(backend, link.place))",
+    replace: "true)",
   },
   {
     name: "a link stays with the name of its folder",

@@ -103,7 +103,7 @@ export const rules = {
   /** With a site folder, no write opens what has a password, unless `_headers` says so. */
   passwords: ({ lostPasswords }: Evidence) => lostPasswords,
 
-  /** A dry run foretells whether its command is refused, and what it opens. */
+  /** A dry run foretells whether its command is refused, what it opens, and which links gain files. */
   dryRuns: wrongDryRuns,
 
   /** A key or a link gets and changes nothing beyond its folder, and nothing at all after its end. */

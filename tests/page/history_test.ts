@@ -13,6 +13,7 @@ function command(index: number, change: Partial<Command>): Command {
   return {
     id: `${index}`.padStart(10, "0"),
     by: "10.0.0.7",
+    from: change.until ?? new Date(-index).toISOString(),
     until: new Date(-index).toISOString(),
     put: 0,
     deleted: 0,

@@ -63,7 +63,7 @@ export async function restoreDeleted(
   }
   context.beginCommand(`restore ${prefix || "/"} --deleted`);
   using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs, "restore") : undefined;
-  return await carryOut(context, { steps, json, status, mode, opensNew: true });
+  return await carryOut(context, { steps, json, status, mode, opensNew: true, yes });
 }
 
 /** Names the deleted files that stay in the bin, each with the command that downloads it. */

@@ -18,7 +18,7 @@ import { LocalError } from "../../sync/local_error.ts";
 import { areInBucket } from "../../sync/places.ts";
 import { findRecord } from "../../sync/ring_files.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
-import { judge, reportVerdict } from "../../sync/send/judge.ts";
+import { judgeArrivals, reportGains, reportVerdict } from "../../sync/send/judge.ts";
 import { listMarked, moveMarked } from "../../sync/send/marked_folders.ts";
 import { LeftOutError, send } from "../../sync/send/send.ts";
 import type { Move } from "../../sync/send/step.ts";
@@ -122,11 +122,12 @@ export async function moveFiles(
       from: from.name,
       size: from.size,
     }));
-    const verdict = await judge(context, steps, { mode: "together", status });
+    const verdict = await judgeArrivals(context, steps, { status });
     return { json: { ...printPlanned(context, planned), ...reportVerdict(context, verdict) } };
   }
   const ruled = ruledFolders([...records, ...steps]);
   const before = await askReaders(context, [from, ...ruled]);
+  const verdict = await judgeArrivals(context, steps, { status, onlyGains: true });
   const tally = new Tally(context);
   let bytes = 0;
   const options = { mode: "together", report: context, status, deploy: deployOf(status, [from, to]) } as const;
@@ -153,7 +154,8 @@ export async function moveFiles(
   const formerNames = new Map(steps.map(({ name, from }) => [name.normalize(), from.name.normalize()]));
   const places = [...formerNames.keys()];
   const readers = await reportReaders(context, { before, places, ruled, formerNames });
-  return { exitCode: tally.exitCodeFor(steps.length), json: { files: tally.files, ...readers } };
+  const gains = tally.doneCount > 0 && reportGains(context, verdict);
+  return { exitCode: tally.exitCodeFor(steps.length), json: { files: tally.files, ...readers, ...gains } };
 }
 
 /**

@@ -4,26 +4,26 @@ import { RingError } from "../../client/ring_error.ts";
 import { keepMovedFiles } from "../../files/history/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
 import { emptyMirrorList, type ListedMirror } from "../../protocol/own_files/mirror_list.ts";
-import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
 import { logsOf } from "../../protocol/records/sqlite_files.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
-import type { PlanAnswer, PlannedStep } from "../../ring/request.ts";
+import type { PlanAnswer, PlannedStep, Verdict } from "../../ring/request.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { mayAsk } from "../../runtime/question.ts";
+import { describeGains } from "../../protocol/gain_sentences.ts";
 import { nameMirror } from "../../status/mirrors.ts";
-import { askReaders, findNewLinks, ruledFolders } from "../../sync/access/readers_report.ts";
+import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { formatAgo, formatTime, timeExamples } from "../../sync/past_time.ts";
 import { findEarlierFolder } from "../../sync/ring_files.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
-import { judge, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
+import { filesText, judgeArrivals, reportGains, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
 import type { Step } from "../../sync/send/step.ts";
-import { shellWord, sizeText } from "../../sync/words.ts";
+import { namesText, shellWord, sizeText } from "../../sync/words.ts";
 import { flagsOfServer, withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -173,7 +173,7 @@ async function undo(
   context.beginCommand(`undo ${command}`);
   // A smaller plan is quick, even if the connection was slow.
   using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs) : undefined;
-  return await carryOut(context, { steps, json, moved: undone?.moved });
+  return await carryOut(context, { steps, json, moved: undone?.moved, yes });
 }
 
 /**
@@ -236,29 +236,37 @@ export async function restoreFiles(
   const json = { name, at: new Date(time) };
   confirmMirrors(context, { prefix, steps, mirrors, asks: mayAsk({ yes, dryRun }) });
   const earlier = steps.find(({ item, to }) => to && to.name.normalize() !== item.normalize())?.to?.name;
-  if (earlier !== undefined) await confirmEarlierName(context, { name, earlier, asks: mayAsk({ yes, dryRun }) });
+  if (earlier !== undefined) context.remark(`Its name was ${quoteText(earlier)} then`);
   if (dryRun) return await printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
   // A database and its logs change together, or not at all.
   const mode = !isFolderName(name) && (steps.length > 1 || earlier !== undefined) ? "whole" : "together";
-  return await carryOut(context, { steps, json, mode, status, deploy: status && deployOf(status, [name]) });
+  return await carryOut(context, {
+    steps,
+    json,
+    mode,
+    status,
+    deploy: status && deployOf(status, [name]),
+    yes,
+    earlier,
+  });
 }
 
-/** Prints the name that a file had. Asks at a terminal if its move has made it public, or has shared it. */
-async function confirmEarlierName(
+/**
+ * Asks at a terminal before a restore shows guests what was deleted before their link was made. If the file `isMoved`
+ * since that version, it asks about all readers that the move has given it.
+ */
+export function confirmReaders(
   context: CommandContext,
-  { name, earlier, asks }: { readonly name: string; readonly earlier: string; readonly asks: boolean },
-): Promise<void> {
-  context.remark(`Its name was ${quoteText(earlier)} then`);
-  const status = await context.status();
-  if (status.site === undefined || isPublished(status, earlier)) return;
-  const isPublic = isPublished(status, name);
-  const links = isPublic ? [] : await findNewLinks(context, name, earlier);
-  if (!isPublic && links.length === 0) return;
-  const readers = isPublic ? "in a public folder" : `shared with ${links.map((link) => quoteText(link)).join(", ")}`;
-  const warning = `That version was private, and ${quoteText(name)} is ${readers}`;
-  if (asks) confirmPublic(warning);
-  else context.warn(warning);
+  { opened, gains = [] }: Verdict,
+  { yes, isMoved = false }: { readonly yes: boolean | undefined; readonly isMoved?: boolean },
+): void {
+  const published = isMoved && opened
+    ? [`That version was private, and everybody could read ${filesText(opened)}`]
+    : [];
+  const shown = describeGains(gains.filter((gain) => isMoved || gain.deletedBefore), { listFiles: namesText });
+  if (!mayAsk({ yes })) published.forEach((line) => context.warn(line));
+  else if (published.length + shown.length > 0) confirmPublic([...published, ...shown].join(". "));
 }
 
 /** Asks whether to go on after a warning about readers. Throws a {@linkcode LocalError} if the user declines. */
@@ -367,11 +375,11 @@ export async function printSteps(
   });
   context.print(summary({ ...counts, moved, isPlan: true }));
   const status = await context.status();
-  const verdict = await judge(context, possibleSteps(steps), { mode: "together", status });
+  const verdict = await judgeArrivals(context, possibleSteps(steps), { status });
   const { refusal } = verdict;
   if (skipsRefused && refusal !== undefined) {
     context.warn(`The ring would skip some files, and restore any others, also into public folders. ${refusal}`);
-    return { json: { ...json, dryRun: true, files, refusal } };
+    return { json: { ...json, dryRun: true, files, refusal, ...reportGains(context, verdict, { isDone: false }) } };
   }
   const foreseen = reportVerdict(context, { ...verdict, opensNew: opensNew ?? status.site !== undefined });
   return { json: { ...json, dryRun: true, files, ...foreseen } };
@@ -434,8 +442,9 @@ const fullText = "Nothing was changed, and the older versions stay: delete other
 /** Carries out the steps of a plan. Files that others have changed since then stay, and are named. */
 export async function carryOut(
   context: CommandContext,
-  { steps, json, moved, mode = "together", ...options }:
+  { steps, json, moved, mode = "together", yes, earlier, ...options }:
     & Partial<Pick<SendOptions, "status" | "deploy" | "mode">>
+    & { readonly yes: boolean | undefined; readonly earlier?: string | undefined }
     & PlanOutput,
 ): Promise<Outcome> {
   const tally = new Tally(context);
@@ -448,9 +457,14 @@ export async function carryOut(
   if (steps.some(({ lost }) => lost)) await suggestOtherServers(context);
   const open = possibleSteps(steps);
   const [places, ruled] = [open.map(({ name }) => name), ruledFolders(open)];
-  const opensNew = options.opensNew ?? (options.status ?? await context.status()).site !== undefined;
+  const status = options.status ?? await context.status();
+  const opensNew = options.opensNew ?? status.site !== undefined;
   const question = { places, ruled, opensNew, before: await askReaders(context, [...places, ...ruled]) };
-  const verdict = ruled.length === 0 ? {} : await judge(context, open, { ...options, mode: "together" });
+  const verdict = await judgeArrivals(context, open, {
+    status,
+    onlyGains: ruled.length === 0 && earlier === undefined,
+  });
+  confirmReaders(context, verdict, { yes, isMoved: earlier !== undefined });
   const results = send(context, open, { ...options, mode, report: context });
   try {
     for await (const result of tally.attempted(results)) {
@@ -481,7 +495,7 @@ export async function carryOut(
         : "Nothing was changed. `ring log` shows all commands: `ring undo` and --at take their IDs",
     );
   }
-  const passwords = hasChanged ? reportOlderPasswords(context, verdict) : {};
+  const passwords = hasChanged && { ...reportOlderPasswords(context, verdict), ...reportGains(context, verdict) };
   const outcome = { exitCode: tally.exitCodeFor(steps.length), json: { ...json, files, ...passwords } };
   const names = files.flatMap(({ name, error }) => typeof name === "string" && error === undefined ? [name] : []);
   return await printLastLines(context, { outcome, names, isGone: counts.restored === 0, hasChanged, question });

@@ -31,14 +31,20 @@ import { keepProtected } from "../../sync/backup/backup_passwords.ts";
 import { planRestoredPrivacy } from "../../sync/backup/backup_privacy.ts";
 import { readBackupReaders } from "../../sync/backup/backup_readers.ts";
 import { checkRestored, chooseRestored, openBackup } from "../../sync/backup/restore_plan.ts";
-import { reportOlderPasswords, reportRefusal, reportVerdict } from "../../sync/send/judge.ts";
+import {
+  judgeArrivals,
+  reportGains,
+  reportOlderPasswords,
+  reportRefusal,
+  reportVerdict,
+} from "../../sync/send/judge.ts";
 import { sendAll } from "../../sync/send/send.ts";
 import { type Deletion, stepOfLine, type Upload } from "../../sync/send/step.ts";
 import { sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { printLastLines } from "../files/last_lines.ts";
 import { Uploads } from "../files/uploads.ts";
-import type { BackupSource } from "./restore.ts";
+import { type BackupSource, confirmReaders } from "./restore.ts";
 
 /** How many of the ring's own files are stored at the same time. */
 const ownAtOnce = 64;
@@ -141,7 +147,10 @@ export async function restoreBackup(
   // Servers of older releases read a text that begins with "restore " as a restore with `--at`.
   context.beginCommand(`restored ${name} from ${folder}`);
   const question = await askBeforeRules(context, tasks);
-  const verdict = question.ruled?.length ? await judgeAll() : {};
+  const verdict = question.ruled?.length
+    ? await judgeAll()
+    : await judgeArrivals(context, steps, { status, onlyGains: true });
+  confirmReaders(context, verdict, { yes });
   const added = tasks.filter(({ name, replaces }) => opensNew && replaces === "" && isPublished(status, name));
   // First, so that no private file is public for a moment.
   await sendAll(context, closing.map(stepOfLine), { mode: "whole", status, report: context });
@@ -154,7 +163,7 @@ export async function restoreBackup(
     `${folder}: ${numberText(putCount)} restored, ${numberText(same)} unchanged${left}`
   );
   const { putNames: names, hasReplaced } = uploads;
-  const passwords = names.length > 0 ? reportOlderPasswords(context, verdict) : {};
+  const passwords = names.length > 0 && { ...reportOlderPasswords(context, verdict), ...reportGains(context, verdict) };
   return await printLastLines(context, {
     outcome: { ...outcome, json: { ...outcome.json, ...passwords } },
     names,

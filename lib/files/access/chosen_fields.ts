@@ -36,6 +36,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   site: true,
   keepsSite: true,
   judges: true,
+  namesGains: true,
   bin: true,
   hidesTotals: true,
   namesObjects: true,

@@ -1,4 +1,5 @@
 /** Links: their names, their times, and the list of all. `lib/web/api/shares.ts` has the actions that use these. */
+import type { Share } from "../../protocol/http_replies.ts";
 import { type AccessKey, atPlace, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
 import { encodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
@@ -27,19 +28,6 @@ const metMax = 100;
 
 /** How many records of a folder are read at a time. */
 const pageRecords = 1000;
-
-/**
- * A key without what its password is made from, with the place that it opens now. Times are milliseconds since 1970.
- */
-export type Share = Omit<AccessKey, "nonce" | "met" | "until"> & {
-  readonly until: number | undefined;
-  readonly made: number;
-  /** The name of the computer that has made it, or else an IP address. */
-  readonly madeBy: string | undefined;
-  /** When a link has lost its place, and when the owner has given it that place. */
-  readonly lost?: number;
-  readonly given?: number;
-};
 
 /**
  * Lists the keys that work as `shares`, the links that have `ended` with their file or folder, and those that have

@@ -2,6 +2,7 @@
  * Changes of readers, for the history on the page. The ring keeps no versions of its own files, so the log lacks them,
  * and only the last change of each folder is known.
  */
+import type { ReaderChange } from "../../protocol/http_replies.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { privateRingName } from "../../protocol/own_files/privacy.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
@@ -12,15 +13,6 @@ import type { Backend } from "../server_backend.ts";
 /** How many markers of folders are looked at, and how many changes are listed. */
 const markersMax = 1000;
 const changesMax = 64;
-
-/** Somebody has made a folder private or public. */
-interface ReaderChange {
-  /** Empty for the whole ring. */
-  readonly folder: string;
-  readonly isPrivate: boolean;
-  /** In milliseconds since 1970. */
-  readonly at: number;
-}
 
 /** The newest first. A marker that has only come along with a move, a copy or an undo is no change. */
 export async function listReaderChanges(backend: Backend): Promise<readonly ReaderChange[]> {

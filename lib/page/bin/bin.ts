@@ -1,13 +1,14 @@
 /** "Deleted files": a dialog with the deleted files of a folder, which restores or purges them. */
+import type { Replies } from "../../protocol/http_replies.ts";
 import { isWithin } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
 import { isShot, stemOf } from "../../albums/file_kind.ts";
+import { describeGains } from "../../protocol/gain_sentences.ts";
 import { formatSize } from "../../status/units.ts";
 import { home, ringUrl } from "../addresses.ts";
-import { beginCommand, changeBack, type Done, send } from "../command.ts";
+import { type Answer, beginCommand, call, changeBack, type Done } from "../command.ts";
 import { icon } from "../controls/icon.ts";
 import { ask } from "../controls/question.ts";
-import type { LinkCounts } from "../files/link_counts.ts";
 import type { Ring } from "../servers/ring.ts";
 import { element, find } from "../shared/element.ts";
 import { BinList } from "./bin_list.ts";
@@ -16,7 +17,7 @@ import type { Deleted } from "./deleted_folders.ts";
 /** The parts of the page that the bin uses. */
 interface Page {
   readonly ring: Ring;
-  readonly files: { readonly folder: string; readonly links: LinkCounts };
+  readonly files: { readonly folder: string };
   readonly onDone: (done: Done) => void;
 }
 
@@ -107,10 +108,10 @@ class BinDialog {
   async #load(name: string): Promise<string> {
     this.#files = this.#files.filter((file) => !isWithin(file.name, name));
     for (let after: string | undefined = ""; after !== undefined && this.#dialog.open;) {
-      const answer = await send(ringUrl(home, `deleted.json?${new URLSearchParams({ name, after })}`), {});
+      const answer = await call("deleted.json", { name, after });
       if ("error" in answer) return `Cannot list the deleted files: ${answer.error}`;
-      const page: { files: Deleted[]; others?: Deleted[]; next?: string } = await answer.reply.json();
-      this.#files.push(...(page.others ?? []).map((file) => ({ ...file, isOther: true })));
+      const page: Replies["deleted.json"] = answer.json;
+      this.#files.push(...page.others.map((file) => ({ ...file, isOther: true })));
       this.#state.textContent = `${countText(this.#files.push(...page.files), "file")} so far…`;
       after = page.next;
     }
@@ -128,13 +129,11 @@ class BinDialog {
     const requests = this.#withCompanions(name).map((name) => ({ name, ...span }));
     const plan = await changeBack("undelete", requests.map((request) => ({ ...request, "dry-run": "" })), what);
     if ("error" in plan) return `Not restored: ${plan.error}`;
-    const [count, { opened }] = [countText(plan.done.restored, "file"), plan.done];
-    const files = this.#files.filter((file) => isWithin(file.name, name));
-    const links = [...new Set(files.flatMap((file) => this.#page.files.links.readersOf(file.name)))];
+    const [count, { opened, gains }] = [countText(plan.done.restored, "file"), plan.done];
     const text = [
       ...name === this.#folder ? ["This also brings back the files that were sorted out on purpose."] : [],
       ...opened ? [`Everybody can then read ${countText(opened, "file")}.`] : [],
-      ...links.length > 0 ? [`Files return to a folder that is shared with ${links.join(", ")}.`] : [],
+      ...describeGains(gains).map((line) => `${line}.`),
     ].join(" ");
     if (text && await ask({ title: `Restore ${count}?`, text, confirm: "Restore" }) === undefined) return "";
     this.#state.textContent = `Restoring ${count}…`;
@@ -170,11 +169,9 @@ class BinDialog {
     for (let after: string | undefined = ""; after !== undefined;) {
       this.#state.textContent = `${countText(count, "file")} deleted for good…`;
       this.#progress.value = count / length;
-      const query = new URLSearchParams({ name, after, "up-to": upTo });
-      const answer = await send(ringUrl(home, `empty?${query}`), { method: "POST", headers });
+      const answer: Answer<"empty"> = await call("empty", { name, after, "up-to": upTo }, { headers });
       if ("error" in answer) error = `Not emptied: ${answer.error}`;
-      const page: { purged: number; next?: string } = "error" in answer ? { purged: 0 } : await answer.reply.json();
-      [count, after] = [count + page.purged, page.next];
+      [count, after] = "error" in answer ? [count, undefined] : [count + answer.json.purged, answer.json.next];
     }
     const rest = count < this.#files.length ? ". The others stay, as their names have the past of another file" : "";
     return await this.#load(name) || error || `${countText(count, "file")} deleted for good${rest}`;

@@ -1,5 +1,6 @@
 /** The list in "Deleted files": by folder and day, the newest first. */
 import { countText } from "../../runtime/counts.ts";
+import { groupBy } from "../../runtime/group_by.ts";
 import { daysBetween, formatSize } from "../../status/units.ts";
 import { fileIcon } from "../controls/icon.ts";
 import { lastPart, parentOf } from "../files/names.ts";
@@ -39,7 +40,7 @@ export class BinList {
     const { folders, singles } = findDeletedFolders(files);
     const groups = [
       ...folders.map((folder) => ({ files: folder.files, render: () => this.#deletedFolder(folder) })),
-      ...groupBy(singles, ({ name }) => parentOf(name)).map(([name, files]) => ({
+      ...[...groupBy(singles, ({ name }) => parentOf(name))].map(([name, files]) => ({
         files,
         render: () => this.#folder(name, files),
       })),
@@ -67,7 +68,7 @@ export class BinList {
     if (inner !== "" && files.filter(({ isOther }) => !isOther).length > 1) {
       header.append(this.#restoreButton(folder, { label: "Restore these", files }));
     }
-    const days = groupBy(files, ({ deleted }) => dayOf(deleted)).flatMap(([day, files]) => [
+    const days = [...groupBy(files, ({ deleted }) => dayOf(deleted))].flatMap(([day, files]) => [
       element("h4", { class: "soft" }, `${day} · ${countText(files.length, "file")}`),
       ...this.#listOf(files, { key: folder + day, noun: "file", render: (file) => this.#row(file) }),
     ]);
@@ -125,16 +126,4 @@ export class BinList {
 
 function dayOf(time: string): string {
   return ["Today", "Yesterday"][daysBetween(new Date(time), new Date())] ?? dayFormat.format(new Date(time));
-}
-
-/** As `Map.groupBy`, which older browsers lack. */
-function groupBy(files: readonly Deleted[], keyOf: (file: Deleted) => string): [string, Deleted[]][] {
-  const groups = new Map<string, Deleted[]>();
-  for (const file of files) {
-    const key = keyOf(file);
-    const group = groups.get(key) ?? [];
-    group.push(file);
-    groups.set(key, group);
-  }
-  return [...groups];
 }

@@ -1,28 +1,9 @@
 /** Finds the files in the bin that were deleted together with their folder. */
+import type { Replies } from "../../protocol/http_replies.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
-import type { Author } from "../history/authors.ts";
 
-/** A file, as `deleted.json` has it. */
-export interface Deleted extends Author {
-  name: string;
-  size: number;
-  sha256: string;
-  contentType: string;
-  /** When it was written, when it was deleted, and until when it stays. */
-  written: string;
-  deleted: string;
-  until: string;
-  /** The stamp of its deletion. */
-  deletion: string;
-  /** The command that has deleted it. */
-  id?: string;
-  onlyByName?: boolean;
-  /** Its folder that is gone, and whether its deletion has named that folder. */
-  folder?: string;
-  withFolder?: boolean;
-  /** Whether it is among the `others`: a later file has taken its name. */
-  isOther?: boolean;
-}
+/** A deleted file. `isOther` if it is among the `others`: a later file has taken its name. */
+export type Deleted = Replies["deleted.json"]["files"][number] & { isOther?: boolean };
 
 /** A deleted folder, and its files, the newest first. */
 export interface DeletedFolder {

@@ -10,8 +10,8 @@
  */
 import { topOf } from "../../protocol/records/name.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
-import { fileUrl, home, isOutsideSite, ringUrl } from "../addresses.ts";
-import { send } from "../command.ts";
+import { fileUrl, isOutsideSite } from "../addresses.ts";
+import { type Answer, call, send } from "../command.ts";
 import { ask, whenFree } from "../controls/question.ts";
 import { lastPart, overlap, parentOf } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
@@ -61,15 +61,15 @@ export async function prepareFolders(
   const [closed, open]: [string[], string[]] = [[], []];
   let question = asks;
   for (const folder of folders) {
-    const found = await send(ringUrl(home, folderPath(folder)), {});
+    const found = await call("folder.json", { name: folder, quick: "" });
     if ("error" in found) return found;
-    const { isPrivate, missing } = await found.reply.json();
+    const { isPrivate, missing } = found.json;
     if (isPrivate) continue;
     const answer = missing !== undefined && mayClose(missing, ring) && closes(missing)
       ? await close(missing, headers)
       : undefined;
-    if (answer !== undefined && "reply" in answer) {
-      closed.push(missing);
+    if (answer !== undefined && "json" in answer) {
+      closed.push(answer.json.folder);
       continue;
     }
     // A key cannot make a folder private, and neither can a ring with an older server.
@@ -164,10 +164,10 @@ export async function prepareMoves(
  */
 export async function closeMoved(name: string, { ring, headers = {} }: Options): Promise<string> {
   if (!isTop(name) || !knowsReaders(ring) || !mayClose(name, ring)) return "";
-  if ((await readJson(folderPath(name)))?.isPrivate) return "";
+  if ((await readJson("folder.json", { name, quick: "" }))?.isPrivate) return "";
   const start = `${name}index.html`;
-  const { files = [] } = await readJson(`files.json?${new URLSearchParams({ prefix: start, limit: "1" })}`) ?? {};
-  const isClosed = files[0]?.name !== start && "reply" in await close(name, headers);
+  const { files = [] } = await readJson("files.json", { prefix: start, limit: "1" }) ?? {};
+  const isClosed = files[0]?.name !== start && "json" in await close(name, headers);
   return `${describe([name], isClosed ? "private" : "public")}.`;
 }
 
@@ -191,8 +191,8 @@ async function hasPasswords(name: string): Promise<boolean> {
 
 /** Asks the server whether a change would open files. One that it would refuse opens none. True without an answer. */
 async function wouldOpen(change: Record<string, string>): Promise<boolean> {
-  const answer = await send(ringUrl(home, `judge?${new URLSearchParams(change)}`), { method: "POST" });
-  return "error" in answer || (await answer.reply.json()).opened > 0;
+  const answer = await call("judge", change);
+  return "error" in answer || Boolean(answer.json.opened);
 }
 
 /** Whether the server tells this user who reads a folder. A key does not see the permissions above its own folders. */
@@ -207,9 +207,8 @@ function mayClose(folder: string, { status: { site, sites = [], mounts = [] } = 
   return site === undefined && !isShown && !(isTop(folder) && overlap([folder], mounts));
 }
 
-function close(folder: string, headers: Record<string, string>): ReturnType<typeof send> {
-  const query = new URLSearchParams({ folder, acl: "private" });
-  return send(ringUrl(home, `access?${query}`), { method: "POST", headers });
+function close(folder: string, headers: Record<string, string>): Promise<Answer<"access">> {
+  return call("access", { folder, acl: "private" }, { headers });
 }
 
 /**
@@ -217,14 +216,10 @@ function close(folder: string, headers: Record<string, string>): ReturnType<type
  */
 async function hasPrivateFolder(names: readonly string[]): Promise<boolean> {
   for (const folder of new Set(names.map((name) => isTop(name) ? name : parentOf(name)))) {
-    const found = await readJson(folderPath(folder));
+    const found = await readJson("folder.json", { name: folder, quick: "" });
     if (found === undefined || found.isPrivate) return true;
   }
   return false;
-}
-
-function folderPath(name: string): string {
-  return `folder.json?${new URLSearchParams({ name, quick: "" })}`;
 }
 
 function isTop(name: string): boolean {

@@ -1,7 +1,7 @@
 /** Downloads: one file as it is, several as one archive, which the server makes (`lib/files/photos/archives.ts`). */
 import { countText } from "../../runtime/counts.ts";
 import { downloadAttributes, fileUrl, home, ringUrl } from "../addresses.ts";
-import { reasonIn, send } from "../command.ts";
+import { call, reasonIn } from "../command.ts";
 import { element } from "../shared/element.ts";
 import { formatSize } from "../../status/units.ts";
 
@@ -24,11 +24,11 @@ export async function startDownload(names: readonly string[]): Promise<string | 
     return await refusalOf(fileUrl(first));
   }
   // A browser does not say why a download has failed, so the page asks first.
-  const answer = await send(ringUrl(home, "zip"), { method: "POST", body: names.join("\n") });
+  const answer = await call("zip", {}, { body: names.join("\n") });
   if ("error" in answer) return `Not downloaded: ${answer.error}.`;
-  const { selection, files, refused, bytes } = await answer.reply.json();
+  const { selection, files, refused, bytes } = answer.json;
   const named = new URLSearchParams(names.map((name) => ["name", name]));
-  const query = `${named}`.length <= queryLengthMax ? named : new URLSearchParams({ selection });
+  const query = `${named}`.length <= queryLengthMax ? named : new URLSearchParams({ selection: selection ?? "" });
   query.set("zone", Intl.DateTimeFormat().resolvedOptions().timeZone);
   if (files > 0) element("a", { href: ringUrl(home, `zip?${query}`), download: "" }).click();
   const begun = `Downloading ${countText(files, "file")}, ${formatSize(bytes)}.`;

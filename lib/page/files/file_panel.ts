@@ -1,4 +1,5 @@
 /** The panel of a file: its preview, its address, and buttons for actions. */
+import type { Version } from "../../protocol/http_replies.ts";
 import { downloadAttributes, fileUrl, lacksFiles, publicUrl, tabUrl } from "../addresses.ts";
 import { copyLine } from "../controls/copy_line.ts";
 import { element } from "../shared/element.ts";
@@ -13,7 +14,7 @@ import { mayChange } from "../login/rights.ts";
 import type { Ring } from "../servers/ring.ts";
 import { fileRoute, readRoute } from "../route.ts";
 import { formatMoment, formatSize } from "../../status/units.ts";
-import { readVersions, type Version, versionList, versionUrl } from "../history/versions.ts";
+import { readVersions, versionList, versionUrl } from "../history/versions.ts";
 
 /** Shows the current or an older version of one file. */
 export class FilePanel {
@@ -120,7 +121,7 @@ export class FilePanel {
     const back = element("button", { type: "button", class: "primary" }, icon("back"), "Bring this one back");
     back.addEventListener("click", () => this.#actions.onBringBack(this.#name, version));
     return [
-      previewOf({ name: this.#name, ...version, url: versionUrl(this.#name, version) }),
+      previewOf({ ...version, name: version.name ?? this.#name, url: versionUrl(this.#name, version) }),
       element("div", { class: "buttons" }, back),
     ];
   }

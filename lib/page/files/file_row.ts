@@ -1,11 +1,11 @@
 /** One entry of the list of files: a row of the table, or a tile. */
+import type { Lock } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
 import { downloadAttributes } from "../addresses.ts";
 import { element } from "../shared/element.ts";
 import { isFilm, isFolder, isPicture } from "../../albums/file_kind.ts";
 import type { Entry } from "./folder.ts";
 import { fileIcon, icon } from "../controls/icon.ts";
-import type { Lock } from "./locks.ts";
 import { lastPart, parentOf } from "./names.ts";
 import { fileRoute } from "../route.ts";
 import { formatAge, formatExactly, formatSize, stampMillis } from "../../status/units.ts";

@@ -2,38 +2,18 @@
  * The folder that is shown, or the results of a search: read from the server page by page, and updated by its events.
  * The page keeps only these files in memory, so a ring may have any number of files.
  */
-import { home, ringUrl } from "../addresses.ts";
-import type { ServerJson } from "../read_json.ts";
+import type { FolderEntry, Replies } from "../../protocol/http_replies.ts";
+import { reasonIn } from "../command.ts";
+import { urlWith } from "../read_json.ts";
 import type { FirstList } from "./first_list.ts";
 import { encodeName } from "./names.ts";
 import type { FileChange } from "../servers/ring.ts";
 import { stampMillis } from "../../status/units.ts";
 
-/** A file or a folder. */
-export interface Entry {
-  /** The full name; the name of a folder ends with a slash. */
-  name: string;
-  /** In bytes; absent if it is unknown, for example for a large folder. */
-  size?: number;
-  /** Of a file. */
-  contentType?: string;
-  /** One of the two identifies the content of a file. */
-  sha256?: string | undefined;
-  etag?: string | undefined;
+/** A file or a folder, with its full name. The `size` of a large folder is unknown. */
+export interface Entry extends Omit<FolderEntry, "type" | "modified"> {
   /** In milliseconds since 1970. */
   modified: number;
-  /** How many files of a folder were counted. */
-  files?: number;
-  /** Whether the folder has more files than `files`. */
-  isMore?: boolean;
-  /** Whether most files of the folder are photos and films. */
-  isAlbum?: boolean;
-  /** Whether only people with a login or a link can read it. */
-  isPrivate?: boolean;
-  /** Identifies an older version of a file. */
-  stamp?: string;
-  /** Whether the file was changed or deleted after this older version. */
-  since?: "changed" | "deleted";
 }
 
 type Change = FileChange["record"];
@@ -267,10 +247,10 @@ async function readStart(
   name: string,
   asked: Promise<Response>,
 ): Promise<{ entries: Map<string, Entry>; isPrivate: boolean }> {
-  const { entries, isPrivate = false } = await readAnswer(asked);
-  const files = entries.map(({ type: _, modified, ...entry }: ServerJson) => {
+  const { entries, isPrivate = false } = await readAnswer<"folder.json">(asked);
+  const files = entries.map(({ type: _, modified, ...entry }) => {
     const file = { ...entry, name: name + entry.name, modified: Date.parse(modified) };
-    return [file.name, file];
+    return [file.name, file] as const;
   });
   return { entries: new Map(files), isPrivate };
 }
@@ -292,12 +272,14 @@ async function* readFolder(
   const place = at === undefined ? { name: folder } : {};
   let after: string | undefined = "";
   while (after !== undefined) {
-    const { entries, next, earlier, isPrivate = false } = await read(path, { ...place, after }, signal);
+    const { entries, next, earlier, isPrivate = false }: Replies["folder.json"] = await readAnswer<"folder.json">(
+      request(path, { ...place, after }, signal),
+    );
     if (at === undefined) onAccess(isPrivate);
     onEarlier(earlier);
-    for (const { type: _, name, modified, bytes, isMore, ...entry } of entries) {
-      const size = bytes === undefined || isMore ? {} : { size: bytes };
-      yield { ...size, ...entry, isMore, name: folder + name, modified: Date.parse(modified) };
+    for (const { type: _, name, modified, bytes, ...entry } of entries) {
+      const size = bytes === undefined || entry.isMore ? {} : { size: bytes };
+      yield { ...size, ...entry, name: folder + name, modified: Date.parse(modified) };
     }
     yield "pause";
     after = next;
@@ -311,7 +293,9 @@ export async function* readFiles(
 ): AsyncGenerator<Entry | "pause"> {
   let after: string | undefined = "";
   while (after !== undefined) {
-    const { files, next } = await read("files.json", { ...query, after }, signal);
+    const { files, next }: Replies["files.json"] = await readAnswer<"files.json">(
+      request("files.json", { ...query, after }, signal),
+    );
     for (const { name, size, contentType, sha256, etag, modified } of files) {
       yield { name, size, contentType, sha256, etag, modified: Date.parse(modified) };
     }
@@ -320,23 +304,17 @@ export async function* readFiles(
   }
 }
 
-/** @throws {ReadError} if the server did not answer, or could not */
-function read(path: string, query: Record<string, string>, signal?: AbortSignal): Promise<ServerJson> {
-  return readAnswer(request(path, query, signal));
-}
-
 function request(path: string, query: Record<string, string>, signal?: AbortSignal): Promise<Response> {
-  const url = ringUrl(home, `${path}?${new URLSearchParams(query)}`);
-  return fetch(url, signal === undefined ? {} : { signal });
+  return fetch(urlWith(path, query), signal === undefined ? {} : { signal });
 }
 
 /** @throws {ReadError} if the server did not answer, or could not */
-async function readAnswer(asked: Promise<Response>): Promise<ServerJson> {
+async function readAnswer<Path extends keyof Replies>(asked: Promise<Response>): Promise<Replies[Path]> {
   try {
     const answer = await asked;
     if (answer.ok) return await answer.json();
     const error = new ReadError(`The server answered ${answer.status}`);
-    if (answer.status === 502) error.detail = (await answer.json()).detail;
+    if (answer.status === 502) error.detail = reasonIn(502, await answer.text());
     throw error;
   } catch (cause) {
     if (cause instanceof TypeError || cause instanceof SyntaxError) {

@@ -1,26 +1,7 @@
 /** How many links open each folder and file. Only the owner may ask. */
+import type { Share } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
 import { readJson } from "../read_json.ts";
-
-/** A link or another key, as `shares.json` has it. */
-export interface Share {
-  name: string;
-  /** The name as it was typed. */
-  label?: string;
-  isLink?: boolean;
-  read: readonly string[];
-  write: readonly string[];
-  add?: readonly string[];
-  files?: readonly string[];
-  bytes?: number;
-  /** In milliseconds since 1970. */
-  made?: number;
-  until?: number;
-  /** When it has lost its place, and when the owner has given it that place. */
-  lost?: number;
-  given?: number;
-  hidesPlaces?: boolean;
-}
 
 /** The folder or the file of a link. */
 export function placeOf({ read, write, add = [], files = [] }: Share): string {
@@ -40,7 +21,7 @@ export class LinkCounts {
 
   async load(): Promise<void> {
     const request = ++this.#requests;
-    const { shares }: { shares?: Share[] } = await readJson("shares.json") ?? {};
+    const { shares } = await readJson("shares.json") ?? {};
     const links = shares?.filter(({ isLink }) => isLink);
     if (links === undefined || request < this.#requests || JSON.stringify(links) === JSON.stringify(this.#links)) {
       return;
@@ -55,12 +36,6 @@ export class LinkCounts {
       isOpenFolder ? opens(link, name) : placeOf(link) === name.normalize()
     );
     return length === 0 ? "" : countText(length, "link");
-  }
-
-  /** The names of the links that show a file or a folder. */
-  readersOf(name: string): string[] {
-    return this.#links.filter((link) => link.read.length + link.write.length > 0 && opens(link, name))
-      .map(({ name, label = name }) => label);
   }
 }
 

@@ -1,14 +1,6 @@
 /** Locks of files and folders, by WebDAV clients. */
+import type { Lock } from "../../protocol/http_replies.ts";
 import { readJson } from "../read_json.ts";
-
-export interface Lock {
-  /** Of a file or a folder. */
-  name: string;
-  owner: string;
-  until: string;
-  /** Whether everything in the folder is locked, too. */
-  isDeep: boolean;
-}
 
 /** How long to collect changes before the locks are requested, in milliseconds. */
 const collectMs = 120;
@@ -57,7 +49,7 @@ export class Locks {
   }
 
   async #ask(): Promise<void> {
-    const answer: { locks: readonly Lock[] } | undefined = await readJson("locks.json");
+    const answer = await readJson("locks.json");
     // The page requests the locks again as soon as the server answers.
     if (answer === undefined) return;
     const { locks } = answer;

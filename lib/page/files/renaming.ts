@@ -1,9 +1,11 @@
 /** Renames, moves and copies files and folders. A name includes the folder. */
-import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
+import type { Replies } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
+import { describeGains } from "../../protocol/gain_sentences.ts";
+import { nameMirror } from "../../status/mirrors.ts";
 import { fileUrl } from "../addresses.ts";
-import { beginCommand, send } from "../command.ts";
+import { beginCommand, call, send } from "../command.ts";
 import {
   closeMoved,
   confirmLostPasswords,
@@ -32,7 +34,7 @@ const notesMax = 3;
 /** The parts of the page's first script. */
 export interface Context {
   ring: Ring;
-  files: Pick<FileList, "entries" | "links">;
+  files: Pick<FileList, "entries">;
   /** Whether the list shows a file or a folder as private. */
   isPrivate: (name: string) => boolean;
 }
@@ -52,7 +54,11 @@ export async function rename(
   const stays = parentOf(to) === parentOf(from) && (parentOf(to) !== "" || context.ring.status?.site === undefined);
   const prepared = stays ? { note: "" } : await prepareMoves([{ from, to }], { ...context, headers, verb: "Move" });
   if (prepared === undefined || "error" in prepared) return prepared;
-  const notes = [prepared.note, describeNewReaders([{ from, to }], context), await describeMirrors([from], context)];
+  const notes = [
+    prepared.note,
+    await describeNewReaders([{ from, to }], context),
+    await describeMirrors([from], context),
+  ];
   const sideMoves = sideMovesOf([{ from, to }], context.files.entries);
   const failure = await transfer("MOVE", { from, to, headers });
   if (failure !== undefined) return failure;
@@ -63,23 +69,27 @@ export async function rename(
   return { command: id, note: notes.filter(Boolean).join(" ") };
 }
 
-/** A sentence about the guests who see files only after these moves; empty if there are none. */
-function describeNewReaders(moves: readonly Move[], { files: { links } }: Context): string {
-  const readers = new Set(moves.flatMap(({ from, to }) => {
-    const before = links.readersOf(from);
-    return links.readersOf(to).filter((reader) => !before.includes(reader));
-  }));
-  const list = new Intl.ListFormat("en-GB").format(readers);
-  return list && `${list} can now see ${moves.length === 1 ? "it" : "them"}, with a link.`;
+/** Asks the server who gains files by these moves, and returns its sentences. A guest learns nothing of other links. */
+async function describeNewReaders(moves: readonly Move[], { ring }: Context): Promise<string> {
+  if (!ring.hasSecret || ring.status?.isLink) return "";
+  const gains: (Replies["judge"]["gains"])[] = [];
+  await forEachAtOnce(moves.filter(({ from, to }) => parentOf(from) !== parentOf(to)), {
+    atOnce: parallelMax,
+    async act({ from, to }) {
+      const answer = await call("judge", { from, to, copy: "" });
+      if ("json" in answer) gains.push(answer.json.gains);
+    },
+  });
+  return describeGains(gains.flatMap((some) => some ?? []), { isDone: true }).map((line) => `${line}.`).join(" ");
 }
 
 /** A sentence about the mirrors that lose their folders when these names move; empty if there are none. */
 async function describeMirrors(names: readonly string[], { ring }: Context): Promise<string> {
   const folders = names.filter((name) => name.endsWith("/"));
   if (folders.length === 0 || !ring.isOwner || ring.status?.mirrorDigest === undefined) return "";
-  const list: MirrorList | undefined = await readJson("mirrors.json");
+  const list = await readJson("mirrors.json");
   const mirrors = list?.mirrors.filter(({ folder }) => folders.some((name) => folder.startsWith(name))) ?? [];
-  const machines = [...new Set(mirrors.map(({ machine }) => machine))].join(", ");
+  const machines = [...new Set(mirrors.map(nameMirror))].join(", ");
   return machines && `A mirror on ${machines} uses the old name, and waits until you undo this or set it up again.`;
 }
 
@@ -110,7 +120,7 @@ export async function moveTo(
   const sideMoves = sideMovesOf(moves, context.files.entries).map((move) => ({ ...move, headers }));
   const notes = [
     prepared.note,
-    describeNewReaders(moves, context),
+    await describeNewReaders(moves, context),
     isCopy ? "" : await describeMirrors(moves.map(({ from }) => from), context),
   ];
   const carryOut = async (move: typeof moves[number]) => {

@@ -1,11 +1,12 @@
 /** The dialog in which a folder or a file is shared by links, and a folder is made private or public. */
+import type { Share, SharedPlace } from "../../protocol/http_replies.ts";
 import { topOf } from "../../protocol/records/name.ts";
-import { home, ringUrl } from "../addresses.ts";
-import { send } from "../command.ts";
+import { home } from "../addresses.ts";
+import { call } from "../command.ts";
 import { icon } from "../controls/icon.ts";
 import { linkLine } from "../controls/link_line.ts";
 import { element, setText } from "../shared/element.ts";
-import { placeOf, type Share } from "./link_counts.ts";
+import { placeOf } from "./link_counts.ts";
 import { lastPart } from "./names.ts";
 import { readStored, store } from "../shared/stored.ts";
 import { codeOf, reachWarning } from "../login/phone.ts";
@@ -13,16 +14,8 @@ import { ask, choose } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
 import { formatMoment, formatSize } from "../../status/units.ts";
 
-/** The facts about a folder or a file, as `shares.json` has them (`lib/web/api/shared_place.ts`). */
-interface Facts {
-  /** Whether it needs a link or a login. */
-  isPrivate: boolean;
-  privateInside?: readonly string[];
-  /** Whether it is a public web site, or a part of one. */
-  site?: "whole" | "part";
-  /** The size of a folder. */
-  bytes?: number | undefined;
-}
+/** The facts about the shared place, with the size of a folder. */
+type Facts = Partial<SharedPlace> & { isPrivate: boolean; bytes?: number | undefined };
 
 /** The kinds of shares, with what people can do then. */
 const kinds = [
@@ -108,9 +101,9 @@ export async function openSharing(
       if (answer === undefined) return;
       if (answer.isOther) query.delete("private");
     }
-    const answer = await send(ringUrl(home, `share?${query}`), { method: "POST" });
+    const answer = await call("share", query);
     if ("error" in answer) return result.replaceChildren(`No link was made: ${answer.error}`);
-    const { name, label = name, link, url = link, isPrivate } = await answer.reply.json();
+    const { name, label = name, link, url = link, isPrivate } = answer.json;
     if (isPrivate !== facts.isPrivate) onAccess();
     form.querySelector("input")?.setRangeText("", 0, nameLengthMax);
     showLink(label, url);
@@ -156,14 +149,15 @@ export async function openSharing(
       relink: placeQuery,
       unshare: {},
     };
-    const query = new URLSearchParams({ name, ...more[action] });
-    const answer = await send(ringUrl(home, `${action}?${query}`), { method: "POST" });
+    const answer = await call(action, { name, ...more[action] });
     if ("error" in answer) return result.replaceChildren(`That has failed: ${answer.error}`);
-    const done = await answer.reply.json();
-    if (action === "link") return showLink(label, done.url ?? done.link);
+    const done = answer.json;
+    if ("link" in done) return showLink(label, done.url ?? done.link);
     result.replaceChildren(
       action === "extend"
-        ? `The link for ${label} now works until ${formatMoment(done.until)}.`
+        ? `The link for ${label} now works until ${
+          "until" in done && done.until ? formatMoment(done.until) : "you end it"
+        }.`
         : action === "relink"
         ? `The link for ${label} now opens ${place}, at its old address.`
         : `The share with ${label} has ended.`,
@@ -173,13 +167,8 @@ export async function openSharing(
   }
 
   async function load(): Promise<void> {
-    const { shares = [], ended = [], expired = [], place: found = facts, bytes }: {
-      shares?: Share[];
-      ended?: Share[];
-      expired?: Share[];
-      place?: Facts;
-      bytes?: number;
-    } = await readJson(`shares.json?${new URLSearchParams(placeQuery)}`) ?? {};
+    const { shares = [], ended = [], expired = [], place: found = facts, bytes } =
+      await readJson("shares.json", placeQuery) ?? {};
     facts = { ...found, bytes };
     access.show(facts);
     show(facts);
@@ -454,15 +443,13 @@ function accessLine(place: string, onChange: () => Promise<void>) {
   input.addEventListener("change", async () => {
     const query = new URLSearchParams({ folder: place, acl: input.checked ? "private" : "public" });
     isChanging = true;
-    const answer = !await confirmAccess(place, input.checked)
-      ? { error: "" }
-      : await send(ringUrl(home, `access?${query}`), { method: "POST" });
+    const answer = !await confirmAccess(place, input.checked) ? { error: "" } : await call("access", query);
     isChanging = false;
     if ("error" in answer) {
       input.checked = !input.checked;
       return setText(problem, answer.error);
     }
-    const { withPrivateFlag: [server] = [], secrets = [] } = await answer.reply.json();
+    const { withPrivateFlag: [server] = [], secrets = [] } = answer.json;
     const warning = `${server} was started with --private: its next start makes the ring private again.`;
     const names = `${secrets.slice(0, 5).join(", ")}${secrets.length > 5 ? " and more" : ""}`;
     const kept = `These may be secrets, and stay private: ${names}.`;

@@ -1,4 +1,5 @@
 /** Deploys: previews that are not live yet, and those that were made live, with Undo. */
+import type { Preview } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
 import { home, isOutsideSite, publicUrl, ringUrl } from "../addresses.ts";
 import { authorOf } from "./authors.ts";
@@ -11,20 +12,6 @@ import { icon } from "../controls/icon.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 import { formatExactly, formatMoment } from "../../status/units.ts";
-
-/** A preview, as `previews.json` has it. */
-interface Preview {
-  id: string;
-  /** Empty for all files. */
-  folder: string;
-  files?: number;
-  /** The IP address of the client that made it. */
-  by?: string;
-  /** Whether it is shown at the host name with a dot at its end. */
-  hasOwnOrigin?: boolean;
-  made: string;
-  until: string;
-}
 
 /** The most live deploys that are shown. */
 const liveMax = 10;
@@ -59,7 +46,7 @@ export class Deploys {
   /** Reads the previews again, and shows them and the live deploys. */
   async load(): Promise<void> {
     this.showLive();
-    const previews: Preview[] | undefined = (await readJson("previews.json"))?.previews;
+    const previews = (await readJson("previews.json"))?.previews;
     if (previews === undefined && this.#shown === "") {
       const text = "To see previews, log in with the ring's secret.";
       this.#previews.replaceChildren(element("p", { class: "soft" }, text));
@@ -122,8 +109,7 @@ export class Deploys {
   /** The address of a preview: at a domain that shows its folder, or else at the server that the page came from. */
   #urlOf({ id, folder, hasOwnOrigin }: Preview): string {
     const url = publicUrl(folder, this.#ring.status);
-    const { path = "" } = this.#ring.status?.sites?.[0] ?? {};
-    const root = url.startsWith(home) ? home : new URL(`/${path}`, url).href;
+    const root = url.startsWith(home) ? home : new URL("/", url).href;
     const address = new URL(`preview/${id}/${url.slice(root.length)}`, ringUrl(root));
     // The service worker of the site does not answer at this spelling of its host name.
     if (hasOwnOrigin) address.hostname += ".";

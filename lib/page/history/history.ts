@@ -2,39 +2,16 @@
  * The history: commands that changed files, and changes of the servers. The server that the page came from stores both,
  * so the history survives a reload of the page.
  */
+import type { Command, MemberChange, Sharing } from "../../protocol/http_replies.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { countText } from "../../runtime/counts.ts";
-import { type Author, authorOf } from "./authors.ts";
-import { describeSharing, linksIn, type Sharing } from "./sharing_deeds.ts";
+import { authorOf } from "./authors.ts";
+import { describeSharing, linksIn } from "./sharing_deeds.ts";
 import { isLive, shortNames } from "../../status/members.ts";
 import { readJson } from "../read_json.ts";
 import { isGuest } from "../login/rights.ts";
-import type { MemberChange, Ring } from "../servers/ring.ts";
+import type { Ring } from "../servers/ring.ts";
 import { serverName } from "../../status/state.ts";
-
-/** A command as `log.json` has it. */
-interface Command extends Author {
-  /** Empty if the writes were sent without an ID. */
-  id: string;
-  /** The command as users type it, or the name of the program that has written the files. */
-  what?: string;
-  /** When it began, and when it ended. */
-  from?: string;
-  until: string;
-  /** How many files the command has uploaded; `deleted` is how many it has deleted. */
-  put: number;
-  deleted: number;
-  /** Of the first files. */
-  names: readonly string[];
-  /** The folder that has all its files; absent if only the root has them all. */
-  folder?: string;
-  /** How many of the uploaded files are pictures. */
-  pictures?: number;
-  /** How many files it has moved. They count as put and as deleted, too. */
-  moved?: number;
-  /** Its last move, of one file or of so many in a folder. */
-  move?: { from: string; to: string; files: number };
-}
 
 /** The numbers of files that one or more commands have changed. Each file counts once for a command. */
 export interface Tally {
@@ -154,11 +131,11 @@ export class History {
     // The server sends the log only to users who may write.
     if (this.#ring.status === undefined || this.isReader) return this.#onChange();
     const startedAt = performance.now();
-    const page = await readLog();
+    const page = await readJson("log.json");
     this.#collectMs = Math.max(collectMsMin, collectFactor * (performance.now() - startedAt));
     if (page !== undefined && startedAt >= this.#askedAt) {
       this.#askedAt = startedAt;
-      this.#commands = page.commands;
+      this.#commands = [...page.commands];
       this.#next = page.next ?? "";
       this.keptFrom = Date.parse(page.keptFrom);
     }
@@ -170,13 +147,13 @@ export class History {
   async #loadSharing(): Promise<void> {
     const { labels, hasSecret, status } = this.#ring;
     if (!hasSecret || status?.user !== undefined) return;
-    const sharing: Sharing = this.#sharing = await readJson("shares.json?readers") ?? this.#sharing;
+    const sharing = this.#sharing = await readJson("shares.json", { readers: "" }) ?? this.#sharing;
     for (const { name, label = name } of linksIn(sharing)) labels.set(name, label);
     this.#onChange();
   }
 
   async loadMore(): Promise<void> {
-    const page = await readLog(this.#next);
+    const page = await readJson("log.json", this.#next === undefined ? {} : { before: this.#next });
     if (page === undefined) return;
     this.#commands.push(...page.commands);
     this.#next = page.next ?? "";
@@ -184,16 +161,11 @@ export class History {
   }
 }
 
-/** @param before the cursor of a page of older commands; absent for the newest ones */
-function readLog(before?: string): Promise<{ commands: Command[]; next?: string; keptFrom: string } | undefined> {
-  return readJson(before === undefined ? "log.json" : `log.json?before=${before}`);
-}
-
 /** @param commands the newest first */
 export function describeCommands(commands: readonly Command[], canUndo: boolean): Deed[] {
   const undone = new Set<string>();
   return commands.map((command) => {
-    const { id, by, until, from = until, put, deleted, names, folder = "", pictures = 0 } = command;
+    const { id, by, until, from, put, deleted, names, folder = "", pictures = 0 } = command;
     const kind = commandKindOf(command);
     const target = kind.type === "undo" ? kind.id : "";
     const isUndone = undone.has(id);

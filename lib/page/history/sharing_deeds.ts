@@ -1,15 +1,7 @@
 /** The entries of the history about links, and about who can read a folder. No undo touches these. */
-import { placeOf, type Share } from "../files/link_counts.ts";
+import type { Share, Sharing } from "../../protocol/http_replies.ts";
+import { placeOf } from "../files/link_counts.ts";
 import type { Deed } from "./history.ts";
-
-/** The answer of `shares.json?readers`. Times are in milliseconds since 1970. */
-export interface Sharing {
-  shares?: readonly Share[];
-  ended?: readonly Share[];
-  expired?: readonly Share[];
-  removed?: readonly { name: string; at: number }[];
-  readers?: readonly { folder: string; isPrivate: boolean; at: number }[];
-}
 
 /** All links and keys that were not ended by hand. */
 export function linksIn({ shares = [], ended = [], expired = [] }: Sharing): Share[] {

@@ -1,7 +1,9 @@
 /** Undoes commands and restores earlier states: asks where that is needed, and says what has come back. */
+import type { Undone } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
+import { describeGains } from "../../protocol/gain_sentences.ts";
 import { formatExactly } from "../../status/units.ts";
-import { restoreAll, undoCommand, type Undone } from "../command.ts";
+import { restoreAll, undoCommand } from "../command.ts";
 import { ask } from "../controls/question.ts";
 import type { Toast } from "../controls/toast.ts";
 import type { History } from "./history.ts";
@@ -31,7 +33,9 @@ export class Undoing {
     const readers = describeReaders(plan.done);
     const which = moved > 0 ? `It also moves ${countText(moved, "file")} back` : names.join(", ") + more;
     const deletion = `${which}. You can bring ${deleted === 1 ? "it" : "them"} back`;
-    const answer = deleted + readers.length === 0 ? "" : await ask({
+    const { opened, otherPasswords, gains = [] } = plan.done;
+    const asks = deleted || opened || otherPasswords || gains.some(({ deletedBefore }) => deletedBefore);
+    const answer = !asks ? "" : await ask({
       title: deleted === 0 ? "Undo this?" : `Undo this, and delete ${countText(deleted, "file")}?`,
       text: `${[...deleted === 0 ? [] : [deletion], ...readers].join(". ")}.`,
       confirm: "Undo",
@@ -87,7 +91,9 @@ export class Undoing {
       ]),
     ];
     this.#onDone({
-      text: [parts.join(", ") || "Nothing has changed since", ...describeReaders(undone.done)].join(". "),
+      text: [parts.join(", ") || "Nothing has changed since", ...describeReaders({ ...undone.done, gains: [] })].join(
+        ". ",
+      ),
       ...(restored + deleted + moved === 0 ? {} : { command: undone.id }),
     });
     this.#history.refresh();
@@ -100,9 +106,10 @@ function countApart({ restored, deleted, moved = 0, ...rest }: Undone): Undone &
 }
 
 /** The sentences about the people who read files again after an undo or a restore. */
-function describeReaders({ opened, otherPasswords }: Undone): string[] {
+export function describeReaders({ opened, otherPasswords, gains }: Undone): string[] {
   return [
     ...opened ? [`Everybody can read ${countText(opened, "file")} again`] : [],
+    ...describeGains(gains),
     ...otherPasswords ? [`Older passwords work again for ${countText(otherPasswords, "file")}`] : [],
   ];
 }

@@ -1,34 +1,19 @@
 /** The versions of a file: reads and lists them. */
+import type { Version } from "../../protocol/http_replies.ts";
 import { home, ringUrl } from "../addresses.ts";
-import { type Author, authorOf } from "./authors.ts";
+import { authorOf } from "./authors.ts";
 import { element } from "../shared/element.ts";
 import { encodeName } from "../files/names.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 import { daysBetween, formatMoment, formatSize } from "../../status/units.ts";
 
-/** A version, as `versions.json` has it. */
-export interface Version extends Author {
-  /** When the version was written. */
-  written: string;
-  stamp: string;
-  /** Present if the file had another name then. */
-  name?: string;
-  movedFrom?: string;
-  movedTo?: string;
-  /** Whether this version is a deletion. */
-  deleted?: boolean;
-  size?: number;
-  sha256?: string;
-  contentType?: string;
-}
-
 /** How many versions are shown. */
 const shownMax = 20;
 
 /** Requests the versions of a file, the newest first. The list is empty if this user may not see them. */
-export async function readVersions(name: string): Promise<Version[]> {
-  return (await readJson(`versions.json?${new URLSearchParams({ name })}&earlier`))?.versions ?? [];
+export async function readVersions(name: string): Promise<readonly Version[]> {
+  return (await readJson("versions.json", { name, earlier: "" }))?.versions ?? [];
 }
 
 /** The URL of an older version of a file. */

@@ -1,7 +1,6 @@
 /** "Who has access": a dialog that lists all that can get into the ring, each with the way to end it. */
-import { type AccessList, type AccessRow, describeAccess, type Forgotten } from "../../status/access.ts";
-import { home, ringUrl } from "../addresses.ts";
-import { send } from "../command.ts";
+import { type AccessRow, describeAccess } from "../../status/access.ts";
+import { call } from "../command.ts";
 import { ask } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
 import { element } from "../shared/element.ts";
@@ -16,10 +15,11 @@ const headings: Readonly<Record<AccessRow["kind"], string>> = {
   server: "Servers",
 };
 
-/** The button of a row. `path` is its action, without the name of the row at its end. */
+/** The button of a row. `path` is its action, which takes the name of the row as this `parameter`. */
 interface Ending {
   readonly verb: string;
-  readonly path: string;
+  readonly path: "forget-computer" | "end-login" | "unshare";
+  readonly parameter: string;
   readonly effect: string;
 }
 
@@ -27,12 +27,23 @@ interface Ending {
 const endings: Readonly<Partial<Record<AccessRow["kind"], Ending>>> = {
   computer: {
     verb: "Forget",
-    path: "forget-computer?computer=",
+    path: "forget-computer",
+    parameter: "computer",
     effect: "Its key, its logins and its invitations end. To come back, it has to join again.",
   },
-  login: { verb: "End", path: "end-login?id=", effect: "That browser has to log in again." },
-  key: { verb: "End", path: "unshare?name=", effect: "Its password stops working. This cannot be undone." },
-  link: { verb: "End", path: "unshare?name=", effect: "Its address stops working. This cannot be undone." },
+  login: { verb: "End", path: "end-login", parameter: "id", effect: "That browser has to log in again." },
+  key: {
+    verb: "End",
+    path: "unshare",
+    parameter: "name",
+    effect: "Its password stops working. This cannot be undone.",
+  },
+  link: {
+    verb: "End",
+    path: "unshare",
+    parameter: "name",
+    effect: "Its address stops working. This cannot be undone.",
+  },
 };
 
 /** Shows the dialog. */
@@ -49,13 +60,13 @@ export async function showAccess(): Promise<void> {
   close.addEventListener("click", () => dialog.close());
   dialog.addEventListener("close", () => dialog.remove());
 
-  async function end(row: AccessRow, { verb, path, effect }: Ending): Promise<void> {
+  async function end(row: AccessRow, { verb, path, parameter, effect }: Ending): Promise<void> {
     const name = nameOf(row);
     const text = row.isOwn ? `You are using this ${row.kind} now, so this browser is logged out. ${effect}` : effect;
     const asks = row.kind !== "login" || row.isOwn;
     if (asks && await ask({ title: `${verb} ${name}?`, text, confirm: verb }) === undefined) return;
-    const answer = await send(ringUrl(home, path + encodeURIComponent(row.name)), { method: "POST" });
-    const { lines = [] }: Partial<Forgotten> = "error" in answer ? {} : await answer.reply.json();
+    const answer = await call(path, { [parameter]: row.name });
+    const lines = "json" in answer && "lines" in answer.json ? answer.json.lines : [];
     const outcome = "error" in answer ? `Not ended: ${answer.error}` : `The access of ${name} has ended.`;
     result.replaceChildren(
       ...[outcome, ...lines].map((line) =>
@@ -67,7 +78,7 @@ export async function showAccess(): Promise<void> {
   }
 
   async function showList(): Promise<void> {
-    const found: AccessList | undefined = await readJson("access.json");
+    const found = await readJson("access.json");
     if (found === undefined) return list.replaceChildren(element("p", {}, "The server did not send the list."));
     const sections = Object.entries(headings).flatMap(([kind, heading]) => {
       const items = found.rows.filter((row) => row.kind === kind).map((row) => itemOf(row, end));

@@ -1,5 +1,5 @@
 /** The link with which this page was opened. The server writes it into the page (`lib/web/auth/link_page.ts`). */
-import type { OwnStatus } from "../servers/ring.ts";
+import type { OwnStatus } from "../../protocol/http_replies.ts";
 
 /** The facts about a link. */
 interface PageLink {

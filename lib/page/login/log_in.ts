@@ -1,4 +1,5 @@
 /** The login dialog. In a ring with a secret, users have to log in before they can write. */
+import type { OwnStatus } from "../../protocol/http_replies.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { find, setText } from "../shared/element.ts";
 import { leaveIfEnded } from "./rights.ts";
@@ -27,7 +28,7 @@ export async function mayWrite(): Promise<boolean> {
 
 async function needsLogin(): Promise<boolean> {
   const answer = await fetch(ringUrl(home, "status.json")).catch(() => undefined);
-  const { needsLogin = answer?.status === 401 } = answer?.ok ? await answer.json() : {};
+  const { needsLogin = answer?.status === 401 }: OwnStatus = answer?.ok ? await answer.json() : {};
   return needsLogin;
 }
 

@@ -1,7 +1,7 @@
 /** A dialog with a code that opens the page on a phone, logged in. */
 import { renderSVG } from "uqr";
-import { home, ringUrl } from "../addresses.ts";
-import { send } from "../command.ts";
+import { home } from "../addresses.ts";
+import { call } from "../command.ts";
 import { element } from "../shared/element.ts";
 import { describeReach } from "./reach.ts";
 
@@ -9,10 +9,10 @@ const homeScreenHint = "Then choose “Add to home screen” in the phone’s br
 
 /** Asks the server for a link that works once, within a minute, and shows it as a QR code. */
 export async function showPhoneCode(): Promise<void> {
-  const answer = await send(ringUrl(home, "pass"), { method: "POST" });
+  const answer = await call("pass");
   const content = "error" in answer
     ? element("p", {}, `There is no code now: ${answer.error}`)
-    : codeOf(new URL((await answer.reply.json()).link, home).href);
+    : codeOf(new URL(answer.json.link, home).href);
   const close = element("button", { type: "button" }, "Close");
   const dialog = element(
     "dialog",

@@ -1,10 +1,11 @@
 /** Rights of this user: people with a link or a key see only the controls that they can use. */
+import type { OwnStatus } from "../../protocol/http_replies.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { find, setText } from "../shared/element.ts";
 import { parentOf } from "../files/names.ts";
 import { readJson } from "../read_json.ts";
 import { fileRoute, photoRoute, readRoute } from "../route.ts";
-import type { OwnStatus, Ring } from "../servers/ring.ts";
+import type { Ring } from "../servers/ring.ts";
 import { link } from "./link.ts";
 
 /** How long a link may seem to have ended while it follows its folder, in milliseconds. */
@@ -63,7 +64,7 @@ export async function leaveIfEnded(isBusy: () => boolean = () => false): Promise
 }
 
 async function hasLinkEnded(): Promise<boolean> {
-  return (await readJson("status.json", { needsLogin: true }))?.needsLogin === true;
+  return (await readJson("status.json", {}, { ifLoggedOut: { needsLogin: true } }))?.needsLogin === true;
 }
 
 /** Whether this user can change a file or a folder, at least after a login. */

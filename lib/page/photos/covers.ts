@@ -41,7 +41,7 @@ export class Covers {
     this.#screen.unobserve(jacket);
     const folder = this.#folders.get(jacket);
     if (folder === undefined) return;
-    const cover: Cover | undefined = await readJson(`taken.json?cover&${new URLSearchParams({ folder: folder.name })}`);
+    const cover = await readJson("taken.json?cover", { folder: folder.name });
     if (cover === undefined) return void setTimeout(() => this.#screen.observe(jacket), retryMs);
     this.#known.set(folder, cover);
     this.#fill(jacket, folder);

@@ -33,7 +33,7 @@ export class FolderDates {
     if (this.#isReading || entries.every((entry) => this.#covered.has(entry))) return;
     this.#isReading = true;
     const { folder } = this;
-    const facts = await collectFacts((after) => readJson(`taken.json?${new URLSearchParams({ folder, after })}`));
+    const facts = await collectFacts((after) => readJson("taken.json", { folder, after }));
     if (facts !== undefined) [this.facts, this.times, this.#covered] = [facts, timesOf(facts), new WeakSet(entries)];
     this.isRead = true;
     this.#onChange();

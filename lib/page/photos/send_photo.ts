@@ -1,7 +1,7 @@
 /** The dialog in which a guest or a visitor gets an address for one photo. The owner makes a link in `sharing.ts`. */
 import { element } from "../shared/element.ts";
-import { home, ringUrl } from "../addresses.ts";
-import { send } from "../command.ts";
+import { home } from "../addresses.ts";
+import { call } from "../command.ts";
 import { linkLine } from "../controls/link_line.ts";
 import { lastPart } from "../files/names.ts";
 import type { Photo } from "./pictures.ts";
@@ -26,9 +26,9 @@ export async function sendPhoto({ name, isPrivate }: Photo, plainUrl: string): P
 }
 
 async function askForLink(name: string): Promise<HTMLElement[]> {
-  const answer = await send(ringUrl(home, `photo-link?${new URLSearchParams({ file: name })}`), { method: "POST" });
+  const answer = await call("photo-link", { file: name });
   if ("error" in answer) return [element("p", {}, `There is no address now: ${answer.error}`)];
-  const { href: url } = new URL((await answer.reply.json()).link, home);
+  const { href: url } = new URL(answer.json.link, home);
   return describe("This address opens only this photo, for as long as your link works.", { url, name });
 }
 

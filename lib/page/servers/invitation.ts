@@ -1,6 +1,5 @@
 /** The invitation: shows how to add a server to the ring. */
-import { home, ringUrl } from "../addresses.ts";
-import { send } from "../command.ts";
+import { call } from "../command.ts";
 import { copyLine } from "../controls/copy_line.ts";
 import { element, find, setText } from "../shared/element.ts";
 import { joinCommand } from "./join_command.ts";
@@ -22,9 +21,9 @@ export function showInvitation(ring: Ring): void {
   const button = element("button", { type: "button" }, "Make an invitation");
   const note = element("p", { class: "small soft" });
   button.addEventListener("click", async () => {
-    const answer = await send(ringUrl(home, "invite"), { method: "POST" });
+    const answer = await call("invite");
     if ("error" in answer) return setText(note, answer.error);
-    const { invitation, until } = await answer.reply.json();
+    const { invitation, until } = answer.json;
     setText(note, `Valid until ${formatMoment(until)}. It gives access to all files: send it to people you trust.`);
     host.replaceChildren(copyLine(`ring server --join ${invitation}`), note, button);
     setText(button, "Make another");

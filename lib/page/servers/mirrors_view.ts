@@ -1,6 +1,6 @@
 /** Shows the mirrors and the backups below the servers, to users with the ring's secret. */
 import type { ListedBackup } from "../../protocol/own_files/backup_states.ts";
-import type { ListedMirror, MirrorList } from "../../protocol/own_files/mirror_list.ts";
+import type { ListedMirror } from "../../protocol/own_files/mirror_list.ts";
 import { element, find } from "../shared/element.ts";
 import { describeBackup, describeEvent, describeMirror, describeStuck, nameMirror } from "../../status/mirrors.ts";
 import { readJson } from "../read_json.ts";
@@ -32,8 +32,7 @@ export class MirrorsView {
     }
     if (mirrorDigest === undefined) return;
     this.#readAt = performance.now();
-    const list: MirrorList | undefined = await readJson("mirrors.json");
-    const { mirrors = [], events = [], backups = [] } = list ?? {};
+    const { mirrors = [], events = [], backups = [] } = await readJson("mirrors.json") ?? {};
     this.#render([
       ...mirrors.toSorted((a, b) => (a.machine + a.path).localeCompare(b.machine + b.path)).map(mirrorItem),
       ...backups.map(backupItem),

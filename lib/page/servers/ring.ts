@@ -2,14 +2,15 @@
  * The state of the ring, combined from the events of all servers. The rest of the page shows it. The page has a stream
  * of events from each server.
  */
+import type { OwnStatus } from "../../protocol/http_replies.ts";
 import type { Hop } from "../shared/travel.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { isHidden, isLive, type Member, mergeLists } from "../../status/members.ts";
 import { link } from "../login/link.ts";
-import { readJson, type ServerJson } from "../read_json.ts";
+import { readJson } from "../read_json.ts";
 import type { Equality } from "../../status/state.ts";
 import { HealthReader } from "./health_reader.ts";
-import { type EventType, Streams } from "./streams.ts";
+import { type ServerEvent, Streams } from "./streams.ts";
 import type { Health } from "../../status/problems.ts";
 import { stampMillis } from "../../status/units.ts";
 
@@ -34,66 +35,6 @@ export interface Numbers {
   aheadMs?: number;
   digest: string;
   latencyMs: { p50: number; p99: number };
-}
-
-/** A change of a member that the server has noticed, possibly long before the page was opened. */
-export interface MemberChange {
-  /** Milliseconds since 1970. */
-  at: number;
-  id: string;
-  address: string;
-  status: "joining" | "alive" | "dead" | "left" | "forgotten";
-  full?: true;
-}
-
-/** The status of the server that the page came from, as far as the page needs it. */
-export interface OwnStatus {
-  ticket?: string;
-  /** Lets uploads go on at another server. */
-  uploadTicket?: string;
-  /** The address of its page for other servers and browsers. */
-  web?: string;
-  /** The origin of the page, if that is not the site's. */
-  page?: string;
-  /** The addresses of its files for browsers. */
-  sites?: readonly { url: string; path?: string; folder: string }[];
-  /** With their names, which later events leave out. */
-  members?: readonly Member[];
-  /** The IP address of this browser, as the history has it. */
-  client?: string;
-  /** The ID of its login, and the name of the computer that has logged it in. */
-  login?: string;
-  computer?: string;
-  takesInvitations?: boolean;
-  /** Whether this user has to log in to change files. */
-  needsLogin?: boolean;
-  /** The name of the key that this user has logged in with; absent for the ring's secret. */
-  user?: string;
-  /** The name of this key for people. */
-  label?: string;
-  /** The name of the person who has made this link. */
-  from?: string;
-  /** The folders of this key. */
-  rights?: { read: readonly string[]; write: readonly string[]; add: readonly string[] };
-  /** Present if the ring has a list of mirrors. */
-  mirrorDigest?: string;
-  /** Whether this key is that of a link. */
-  isLink?: boolean;
-  /** Whether nobody can read files without a login. */
-  isPrivate?: boolean;
-  /** The ring's site folder, if it has one. Then only the top folders in `published` are public. */
-  site?: string;
-  published?: readonly string[];
-  /** The start of its certificate's validity, in milliseconds since 1970. */
-  certifiedFrom?: number;
-  /** The end of its certificate's validity, in milliseconds since 1970. */
-  certifiedUntil?: number;
-  /** The room for older versions; absent if nothing can be undone. */
-  undoBytes?: number;
-  /** The folders whose files are in buckets. */
-  mounts?: readonly string[];
-  /** The oldest first. */
-  changes?: readonly MemberChange[];
 }
 
 export interface FileChange {
@@ -180,7 +121,7 @@ export class Ring {
   constructor(handlers: RingHandlers) {
     this.#handlers = handlers;
     this.#streams = new Streams({
-      onEvent: (web, type, data) => this.#handleEvent(web, type, data),
+      onEvent: (web, event) => this.#handleEvent(web, event),
       onState: (web, isOpen) => this.#handleState(web, isOpen),
       onSleep: () => this.#handleSleep(),
       onWake: () => this.#handleWake(),
@@ -289,7 +230,7 @@ export class Ring {
     return new Set(own).size > 1 && new Set(its).size > 1 ? "changing" : "differs";
   }
 
-  #handleEvent(web: string, type: EventType, data: ServerJson): void {
+  #handleEvent(web: string, { type, data }: ServerEvent): void {
     this.#heard.add(web);
     if (web === home) this.#ownHeardAt = Date.now();
     if (type === "list") return this.#handleList(web, data.members);
@@ -335,7 +276,7 @@ export class Ring {
 
   /** Lets the page of a guest work without events, for as long as the server answers. */
   async #askWithoutStream(): Promise<void> {
-    const status: OwnStatus | undefined = await readJson("status.json");
+    const status = await readJson("status.json");
     if (this.#heard.has(home)) return;
     const lackedStream = this.#lacksStream;
     this.#lacksStream = status?.isLink === true;
@@ -413,7 +354,7 @@ export class Ring {
    */
   loadStatus(): Promise<void> {
     const loggedOut = link ? undefined : { ...this.status, needsLogin: true };
-    return this.#loading ??= readJson("status.json", loggedOut).then((status = this.status) => {
+    return this.#loading ??= readJson("status.json", {}, { ifLoggedOut: loggedOut }).then((status = this.status) => {
       this.#loading = undefined;
       const hadLogin = status === loggedOut || (this.hasSecret && !this.status?.needsLogin);
       this.hasLostLogin = !link && status?.needsLogin === true && (hadLogin || this.hasLostLogin);

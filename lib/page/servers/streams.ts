@@ -2,8 +2,10 @@
  * Streams of events (Server-Sent Events) from all servers. The page needs all of them because each server reports only
  * its own messages. So the page also continues to work when the server that it came from stops.
  */
+import type { Member } from "../../status/members.ts";
 import { home, ringUrl } from "../addresses.ts";
-import type { ServerJson } from "../read_json.ts";
+import type { Hop } from "../shared/travel.ts";
+import type { FileChange, Numbers } from "./ring.ts";
 
 /** The first and the longest pause before a stream is opened again, in milliseconds. */
 const retryMs = 500;
@@ -29,11 +31,17 @@ const streamsMax = 64;
 
 const types = ["list", "hop", "file", "lock", "share", "check", "numbers"] as const;
 
-export type EventType = typeof types[number];
+export type ServerEvent =
+  | { type: "list"; data: { members: readonly Member[] } }
+  | { type: "hop"; data: Hop }
+  | { type: "file"; data: FileChange }
+  | { type: "lock" | "share"; data: unknown }
+  | { type: "check"; data: { to: string; milliseconds: number } }
+  | { type: "numbers"; data: Numbers };
 
 interface StreamHandlers {
   /** A server has sent an event. */
-  onEvent: (web: string, type: EventType, data: ServerJson) => void;
+  onEvent: (web: string, event: ServerEvent) => void;
   /** A stream was opened, or has ended. */
   onState: (web: string, isOpen: boolean) => void;
   /** The streams were closed, until the page is visible again. */
@@ -155,7 +163,7 @@ class Stream {
     for (const type of types) {
       source.addEventListener(type, (event) => {
         this.#heardAt = Date.now();
-        this.#handlers.onEvent(this.#web, type, JSON.parse(event.data));
+        this.#handlers.onEvent(this.#web, { type, data: JSON.parse(event.data) });
       });
     }
   }

@@ -1,5 +1,5 @@
 /** Decodes the messages with which a server checks a change without making it (`lib/ring/judge_request.ts`). */
-import type { JudgeAnswer, JudgeRequest } from "../../ring/request.ts";
+import { gainedNamesMax, gainsMax, type JudgeAnswer, type JudgeRequest } from "../../ring/judge_request.ts";
 import { listBytesMax, listedFilesMax } from "../change_list.ts";
 import {
   listOf,
@@ -17,7 +17,7 @@ import { ProtocolError } from "./protocol_error.ts";
 
 const readFields = objectOf(
   { type: oneOf(["JUDGE"]), size: readBodySize, contents: listOf(readCount, listedFilesMax) },
-  { alone: readTrue, preview: readDigest },
+  { alone: readTrue, preview: readDigest, onlyGains: readTrue },
 );
 
 /** Reads the request. */
@@ -30,6 +30,10 @@ export function readJudgeRequest(value: unknown, at: string): JudgeRequest {
 }
 
 const readFiles = objectOf({ count: readCount, names: listOf(readName, listedFilesMax) });
+const readGain = objectOf(
+  { count: readCount, names: listOf(readName, gainedNamesMax) },
+  { name: readError, isLink: readTrue, deletedBefore: readCount },
+);
 
 /** Reads the answer. */
 export const readJudgeAnswer: Reader<JudgeAnswer> = objectOf(
@@ -41,5 +45,6 @@ export const readJudgeAnswer: Reader<JudgeAnswer> = objectOf(
     addedWithPassword: readFiles,
     closed: readFiles,
     otherPasswords: readFiles,
+    gains: listOf(readGain, gainsMax),
   },
 );

@@ -570,6 +570,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         site: textUpTo(nameBytesMax),
         keepsSite: readTrue,
         judges: readTrue,
+        namesGains: readTrue,
         bin: readTrue,
         hidesTotals: readTrue,
         pastBytes: objectOf({ versions: readCount, log: readCount }),

@@ -38,7 +38,7 @@ import { originOf } from "../../protocol/records/origin.ts";
 import { describeLinkChanges, type LinkChange } from "../../status/link_changes.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { FileAnswer, ListedFile } from "../../ring/request.ts";
-import { type Stamp, stampAt, stampMillis } from "../../ring/stamp.ts";
+import { type Stamp, stampAt, stampLast, stampMillis } from "../../ring/stamp.ts";
 import { higherStamp } from "../../storage/store_rules.ts";
 import { keepMsDefault } from "../../storage/versions/version_rules.ts";
 import { nextTurn } from "../../runtime/turn.ts";
@@ -124,23 +124,13 @@ export class LinkEnds implements Job {
   ): Promise<FileAnswer> {
     const known = this.#links;
     if (known.all.length === 0) return await send(lines);
-    const { touched, removed, undoes, restores } = summarize(lines);
-    const isRemoved = ({ place }: Link) => foldersOf(place).some((folder) => removed.has(`${folder}/`));
-    const isUndone = (link: Link) => undoes !== undefined && known.noteOf(link)?.command === undoes;
-    const isBack = (link: Link) => touched.has(link.place) ? this.#isBroughtBack(link, lines) : isUndone(link);
-    // The move of one file has two lines.
-    const movedHere = lines.length === 2 ? lines.map(({ name }) => name.normalize()) : [];
-    const isConcerned = (link: Link) =>
-      touched.has(link.place) || movedHere.includes(link.place) || isRemoved(link) || isUndone(link);
-    const formerOf = (link: Link) =>
-      restores ? known.formerOf(link).filter((former) => known.noteOf(former)?.ended !== undefined) : [];
-    const links = known.all.filter((link) => isConcerned(link) || formerOf(link).some(isConcerned));
+    const { links, undoes, isRemoved, isLastMove, findBack } = this.#findConcerned(lines);
     if (links.length === 0) return await send(lines);
     const working = new Set(links.filter((link) => this.#endOf(link) === undefined));
     const moves = new Moves(lines);
     const arrivals = new Map<Link, Arrival | undefined>();
     for (const link of links) {
-      const back = [...formerOf(link), link].findLast((one) => isBack(one) && !this.#bringsOtherFile(one, lines));
+      const back = findBack(link);
       arrivals.set(link, back ? { link: back } : working.has(link) ? await this.#findMove(link, moves) : undefined);
     }
     const sent = undoes === undefined ? lines : lines.map((line) => this.#keepFolder(line, links));
@@ -159,10 +149,9 @@ export class LinkEnds implements Job {
       if (isOpen && (isRemoved(link) || await this.#hasLostLastFile(link, sent))) {
         await known.note(link, { ended: this.#endOf(link) ?? stamp, command: write.command });
       }
-      // While its folder is still there, only the undo of the move that has brought it there takes a link away.
-      const isLastMove = (former: Link) =>
-        isUndone(former) && known.noteOf(former)?.ended === known.noteOf(link)?.resumed;
-      if (arrival && (this.#endOf(link) !== undefined || isLastMove(arrival.link))) await this.#arrive(arrival, write);
+      if (arrival && (this.#endOf(link) !== undefined || isLastMove(link, arrival.link))) {
+        await this.#arrive(arrival, write);
+      }
       if (!working.has(link) && isSaveByMoves(this.#backend.past.versions(link.place), this.#endOf(link))) {
         await known.note(link, { resumed: stamp });
       }
@@ -173,6 +162,55 @@ export class LinkEnds implements Job {
       if (to !== from) await moveLateUploads(this.#backend, { files: await this.#filesAt(from) ?? [], from, to });
     }
     return withNews(answer, changes);
+  }
+
+  /**
+   * For each link by its name: the places that it has left, and those `after` a write, if a restore changes them. A
+   * link that follows a move opens the same files, so that is left out.
+   */
+  async foresee(lines: readonly ListedFile[]): Promise<ReadonlyMap<string, { former: string[]; after?: string[] }>> {
+    const [known, { links, isLastMove, findBack }] = [this.#links, this.#findConcerned(lines)];
+    const deleted = new Set(
+      links.length === 0 ? [] : lines.flatMap(({ name, sha256 }) => sha256 === undefined ? name : []),
+    );
+    const foreseen = async (link: Link) => {
+      const back = findBack(link);
+      const isFree = back !== undefined && (this.#endOf(link) !== undefined || isLastMove(link, back) ||
+        (await this.#filesAt(link.place))?.every(({ name }) => deleted.has(name)));
+      if (isFree && await this.#mayArrive({ link: back }, { lines, stamp: stampLast })) return { after: [back.place] };
+      return this.#bringsOtherFile(link, lines) && { after: [] };
+    };
+    return new Map(
+      await Array.fromAsync(known.all, async (link) => {
+        const former = known.formerOf(link).map(({ place }) => place);
+        return [link.key.name, { former, ...(links.includes(link) && await foreseen(link)) }] as const;
+      }),
+    );
+  }
+
+  /** The links that a write may end, move or bring back, and the tests that decide this. */
+  #findConcerned(lines: readonly ListedFile[]) {
+    const known = this.#links;
+    const { touched, removed, undoes, restores } = summarize(lines);
+    const isRemoved = ({ place }: Link) => foldersOf(place).some((folder) => removed.has(`${folder}/`));
+    const isUndone = (link: Link) => undoes !== undefined && known.noteOf(link)?.command === undoes;
+    const isBack = (link: Link) => touched.has(link.place) ? this.#isBroughtBack(link, lines) : isUndone(link);
+    // The move of one file has two lines.
+    const movedHere = lines.length === 2 ? lines.map(({ name }) => name.normalize()) : [];
+    const isConcerned = (link: Link) =>
+      touched.has(link.place) || movedHere.includes(link.place) || isRemoved(link) || isUndone(link);
+    const formerOf = (link: Link) =>
+      restores ? known.formerOf(link).filter((former) => known.noteOf(former)?.ended !== undefined) : [];
+    return {
+      links: known.all.filter((link) => isConcerned(link) || formerOf(link).some(isConcerned)),
+      undoes,
+      isRemoved,
+      // While its folder is still there, only the undo of the move that has brought it there takes a link away.
+      isLastMove: (link: Link, former: Link) =>
+        isUndone(former) && known.noteOf(former)?.ended === known.noteOf(link)?.resumed,
+      findBack: (link: Link) =>
+        [...formerOf(link), link].findLast((one) => isBack(one) && !this.#bringsOtherFile(one, lines)),
+    };
   }
 
   /**
@@ -283,19 +321,26 @@ export class LinkEnds implements Job {
     return { link: former ?? linkAt(link, { place, resumed: stampAt(0) }), names };
   }
 
-  /** Lets a link open a place, unless that has other files than those that a write has brought there. */
-  async #arrive({ link, names }: Arrival, { lines, stamp, command }: Write): Promise<void> {
-    const [backend, known] = [this.#backend, this.#links];
-    const { ended = names ? link.since : this.#endOf(link) ?? stamp, pauses = [] } = known.noteOf(link) ?? {};
+  /** Whether the place of a link has no other files than those that a write brings there. */
+  async #mayArrive({ link, names }: Arrival, { lines, stamp }: Omit<Write, "command">): Promise<boolean> {
+    const backend = this.#backend;
+    const { ended = this.#endOf(link) ?? stamp, pauses = [] } = this.#links.noteOf(link) ?? {};
     const brought = names ?? new Set(lines.map(({ name }) => name.normalize()));
     // An undo leaves a file alone that has the same content as before.
     const isAsBefore = ({ name, sha256 }: ClientFile) =>
       names === undefined && sha256 !== undefined &&
       backend.past.versions(name).find(({ stamp }) => stamp < ended)?.sha256 === sha256;
     const files = await this.#filesAt(link.place);
-    if (!files?.every((file) => brought.has(file.name.normalize()) || isAsBefore(file))) return;
+    if (!files?.every((file) => brought.has(file.name.normalize()) || isAsBefore(file))) return false;
     // Beyond the limit the link stays ended: the note has to be a small file.
-    if (pauses.length >= pausesMax || (names !== undefined && !isPrivatePlace(backend, link.place))) return;
+    return pauses.length < pausesMax && (names === undefined || isPrivatePlace(backend, link.place));
+  }
+
+  /** Lets a link open a place, if it may. */
+  async #arrive(arrival: Arrival, { lines, stamp, command }: Write): Promise<void> {
+    const [backend, known, { link, names }] = [this.#backend, this.#links, arrival];
+    const { ended = names ? link.since : this.#endOf(link) ?? stamp, pauses = [] } = known.noteOf(link) ?? {};
+    if (!await this.#mayArrive(arrival, { lines, stamp })) return;
     const left = known.currentOf(link);
     if (left.place !== link.place && known.noteOf(left)?.ended === undefined) {
       await known.note(left, { ended: stamp, command });

@@ -1,5 +1,5 @@
 /** The list of `ring access`: makes a row of everything that can get into the ring. */
-import type { Share } from "../../files/access/links.ts";
+import type { Share } from "../../protocol/http_replies.ts";
 import { type Computer, isActive } from "../../protocol/own_files/computer.ts";
 import type { StoredLogin } from "../../protocol/own_files/login_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";

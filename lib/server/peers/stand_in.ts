@@ -69,6 +69,12 @@ export class RemoteStandIn implements StandIn {
     return this.#ask({ ...ask, ...currentCommand() });
   }
 
+  async judge(files: readonly ListedFile[]) {
+    if (files.length === 0 || !(await this.#ask({ type: "STATUS" })).judges) return {};
+    const list = encodeList(files);
+    return await this.#ask({ type: "JUDGE", size: list.length, contents: [] }, list);
+  }
+
   async changeFiles(files: readonly ListedFile[]) {
     const refused = new Map<string, Refused>();
     for (let rest = files; rest.length > 0;) {

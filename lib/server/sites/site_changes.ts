@@ -58,6 +58,7 @@ import { BytesReader, sha256Of } from "../../storage/body.ts";
 import { randomId } from "../../storage/store.ts";
 import { stagedMs } from "../../storage/versions/version_rules.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
+import { findGains } from "../access/gains.ts";
 import type { LinkEnds } from "../access/link_ends.ts";
 import type { PrivacyKeeper } from "../access/privacy_keeper.ts";
 import type { ObjectIndex } from "../buckets/object_index.ts";
@@ -207,13 +208,14 @@ export class SiteChanges {
   }
 
   async #judgeList(
-    { contents: sizes, alone }: JudgeRequest,
+    { contents: sizes, alone, onlyGains }: JudgeRequest,
     { bytes, key, refusalToWrite }: ClientAccess & { readonly bytes: Uint8Array },
   ): Promise<Verdict> {
     let at = 0;
     const bodies = sizes.map((size) => bytes.subarray(at, at += size));
     const list = await this.#decode(bytes.subarray(at), {});
     if ("status" in list) return verdictOf(list);
+    if (onlyGains) return await this.#withGains({}, { files: list.files, key });
     const contents = new Map<string, Uint8Array>();
     await forEachInTurns(bodies, (body) => void contents.set(sha256Of(body), body));
     // The checks read only these files. A key must not make them read another one by naming its hash.
@@ -225,7 +227,8 @@ export class SiteChanges {
       (refusalToWrite !== undefined && (refusalToWrite(file.name) || (file.sha256 && mustUpload(file))))
     );
     const refusal = await this.#refusalOf(listed, refusalToWrite, { mustUpload });
-    return refusal ? verdictOf(refusal) : await this.judge(list.files, { key, contents, isSingle: alone });
+    if (refusal !== undefined) return await this.#withGains(verdictOf(refusal), { files: list.files, key });
+    return await this.judge(list.files, { key, contents, isSingle: alone });
   }
 
   async #judgePreview(start: string, { key, refusalToWrite }: ClientAccess): Promise<Verdict> {
@@ -236,7 +239,19 @@ export class SiteChanges {
   }
 
   /** Checks a change that the client has the right to make, and stores nothing. It does not check for room. */
-  async judge(files: readonly FileChange[], { key, contents, isSingle }: JudgeOptions): Promise<Verdict> {
+  async judge(files: readonly FileChange[], options: JudgeOptions): Promise<Verdict> {
+    return await this.#withGains(await this.#findEffects(files, options), { files, key: options.key });
+  }
+
+  async #withGains(
+    verdict: Verdict,
+    { files, key }: JudgeOptions & { files: readonly FileChange[] },
+  ): Promise<Verdict> {
+    const gains = await findGains(files, { ...this.#options, key });
+    return gains.length === 0 ? verdict : { ...verdict, gains };
+  }
+
+  async #findEffects(files: readonly FileChange[], { key, contents, isSingle }: JudgeOptions): Promise<Verdict> {
     const { backend: real, permissions } = this.#options;
     const backend = withMembers(real, {
       openBody: (sha256 = "") => {

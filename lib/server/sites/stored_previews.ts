@@ -13,8 +13,9 @@ import {
   type Refused,
   type StoredNames,
 } from "../../files/change.ts";
-import type { ListedPreview, Preview } from "../../files/server_backend.ts";
+import type { Preview } from "../../files/server_backend.ts";
 import { isPurgedSince } from "../../files/version_requests.ts";
+import type { ListedPreview } from "../../protocol/http_replies.ts";
 import { logger } from "../../runtime/log.ts";
 import { hasChanged, type PreviewFacts, previewIn, recordOfListed } from "../../protocol/change_list.ts";
 import { isClosing, markerNameOf } from "../../protocol/own_files/marker.ts";

@@ -2,21 +2,11 @@
  * The log of members: when this server noticed that another one joined, stopped or returned. It is in memory, and ends
  * with the process.
  */
+import type { MemberChange } from "../../protocol/http_replies.ts";
 import type { ListedMember } from "../../ring/request.ts";
 
 /** How many changes are kept. */
 const changesMax = 200;
-
-/** A change of one member, as this server has noticed it. */
-export interface MemberChange {
-  /** Milliseconds since 1970. */
-  readonly at: number;
-  readonly id: string;
-  readonly address: string;
-  readonly status: Exclude<ListedMember["status"], "suspect">;
-  /** Present, and true, if it had no room for files. */
-  readonly full?: true;
-}
 
 /** Compares each list of members with the previous one, and keeps the changes. */
 export class MemberLog {

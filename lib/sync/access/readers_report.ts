@@ -52,10 +52,7 @@ export interface ReadersQuestion {
   readonly closing?: readonly string[];
   /** The former names of moved files, by their new names. */
   readonly formerNames?: ReadonlyMap<string, string>;
-  /**
-   * Whether closed files are the rule, as outside a site folder. New public files are then named, and for new closed
-   * ones only the links that open them.
-   */
+  /** Whether closed files are the rule, as outside a site folder. Only new public files are then named. */
   readonly opensNew?: boolean;
   /** The sentence to add if some files are closed. */
   readonly advice?: string;
@@ -221,7 +218,7 @@ export async function foreseeLocks(
 
 function describe(report: Report, question: ReadersQuestion & { readonly after: ReaderMap }): ReadersResult {
   const { after, formerNames, advice } = question;
-  const { closed, opened, stillPublic, password, nobody, newClosed } = sortFiles(question);
+  const { closed, opened, stillPublic, password, nobody } = sortFiles(question);
   if (closed.length > 0) report.remark(`Closed ${filesText(closed)}`);
   reportOpened(report, { opened, formerNames });
   if (stillPublic.length > 0) {
@@ -234,9 +231,6 @@ function describe(report: Report, question: ReadersQuestion & { readonly after: 
     report.remark(`No visitor can read ${filesText(nobody)}${namesText(nobody)}`);
   }
   if (advice !== undefined && password.length + nobody.length > 0) report.warn(advice);
-  for (const link of findReaching(after.keys ?? [], newClosed).links) {
-    report.warn(`The guests of the link ${quoteText(link)} can now read the files that were added to their folder`);
-  }
   return {
     ...(closed.length > 0 && { closed: closed.length }),
     ...(opened.length > 0 && { opened }),
@@ -266,7 +260,7 @@ export function reportOpened(
 /** Sorts the files of an answer by what is to say about them. A `_headers` is no content, and is left out. */
 function sortFiles(
   { before, after, places = [], closing = [], formerNames, opensNew }: ReadersQuestion & { readonly after: ReaderMap },
-): Record<"closed" | "opened" | "stillPublic" | "password" | "nobody" | "newClosed", readonly string[]> {
+): Record<"closed" | "opened" | "stillPublic" | "password" | "nobody", readonly string[]> {
   const [isSubject, isClosing] = [testOf(places), testOf(closing)];
   const earlier = (name: string) => before?.isKnown ? before.files.get(formerNames?.get(name) ?? name) : undefined;
   const files = after.files.entries().filter(([name]) => !isHeadersFile(name)).map(([name, now]) => ({
@@ -290,9 +284,6 @@ function sortFiles(
     stillPublic: namesOf(({ name, now }) => now === "everybody" && isClosing(name)),
     password: readBy("password"),
     nobody: readBy("nobody"),
-    newClosed: opensNew
-      ? namesOf(({ name, now, was }) => was === undefined && now !== "everybody" && isSubject(name))
-      : [],
   };
 }
 
@@ -312,13 +303,6 @@ export function reportKeys(
     all.length === 0 ? "No link or key reaches the closed files" : `The closed files are open to ${all.join(", ")}`,
   );
   return { ...(links.length > 0 && { links }), ...(others.length > 0 && { keys: others }) };
-}
-
-/** The names of the links that show the file `name`, and would not show it under its `earlier` name. */
-export async function findNewLinks(remote: Remote, name: string, earlier: string): Promise<readonly string[]> {
-  const { keys = [] } = await askReaders(remote, [name, earlier]);
-  const { links: before } = findReaching(keys, [earlier]);
-  return findReaching(keys, [name]).links.filter((link) => !before.includes(link));
 }
 
 /** The names of the links, and of the other keys, that reach any of these files or folders. */

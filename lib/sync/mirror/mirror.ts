@@ -30,10 +30,9 @@ import { FolderChanges } from "./folder_changes.ts";
 import { withFormerNames } from "./former_names.ts";
 import { noteMissingFiles, noteMissingPlaces } from "./no_site_folder/missing_private.ts";
 import { holdBackLasting } from "./older_releases/lasting_deletions.ts";
-import { tellLinked } from "./linked_folders.ts";
 import { completePlan, decideSteps, needsClosed, type Plan, planMirror } from "./plan.ts";
 import { closeLost, notePlacePrivacy } from "./private_folders.ts";
-import { tellPublished } from "./published_files.ts";
+import { tellNewReaders } from "./published_files.ts";
 import { assertPlaceExists } from "./renamed_folders.ts";
 import { reportSplitFolders } from "./renamed_here.ts";
 import { Reporter } from "./reporter.ts";
@@ -313,8 +312,7 @@ export class Mirror {
     await turns.share();
     const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(whole.ring) };
     await noteMissingFiles({ steps: plan.ring, entries }, this.#parts);
-    await tellPublished(plan.ring, this.#parts);
-    await tellLinked(plan.ring, this.#parts);
+    await tellNewReaders(plan.ring, this.#parts);
     reportSplitFolders(plan, this.#parts);
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
     if (await this.#ringChanges.beginRenamed(plan.ring, contents)) return alarm.ring();

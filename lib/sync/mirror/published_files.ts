@@ -1,7 +1,8 @@
-/** Finds out which changes of a mirror publish files or lock a domain, and tells the user. */
+/** Finds out which changes of a mirror publish or share files, or lock a domain, and tells the user. */
 import { ReaderMap } from "../../client/reader_map.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
-import { foldersAbove, isWithin } from "../../protocol/records/name.ts";
+import { folderAbove, parentOf } from "../../protocol/records/name.ts";
+import { emptySha256 } from "../../ring/file_record.ts";
 import {
   askBeforeRules,
   askReaders,
@@ -9,6 +10,8 @@ import {
   type ReadersQuestion,
   reportOpened,
 } from "../access/readers_report.ts";
+import { judgeArrivals, reportGains } from "../send/judge.ts";
+import type { Step } from "../send/step.ts";
 import { namesText } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import type { Put, RingStep } from "./plan.ts";
@@ -19,16 +22,13 @@ import type { Renaming } from "./renamed_folders.ts";
  * ring has renamed the folder already.
  */
 export async function mayGainReaders(renaming: Renaming, parts: MirrorParts, { isSent = true } = {}): Promise<boolean> {
-  const { remote, ring, place, hasKey } = parts;
+  const { remote, ring, place } = parts;
   const inRing = (folder: string) => ring.nameInRing(`${folder}/`).normalize();
   const [from, to, readers] = [inRing(renaming.from), inRing(renaming.to), new ReaderMap()];
   for (const folder of [from, to]) await remote.ask((client) => client.list(folder, { readers }).next());
-  // A link to the folder itself has followed it.
-  const isOwn = (linked: string) => linked === to && (isSent || hasKey);
-  const isNew = (linked: string) => !isOwn(linked) && isWithin(to, linked) && !isWithin(from, linked);
-  // The ring shows no links to a key, so any folder may have one.
-  const shared = hasKey ? foldersAbove(to) : readers.keys?.flatMap(({ places }) => places);
-  if (shared?.some(isNew)) return true;
+  // The links to the folder itself have followed it, so only those around it count.
+  const probe = moveOf({ from: `${from}probe`, to: `${isSent ? folderAbove(to.slice(0, -1)) : to}probe` });
+  if ((await judgeArrivals(remote, [probe], { onlyGains: true, assumesWorst: true })).gains) return true;
   // Assumes the worst if the server cannot tell.
   const [before, after] = [readers.places.get(from) ?? "nobody", readers.places.get(to) ?? "everybody"];
   if (place.isPrivate || before === after) return false;
@@ -43,20 +43,39 @@ export function isAddition(step: RingStep): step is Put {
 }
 
 /**
- * In a ring with a site folder, a move into a public folder publishes. Only a mirror of the whole ring can make one.
+ * Names the readers that moves and copies give to files: a file manager does not show which folders are public or
+ * shared. Call this before the steps are carried out.
  */
-export async function tellPublished(steps: readonly RingStep[], parts: MirrorParts): Promise<void> {
-  const { remote, place, report, notes } = parts;
-  const moved = steps.filter((step) => step.type === "put").filter(({ from, oldName }) => from ?? oldName);
-  if (place.isPrivate || place.prefix !== "" || moved.length === 0) return;
+export async function tellNewReaders(steps: readonly RingStep[], parts: MirrorParts): Promise<void> {
+  const { remote, ring, place, report, notes } = parts;
+  // A list names each file once, but a file may have several copies. Its folder decides about its readers.
+  const moves = steps.filter((step) => step.type === "put").flatMap(({ name, oldName = name, from = oldName }, index) =>
+    parentOf(from) === parentOf(name)
+      ? []
+      : moveOf({ from: `${folderAbove(ring.nameInRing(from))}source-${index}`, to: ring.nameInRing(name) })
+  );
+  if (moves.length === 0) return;
   const status = await remote.status();
-  const names = moved.filter(({ name, from, oldName }) =>
-    status.site !== undefined && isPublished(status, name) && !isPublished(status, from ?? oldName ?? name)
-  ).map(({ name }) => name);
-  const [name] = names;
-  if (name === undefined) return;
-  report.warn(`Everybody can read what was moved or copied into a public folder${namesText(names)}`);
-  notes.noteEvent({ type: "exposure", name, count: names.length });
+  // Only a mirror of the whole ring can move a file into a public folder.
+  const mayPublish = status.site !== undefined && !place.isPrivate && place.prefix === "" &&
+    moves.some(({ name }) => isPublished(status, name));
+  const { opened, ...verdict } = await judgeArrivals(remote, moves, { status, onlyGains: !mayPublish });
+  reportGains(notes, verdict);
+  if (!mayPublish || opened === undefined) return;
+  report.warn(
+    `Everybody can read what was moved or copied into a public folder${namesText(opened.names, opened.count)}`,
+  );
+  notes.noteEvent({ type: "exposure", name: opened.names[0] ?? "", count: opened.count });
+}
+
+/** A move for a verdict, which needs only the names. */
+function moveOf({ from, to }: Renaming): Step {
+  return {
+    type: "copy",
+    name: to,
+    content: { sha256: emptySha256, size: 0 },
+    old: { type: "delete", name: from, isMoved: true },
+  };
 }
 
 /**

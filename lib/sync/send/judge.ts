@@ -6,13 +6,16 @@ import { hash } from "node:crypto";
 import type { Remote } from "../../client/remote.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { likeHeaders } from "../../files/site/site_headers.ts";
-import type { CountedFiles, Verdict } from "../../ring/request.ts";
+import { optional } from "../../protocol/field.ts";
+import type { CountedFiles, Gain, Verdict } from "../../ring/request.ts";
 import { countText } from "../../runtime/counts.ts";
+import { describeGains } from "../../protocol/gain_sentences.ts";
 import { readFile } from "../folder/site_rule_files.ts";
 import { LocalError } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { bytesOf } from "../ring_files.ts";
 import { namesText } from "../words.ts";
+import { guessVerdict } from "./older_releases/guessed_verdict.ts";
 import { noPrivateParts } from "./private_places.ts";
 import { listLines, listsOf, type SendOptions } from "./send.ts";
 import { isUpload, type Staged, type Step, type Upload } from "./step.ts";
@@ -20,13 +23,16 @@ import { isUpload, type Staged, type Step, type Upload } from "./step.ts";
 /** Stands for the hash of a content that the server need not read. */
 const unreadSha256 = "0".repeat(64);
 
+/** With `onlyGains`, the server may leave out the rest of its verdict. */
+type JudgeOptions = Pick<SendOptions, "mode" | "status" | "privateParts"> & { readonly onlyGains?: boolean };
+
 /**
  * The verdict on some steps. That of an older server is empty. It sends only the files that are named like `_headers`.
  */
 export async function judge(
   remote: Remote,
   steps: readonly Step[],
-  { mode, status, privateParts = noPrivateParts }: Pick<SendOptions, "mode" | "status" | "privateParts">,
+  { mode, status, privateParts = noPrivateParts, onlyGains }: JudgeOptions,
 ): Promise<Verdict> {
   if (steps.length === 0 || !(status ?? await remote.status()).judges) return {};
   let verdict: Verdict = {};
@@ -41,14 +47,30 @@ export async function judge(
     }
     const lines = [...privateParts.folders, ...listLines(list, { staged, privateParts })];
     const next = await remote.ask((client) =>
-      client.judge(lines, { contents, ...(mode === "alone" && { alone: true }) })
+      client.judge(lines, { contents, ...(mode === "alone" && { alone: true }), ...(onlyGains && { onlyGains }) })
     );
-    if (next.refusal !== undefined) return next;
+    if (next.gains) verdict = { ...verdict, gains: [...verdict.gains ?? [], ...next.gains] };
+    if (next.refusal !== undefined) return { refusal: next.refusal, ...optional("gains", verdict.gains) };
     for (const effect of ["opened", "added", "addedWithPassword", "closed", "otherPasswords"] as const) {
       if (next[effect]) verdict = { ...verdict, [effect]: mergeFiles(verdict[effect], next[effect]) };
     }
   }
   return verdict;
+}
+
+/** The verdict on moves and restores. For an older server, it is partly a guess. */
+export async function judgeArrivals(
+  remote: Remote,
+  steps: readonly Step[],
+  options: Omit<JudgeOptions, "mode"> & { readonly assumesWorst?: boolean } = {},
+): Promise<Verdict> {
+  const { status = await remote.status(), onlyGains } = options;
+  const verdict = onlyGains && !status.namesGains
+    ? {}
+    : await judge(remote, steps, { ...options, mode: "together", status });
+  if (status.namesGains) return verdict;
+  const { gains = [], opened } = await guessVerdict(remote, steps, { ...options, status });
+  return { ...(!status.judges && opened && { opened }), ...verdict, ...(gains.length > 0 && { gains }) };
 }
 
 async function readRules({ name, path, size, source }: Upload): Promise<Uint8Array | undefined> {
@@ -74,6 +96,7 @@ export interface VerdictResult {
   readonly closed?: number;
   readonly addedWithPassword?: number;
   readonly otherPasswords?: number;
+  readonly gains?: readonly Gain[];
 }
 
 /** Prints a verdict. With `opensNew`, the user may not expect that new files are public, so they count as opened. */
@@ -90,11 +113,18 @@ export function reportVerdict(
   if (addedWithPassword) report.remark(`This would set a password for ${filesText(addedWithPassword)}`);
   if (otherPasswords) report.warn(`This would change the passwords of ${filesText(otherPasswords)}`);
   return {
+    ...reportGains(report, verdict, { isDone: false }),
     ...(opened.count > 0 && { opened: opened.names }),
     ...(closed && { closed: closed.count }),
     ...(addedWithPassword && { addedWithPassword: addedWithPassword.count }),
     ...(otherPasswords && { otherPasswords: otherPasswords.count }),
   };
+}
+
+/** Names the links and keys that gain files. */
+export function reportGains(report: Pick<Report, "warn">, { gains }: Verdict, { isDone = true } = {}): VerdictResult {
+  for (const line of describeGains(gains, { isDone, listFiles: namesText })) report.warn(line);
+  return optional("gains", gains);
 }
 
 /** Prints only the refusal of a verdict, for a command that lists the readers itself. */

@@ -83,7 +83,7 @@ export async function invite({ backend, secret, takesInvitations }: ActionContex
   const invitation = computerId === undefined
     ? formatInvitation(secret, { address, end })
     : await backend.computerKeeper?.computers.invite(computerId, { secret, validMs: invitedMs });
-  return jsonReply({ invitation, until: end * 1000 });
+  return jsonReply<"invite">({ invitation, until: end * 1000 });
 }
 
 /** Lists the computers that have joined. */
@@ -94,20 +94,24 @@ export async function listComputers({ backend }: ActionContext): Promise<Reply> 
 /** Lists everything that can get into the ring. */
 export async function listAccess({ backend }: ActionContext): Promise<Reply> {
   const { computerId: computer, login } = currentRequester() ?? {};
-  return jsonReply(await backend.computerKeeper?.listAccess({ computer, login }));
+  return jsonReply<"access.json">(
+    await backend.computerKeeper?.listAccess({ computer, login }) ?? { rows: [], limits: [] },
+  );
 }
 
 /** Ends the `computer` of this name, and says whether that is enough. */
 export async function forgetComputer({ backend, query }: ActionContext): Promise<Reply> {
   const forgotten = await backend.computerKeeper?.forget((query.get("computer") ?? "").normalize());
-  return forgotten === undefined ? { status: 404, detail: "No computer has this name" } : jsonReply(forgotten);
+  return forgotten === undefined
+    ? { status: 404, detail: "No computer has this name" }
+    : jsonReply<"forget-computer">(forgotten);
 }
 
 /** Makes a link that logs another browser in, such as that of a phone. It works for a minute. */
 export function pass({ secret }: ActionContext): Reply {
   return secret === undefined
     ? { status: 409, detail: "This ring has no secret: its page needs no login" }
-    : jsonReply({ link: makeLoginReference(secret, currentRequester()?.computerId) });
+    : jsonReply<"pass">({ link: makeLoginReference(secret, currentRequester()?.computerId) });
 }
 
 /** Undoes a part of the command `id`; `after` is the `next` of the previous reply. */
@@ -200,8 +204,8 @@ export async function carryOut(
     ({ changed, lost }) => changed || lost ? "obstructed" : "open",
   );
   const kept = obstructed.map(({ item }) => item);
-  const isJudged = standIn === undefined && (query.has("dry-run") || open.some(({ item }) => isHeadersFile(item)));
-  const verdict = isJudged ? await backend.judge(open.map(lineOfStep)) : {};
+  const isJudged = query.has("dry-run") || open.some(({ item }) => isHeadersFile(item));
+  const verdict = isJudged ? await (standIn ?? backend).judge(open.map(lineOfStep)) : {};
   const opened = isFromBin && verdict.added && verdict.added.count + (verdict.opened?.count ?? 0);
   const moves = await findMoves(open.map(lineOfStep), (name) => backend.look(name) ?? backend.past.versions(name)[0]);
   let done = open;
@@ -218,7 +222,7 @@ export async function carryOut(
   }
   const { length: restored } = done.filter(({ to }) => to !== undefined);
   const { length: moved } = done.filter(({ item, to }) => to === undefined && moves.has(item));
-  return jsonReply({
+  return jsonReply<"undo">({
     restored,
     deleted: done.length - restored,
     kept: kept.length,
@@ -255,7 +259,9 @@ async function restoreFiles(files: PastFiles, query: URLSearchParams): Promise<R
       how,
     );
     const [refusal] = refused.values();
-    return refusal === undefined ? jsonReply({ name, copies }) : { status: refusal.status, detail: refusal.error };
+    return refusal === undefined
+      ? jsonReply<"restore">({ name, copies })
+      : { status: refusal.status, detail: refusal.error };
   }
   const current = standIn ? (await standIn.versions(name))[0] : backend.look(name);
   const replaces = current === undefined || current.deleted ? "" : current.stamp;
@@ -264,7 +270,7 @@ async function restoreFiles(files: PastFiles, query: URLSearchParams): Promise<R
   const { otherPasswords } = countsOf(rules === undefined ? {} : await backend.judge([lineOfRecord(rules)]));
   const answer = await (standIn?.restore(ask) ?? restoreVersion(backend, ask));
   return answer.status < 300
-    ? jsonReply({ name, copies: answer.copies, otherPasswords })
+    ? jsonReply<"restore">({ name, copies: answer.copies, otherPasswords })
     : { status: answer.status, detail: answer.error ?? "The file has changed in the meantime; try again" };
 }
 

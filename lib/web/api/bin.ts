@@ -30,14 +30,19 @@ export async function replyWithDeleted(files: PastFiles, query: URLSearchParams)
   }
   // The page may have ended at a name that this client may not see.
   const last = [found, others].map((list) => list.at(-1)?.record.name ?? "").sort(compareName).at(-1);
-  return jsonReply({ files: found.map(deletedJson), others: others.map(deletedJson), next: after && last });
+  return jsonReply<"deleted.json">({
+    files: found.map(deletedJson),
+    others: others.map(deletedJson),
+    next: after && last,
+  });
 }
 
 function deletedJson({ record: { name, size, sha256, contentType, stamp }, deletion, until, ...place }: DeletedFile) {
   const { command: id, ...origin } = originOf(deletion);
-  const [written, deleted] = [stamp, deletion.stamp].map((stamp) => new Date(stampMillis(stamp)));
-  const dates = { written, deleted, until: new Date(until), deletion: deletion.stamp };
-  const withFolder = factOf(deletion, "removes") ? true : undefined;
+  const [written, deleted] = [stamp, deletion.stamp].map(stampMillis);
+  const dateOf = (time = 0) => new Date(time).toISOString();
+  const dates = { written: dateOf(written), deleted: dateOf(deleted), until: dateOf(until), deletion: deletion.stamp };
+  const withFolder = factOf(deletion, "removes") ? true as const : undefined;
   return { name, size, sha256, contentType, stamp, ...dates, id, ...origin, ...place, withFolder };
 }
 
@@ -68,7 +73,7 @@ export const empty: Action = (context) =>
     const answer = await server.emptyBin?.({ ...request, upTo }) ?? plan;
     if (answer.type === "ERROR") return { status: answer.status, detail: answer.error };
     const { purged, skipped, next } = answer;
-    return jsonReply({ purged: purged.flatMap(sizesOfPurged).length, skipped, next });
+    return jsonReply<"empty">({ purged: purged.flatMap(sizesOfPurged).length, skipped, next });
   });
 
 /** A page of the files that the client may use. */

@@ -5,6 +5,7 @@ import type { Requester } from "../../files/client_changes.ts";
 import { ownerText } from "../../files/lock_file.ts";
 import type { ReplyFields } from "../../files/problem.ts";
 import type { Backend } from "../../files/server_backend.ts";
+import type { Lock } from "../../protocol/http_replies.ts";
 import type { Admission } from "../../status/traffic/admission.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import {
@@ -126,8 +127,10 @@ export class Control {
     const uptimeSeconds = Math.floor((performance.now() - activity.begunAt) / 1000);
     const isReady = this.#isReady;
     const secret = this.#secret;
-    return jsonReply({
-      ...this.#backend.status(),
+    // Here, `changes` are those of the members.
+    const { changes: _, ...status } = this.#backend.status();
+    return jsonReply<"status.json">({
+      ...status,
       isReady,
       login: own.login,
       computer: own.computer,
@@ -161,7 +164,7 @@ export class Control {
     if (found === undefined) return incompleteList;
     const files = found.slice(0, limit);
     const next = found.length > limit ? files.at(-1)?.name : undefined;
-    return jsonReply({ files: files.map(fileJson), ...(next === undefined ? {} : { next }) });
+    return jsonReply<"files.json">({ files: files.map(fileJson), ...(next === undefined ? {} : { next }) });
   }
 
   /**
@@ -191,7 +194,7 @@ export class Control {
       if (files.length === limit) break;
       await nextTurn();
     }
-    return jsonReply({ files: files.map(fileJson), ...(next === undefined ? {} : { next }) });
+    return jsonReply<"files.json">({ files: files.map(fileJson), ...(next === undefined ? {} : { next }) });
   }
 
   /** Reads the next part of the names. It has at least all names that contain the text. */
@@ -214,7 +217,7 @@ export class Control {
 
   /** The first locks, sorted by the names of their files. */
   async listLocks(): Promise<Reply> {
-    const locks: Record<string, unknown>[] = [];
+    const locks: Lock[] = [];
     try {
       for await (const lock of this.#locks.list("")) {
         if (locks.length >= locksMax) break;
@@ -226,7 +229,7 @@ export class Control {
       if (!(error instanceof ResourceError)) throw error;
       return { status: error.status, detail: error.message };
     }
-    return jsonReply({ locks });
+    return jsonReply<"locks.json">({ locks });
   }
 
   listen(request: WebRequest): Reply {

@@ -2,6 +2,7 @@
 import { PrivateFolders } from "../../files/access/private_folders.ts";
 import { isOnDisk } from "../../files/folder.ts";
 import type { Backend } from "../../files/server_backend.ts";
+import type { FolderContent, FolderEntry } from "../../protocol/http_replies.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
@@ -23,18 +24,6 @@ const countedAtOnce = 500;
 
 /** How many entries a quick reply has: more than a browser shows at once. */
 const quickEntries = 60;
-
-/** The files in a folder and all its subfolders. */
-interface FolderContent {
-  readonly files: number;
-  readonly bytes: number;
-  /** The newest of their dates, in milliseconds since 1970. */
-  readonly modified: number;
-  /** Present, and true, if there are more files than were counted. */
-  readonly isMore?: true;
-  /** Present, and true, if most of the files are photos and films. */
-  readonly isAlbum?: true;
-}
 
 /** The part of a folder that is asked for. */
 export interface FolderQuery {
@@ -60,11 +49,11 @@ export async function replyWithFolder(backend: Backend, { name, after, isQuick =
   if (isQuick) {
     const entries = firstOf(listing.entries).map((entry) => ({ ...jsonOf(entry), ...access.of(entry) }));
     const missing = entries.length > 0 || access.here.isPrivate ? undefined : await findMissing(backend, name);
-    return jsonReply({ folder: name, ...access.here, entries, missing });
+    return jsonReply<"folder.json">({ folder: name, ...access.here, entries, missing });
   }
   const contents = await countFolders(backend, { name, entries: listing.entries });
   const entries = listing.entries.map((entry) => ({ ...entryJson(entry, contents.get(entry)), ...access.of(entry) }));
-  return jsonReply({ folder: name, ...access.here, ...listing, entries });
+  return jsonReply<"folder.json">({ folder: name, ...access.here, ...listing, entries });
 }
 
 /** Counts the files in the subfolders among the `entries` of the folder `name`, as far as the limits allow. */
@@ -154,7 +143,7 @@ async function countFiles(backend: Backend, prefix: string, max: number): Promis
   }
 }
 
-function entryJson(entry: Entry, content: FolderContent | undefined): Record<string, unknown> {
+function entryJson(entry: Entry, content: FolderContent | undefined): FolderEntry {
   const modified = content?.files ? content.modified : entry.modified;
   return { ...jsonOf(entry), ...content, modified: new Date(modified).toISOString() };
 }

@@ -55,12 +55,14 @@ export async function listMirrors(backend: Backend, isClosed: (name: string) => 
   try {
     const now = Date.now();
     const { mirrors, events, backups } = await readShownList(backend);
-    return jsonReply({
+    return jsonReply<"mirrors.json">({
       mirrors: mirrors.filter(({ folder }) => !isClosed(folder)).map((mirror) => ({
         ...mirror,
         stuck: mirror.stuck.filter(({ name }) => !isClosed(mirror.folder + name)),
-        unsent: mirror.unsent &&
-          { ...mirror.unsent, names: mirror.unsent.names.filter((name) => !isClosed(mirror.folder + name)) },
+        ...mirror.unsent &&
+          {
+            unsent: { ...mirror.unsent, names: mirror.unsent.names.filter((name) => !isClosed(mirror.folder + name)) },
+          },
       })),
       events: events.filter(({ name }) => !isClosed(name)),
       backups,

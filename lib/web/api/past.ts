@@ -11,6 +11,7 @@ import { haveSameContent, type PastFile, recordAt } from "../../files/history/pa
 import type { Problem } from "../../files/problem.ts";
 import { forgottenText } from "../../files/history/restore_plan.ts";
 import type { Backend, StandIn } from "../../files/server_backend.ts";
+import type { FolderEntry } from "../../protocol/http_replies.ts";
 import { earlierNameOfFolder, movedFrom, movedTo } from "../../protocol/records/move.ts";
 import { isOwnFile, nameError } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
@@ -86,22 +87,6 @@ export function replyAtTime(
   });
 }
 
-/** An entry of a folder at an earlier time. */
-interface PastEntry {
-  readonly type: "file" | "folder";
-  readonly name: string;
-  /** Of a folder: how many files it had, as far as they were counted. */
-  files?: number;
-  bytes?: number;
-  isMore?: true;
-  modified: string;
-  /** Of a file. */
-  readonly size?: number;
-  readonly contentType?: string;
-  readonly stamp?: string;
-  readonly since?: "deleted" | "changed" | undefined;
-}
-
 /**
  * Lists a folder as it was at a time, like `folder.json`. `since` shows whether a file was changed or deleted after
  * that time.
@@ -116,7 +101,7 @@ async function replyWithPastFolder(
   const read = standIn === undefined
     ? readerHere(backend.past, { prefix, at })
     : await readerAt(standIn, { backend, prefix, at });
-  const entries: PastEntry[] = [];
+  const entries: FolderEntry[] = [];
   const turns = new Turns();
   let start: string | undefined = after === "" ? "" : endOf(prefix + after);
   while (start !== undefined) {
@@ -142,7 +127,7 @@ async function replyWithPastFolder(
         continue;
       }
       if (entries.length === entriesMax) {
-        return jsonReply({ folder: prefix, entries, next: last?.name });
+        return jsonReply<"folder.json">({ folder: prefix, entries, next: last?.name });
       }
       const { size, contentType, stamp } = then;
       entries.push(
@@ -157,7 +142,7 @@ async function replyWithPastFolder(
   const since = isNew ? [...backend.past.filesAfter({ prefix, after }).files.values()].flat() : [];
   const earlier = earlierNameOfFolder(prefix, since.filter(({ stamp }) => stampMillis(stamp) > at));
   const mayName = earlier !== undefined && await mayUse(prefix) && await mayUse(earlier);
-  return jsonReply({ folder: prefix, entries, ...(mayName && { earlier }) });
+  return jsonReply<"folder.json">({ folder: prefix, entries, ...(mayName && { earlier }) });
 }
 
 /** Some of the files that a folder had at a time, in the order of their names. `next` is present if there are more. */
@@ -234,7 +219,7 @@ export async function replyWithLog({ backend, mayUse, standIn }: PastFiles, quer
       ...(move && !visible.includes(false) && await mayUse(move.from) && await mayUse(move.to) && { move }),
     };
   });
-  return jsonReply({
+  return jsonReply<"log.json">({
     commands: await Promise.all(shown),
     keptFrom: dateOf(keptFrom),
     ...(next === undefined ? {} : { next }),
@@ -258,7 +243,7 @@ export async function replyWithVersions(
     if (versions.includes(record)) return [{ ...versionJson(record), ...move }];
     return await mayUse(record.name) ? [{ ...versionJson(record), ...move, name: record.name }] : [];
   });
-  return jsonReply({ name, keptFrom: dateOf(keptFrom), versions: (await Promise.all(shown)).flat() });
+  return jsonReply<"versions.json">({ name, keptFrom: dateOf(keptFrom), versions: (await Promise.all(shown)).flat() });
 }
 
 function versionJson(record: FileRecord) {

@@ -1,6 +1,7 @@
 /** Tells the owner who can read a file or a folder, and what a link to it would open. */
 import { isPrivatePlace } from "../../files/access/private_folders.ts";
 import type { Backend } from "../../files/server_backend.ts";
+import type { SharedPlace } from "../../protocol/http_replies.ts";
 import { isClosing } from "../../protocol/own_files/marker.ts";
 import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
@@ -8,16 +9,6 @@ import { foldersAbove } from "../../protocol/records/name.ts";
 /** How many markers are searched for private folders at a time, and how many of these folders are named. */
 const pageMarkers = 1000;
 const namedMax = 100;
-
-/** The facts about a file, or a folder: with a slash at its end, or empty for all files. */
-export interface SharedPlace {
-  /** Whether nobody can read it without a link or a login. */
-  readonly isPrivate: boolean;
-  /** The private folders in it. A link that shows the folder shows these, too. */
-  readonly privateInside: readonly string[];
-  /** Present if it is public, and is a web site or a part of one. Visitors lose it when it becomes private. */
-  readonly site?: "whole" | "part";
-}
 
 /** Finds the facts about a place; `undefined` if the server cannot list all files now. */
 export async function describePlace(backend: Backend, place: string): Promise<SharedPlace | undefined> {

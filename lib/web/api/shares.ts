@@ -98,7 +98,7 @@ export async function share(context: ActionContext): Promise<Reply> {
     return { status: answer.status, detail: answer.error ?? "The share could not be stored" };
   }
   const { isPrivate, privateInside = [] } = await describePlace(backend, place) ?? {};
-  return jsonReply({
+  return jsonReply<"share">({
     name,
     label: key.label,
     ...addressesOf(key, { ...context, secret }),
@@ -113,14 +113,14 @@ export function showLink(context: ActionContext): Reply {
   const { backend, secret, query } = context;
   const key = findLink(backend, query.get("name") ?? "");
   if (key === undefined || secret === undefined) return noSuchLink;
-  return jsonReply({ name: key.name, ...addressesOf(key, { ...context, secret }) });
+  return jsonReply<"link">({ name: key.name, ...addressesOf(key, { ...context, secret }) });
 }
 
 /** Lets the link `name` work for at least `days` from now; without that parameter, until it is ended. */
 export async function extend({ backend, query }: ActionContext): Promise<Reply> {
   const key = findLink(backend, query.get("name") ?? "");
   if (key === undefined) return noSuchLink;
-  return jsonReply({ name: key.name, until: await extendLink(backend, key, untilIn(query)) });
+  return jsonReply<"extend">({ name: key.name, until: await extendLink(backend, key, untilIn(query)) });
 }
 
 /** Lets the link `name`, which has lost its folder or file, open another `folder` or `file` at its old address. */
@@ -159,7 +159,9 @@ export async function linkPhoto(
   if (!key?.isLink) return { status: 400, detail: "This is for the guests of a link: use _ring/share with `file`" };
   const photo = key.forFile(name);
   const isThere = photo !== undefined && (await findRecord(backend, name)).outcome === "found";
-  return isThere ? jsonReply({ link: linkReferenceOf(photo) }) : { status: 404, detail: "The link has no such file" };
+  return isThere
+    ? jsonReply<"photo-link">({ link: linkReferenceOf(photo) })
+    : { status: 404, detail: "The link has no such file" };
 }
 
 /** The time that is `days` from now, in milliseconds since 1970. */
@@ -240,7 +242,7 @@ export async function setAccess({ backend, secret, query }: ActionContext): Prom
   const secrets = opens ? await closeSecrets(backend, folder) : new Map<string, ListedFile>();
   if ("detail" in secrets) return secrets;
   return await change(backend, [...secrets.values(), ...aclLines(backend, folder, acl)]) ??
-    jsonReply({
+    jsonReply<"access">({
       folder,
       ...(withPrivateFlag.length > 0 && { withPrivateFlag }),
       ...(secrets.size > 0 && { secrets: [...secrets.keys()] }),
@@ -285,7 +287,14 @@ export async function listShares(backend: Backend, { url }: WebRequest): Promise
   const bytes = query.has("folder") ? await bytesIn(backend, asked ?? "") : undefined;
   const readers = query.has("readers") ? await listReaderChanges(backend) : undefined;
   const removed = await listRemoved(backend);
-  return jsonReply({ shares: [], ...keys, ...(removed.length > 0 && { removed }), place, bytes, readers });
+  return jsonReply<"shares.json">({
+    shares: [],
+    ...keys,
+    ...(removed.length > 0 && { removed }),
+    place,
+    bytes,
+    readers,
+  });
 }
 
 /** Why a folder cannot be shared; `undefined` if it can. */

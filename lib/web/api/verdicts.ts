@@ -1,23 +1,16 @@
 /** Tells the page what a change would do, so that it asks its question only if the answer matters. */
 import { listAll, unlisted } from "../../files/access/newest_records.ts";
 import type { FileChange } from "../../files/change.ts";
+import type { VerdictCounts } from "../../protocol/http_replies.ts";
 import { isOwnFile, isWithin, nameError } from "../../protocol/records/name.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import type { Verdict } from "../../ring/request.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 import type { ActionContext } from "./actions.ts";
 
-/** A verdict for the page, with the numbers of its files. */
-export interface VerdictCounts {
-  readonly refusal?: string | undefined;
-  readonly opened?: number | undefined;
-  readonly closed?: number | undefined;
-  readonly otherPasswords?: number | undefined;
-}
-
 /** Counts the files of a verdict. */
-export function countsOf({ refusal, opened, closed, otherPasswords }: Verdict): VerdictCounts {
-  return { refusal, opened: opened?.count, closed: closed?.count, otherPasswords: otherPasswords?.count };
+export function countsOf({ refusal, opened, closed, otherPasswords, gains }: Verdict): VerdictCounts {
+  return { refusal, opened: opened?.count, closed: closed?.count, otherPasswords: otherPasswords?.count, gains };
 }
 
 /** Judges the deletion of the file or folder `from`; with `to`, its move; with `copy` as well, its copy. */
@@ -37,5 +30,5 @@ export async function judgeTransfer({ backend, query }: ActionContext): Promise<
     const copies = to === undefined ? [] : [{ name: to + name.slice(from.length), size, sha256, source }];
     return query.has("copy") ? copies : [...copies, { name }];
   });
-  return jsonReply(countsOf(await backend.judge(files)));
+  return jsonReply<"judge">(countsOf(await backend.judge(files)));
 }

@@ -141,13 +141,13 @@ Deno.test({
       await owner.waitForText("#crumbs", "Rome");
       await owner.page.click("#bin-open");
       await owner.page.getByLabel("Restore Rome/2.png").click();
-      await owner.waitForText("#question-text", "shared with Oma");
+      await owner.waitForText("#question-text", 'link "Oma" could then read');
     });
 
     await step("the page asks before a private version of a moved file gets more readers", async () => {
       await using owner = await WatchedPage.open(browser, await addressOf("pass"));
       await owner.waitForText("tr[data-name='Rome/']", "1 link");
-      for (const [name, readers] of [["Rome/a.txt", "shared with Oma"], ["www/b.txt", "in a public folder"]] as const) {
+      for (const [name, readers] of [["Rome/a.txt", 'link "Oma"'], ["www/b.txt", "Everybody can read"]] as const) {
         for (const body of ["address", "clean"]) await ask("PUT", `Papers/${name}`, { body });
         await ask("PUT", name.replace(/\/.*/, "/other.txt"), { body: "" });
         await ask("MOVE", `Papers/${name}`, { headers: { destination: `/${name}` } });

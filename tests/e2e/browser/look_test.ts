@@ -108,7 +108,10 @@ Deno.test({
 
     await step("a move takes side files along, and names the new readers", async () => {
       await owner.transfer("Photos/Alps/0.jpg", { target: "Photos/Trip1/" });
-      await watched.waitForText("#toast-text", "3 files moved to Photos/Trip1/. Oma can now see it, with a link.");
+      await watched.waitForText(
+        "#toast-text",
+        '3 files moved to Photos/Trip1/. The guests of the link "Oma" can now read',
+      );
       assertEquals((await album.filesIn("Photos/Trip1/0.")).length, 3);
     });
 

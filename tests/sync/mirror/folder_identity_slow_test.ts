@@ -51,7 +51,7 @@ for (const [commands, place] of cases) {
     await mirrors.a.start(0);
     await mirrors.pass(15_000);
     assertEquals(await findPlace(), place, mirrors.a.output);
-    assert(!mirrors.a.output.includes("what was moved"));
+    assert(!mirrors.a.output.includes("can now read"));
     assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"));
   });
 }
@@ -63,7 +63,7 @@ testWithoutSite("a mirror says that a moved folder is open to a link", async (ow
   await share(owner, "album/");
   type(owner, "mv tax album/tax");
   await mirrors.pass(3000);
-  assertMatch(mirrors.a.output, /The link "Oma" now opens what was moved: .*"album\/tax\/1"/);
+  assertMatch(mirrors.a.output, /link "Oma" can now read \d files?: .*"album\/tax\/1"/);
 });
 
 testWithoutSite("an unsent file follows a shared folder, but not a folder that is moved into one", async (owner) => {
@@ -92,7 +92,7 @@ testWithoutSite(
     await share(owner, "album/");
     type(owner, "mv tax album/tax; save tax/1");
     await mirrors.pass(15_000);
-    assertMatch(mirrors.a.output, /The link "Oma" now opens what was moved: .*"album\/tax\/2"/);
+    assertMatch(mirrors.a.output, /link "Oma" can now read \d files?: .*"album\/tax\/2"/);
   },
 );
 

@@ -13,6 +13,7 @@ const fencedFolder = /^(.*\/)?(older_releases|no_site_folder)\//;
 export const fences: Readonly<Record<string, readonly string[]>> = {
   "server/older_releases/": ["server/hidden/probe.ts", "server/parts.ts", "server/port/session.ts"],
   "storage/older_releases/": ["storage/database/schema.ts", "storage/disk/store_parts.ts"],
+  "sync/send/older_releases/": ["sync/send/judge.ts"],
   "sync/mirror/older_releases/": ["sync/mirror/mirror.ts"],
 
   "files/access/no_site_folder/": ["files/access/kept_permissions.ts"],

@@ -1,0 +1,25 @@
+/** The sentences about the links and keys that gain files. Commands, mirrors and the page show them. */
+import type { Gain } from "../ring/judge_request.ts";
+import { countText, numberText } from "../runtime/counts.ts";
+import { groupBy } from "../runtime/group_by.ts";
+import { quoteText } from "./records/name.ts";
+
+/** With `isDone`, the change is made. `listFiles` gives the end of a sentence. */
+type Wording = { readonly isDone?: boolean; readonly listFiles?: (names: readonly string[], count: number) => string };
+
+/** One sentence for all that gain the same files, without a full stop. Adds up the gains of several verdicts. */
+export function describeGains(gains: readonly Gain[] = [], { isDone, listFiles }: Wording = {}): readonly string[] {
+  const sums = Array.from(groupBy(gains, ({ name, isLink }) => `${isLink} ${name}`), ([, parts]) => parts.reduce(add));
+  return Array.from(groupBy(sums, ({ name: _, ...files }) => JSON.stringify(files)), ([, same]) => {
+    const { name, isLink, count, names, deletedBefore: old } = same.reduce((first) => first);
+    const list = `${same.length > 1 ? "s" : ""} ${same.map(({ name = "" }) => quoteText(name)).join(", ")}`;
+    const who = name === undefined ? "Guests" : isLink ? `The guests of the link${list}` : `The key${list}`;
+    const part = old ? `, ${old < count ? `${numberText(old)} of them ` : ""}deleted before their link was made` : "";
+    const files = countText(count, "file") + part + (listFiles?.(names, count) ?? "");
+    return `${who} ${isDone ? "can now" : "could then"} read ${files}`;
+  });
+}
+
+function add(a: Gain, b: Gain): Gain {
+  return { ...a, count: a.count + b.count, deletedBefore: (a.deletedBefore ?? 0) + (b.deletedBefore ?? 0) };
+}

@@ -1,0 +1,131 @@
+/** Finds the links and keys that read further files after a move, a copy or a restore. Plain uploads do not count. */
+import { Buffer } from "node:buffer";
+import type { Key } from "../../files/access/key.ts";
+import { listKeys } from "../../files/access/links.ts";
+import { findProtection } from "../../files/access/listed_readers.ts";
+import { SiteRules } from "../../files/access/site_rules.ts";
+import { sourcesOf } from "../../files/access/write_intent.ts";
+import type { FileChange } from "../../files/change.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import type { Share } from "../../protocol/http_replies.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { isHiddenPath } from "../../protocol/records/guest_files.ts";
+import { foldersAbove, isOwnFile, isWithin } from "../../protocol/records/name.ts";
+import { type Gain, gainedNamesMax, gainsMax } from "../../ring/judge_request.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import { forEachInTurns, Turns } from "../../runtime/turn.ts";
+import type { LinkEnds } from "./link_ends.ts";
+
+/** The most bytes of the names in all gains: the rest of a verdict may almost fill a frame. */
+const namesBytesMax = 20_000;
+
+/** How many files with its content are compared with a restored one. */
+const sourcesMax = 16;
+
+/** A file that a change moves, copies or restores. Its names are normalized. */
+interface Arrival {
+  readonly name: string;
+  /** The names under which it can be read now. */
+  readonly sources: readonly string[];
+  /** For an older version: its name, if that was another one. */
+  readonly earlier?: string | undefined;
+  /** For a deleted file: the time of its deletion, in milliseconds since 1970. */
+  readonly deletedAt?: number | undefined;
+}
+
+/** A link or a key, with the places that it opens now, after the change, and before it has moved. */
+type Reader = Share & Readonly<Record<"now" | "after" | "former", readonly string[]>>;
+
+/** The gains of a change. A client with a `key` gets them as one, and only for the files that it may write. */
+export async function findGains(
+  files: readonly FileChange[],
+  { backend, links, key }: { readonly backend: Backend; readonly links: LinkEnds; readonly key: Key | undefined },
+): Promise<readonly Gain[]> {
+  if (key?.isLink || !files.some((line) => line.moved || line.source || factOf(line, "restores"))) return [];
+  const byPlace = new Map<string, Reader[]>();
+  for (const reader of await listReaders(files, { backend, links })) {
+    for (const place of reader.after) byPlace.getOrInsert(place, []).push(reader);
+  }
+  /** For each name: whether the file was deleted before the link was made. */
+  const gained = new Map<Reader | undefined, Map<string, boolean>>();
+  const [rules, turns] = [new SiteRules(backend), new Turns()];
+  for (const arrival of byPlace.size === 0 ? [] : await findArrivals(files, backend)) {
+    const { name, sources, deletedAt = Infinity } = arrival;
+    if (turns.isOver) await turns.share();
+    if (key !== undefined && ![name, ...sources].every((one) => key.mayWrite(one))) continue;
+    for (const reader of ["", ...foldersAbove(name), name].flatMap((place) => byPlace.get(place) ?? [])) {
+      if (!isNewFor(reader, arrival)) continue;
+      // The key of a deploy learns nothing from a file of the site.
+      if (!reader.isLink && backend.privacy.now.site && !await findProtection(name, { backend, rules })) continue;
+      const names = gained.getOrInsertComputed(key === undefined ? reader : undefined, () => new Map());
+      names.set(name, names.get(name) || (reader.isLink === true && deletedAt <= (reader.given ?? reader.made)));
+    }
+  }
+  const gains = Array.from(gained, gainOf).sort((a, b) => (b.deletedBefore ?? 0) - (a.deletedBefore ?? 0));
+  let bytes = 0;
+  const fits = (name: string) => (bytes += Buffer.byteLength(JSON.stringify(name))) < namesBytesMax;
+  return gains.slice(0, gainsMax).map((gain) => ({ ...gain, names: gain.names.filter(fits) }));
+}
+
+/** The links that work or may come back, and the keys. One that reads all files gains none. */
+async function listReaders(
+  files: readonly FileChange[],
+  { backend, links }: { readonly backend: Backend; readonly links: LinkEnds },
+): Promise<readonly Reader[]> {
+  const { shares = [], ended = [] } = await listKeys(backend, { isWhole: true }) ?? {};
+  if (shares.length + ended.length === 0) return [];
+  const foreseen = await links.foresee(files);
+  return [...shares, ...ended].flatMap((share) => {
+    const own = [...share.read, ...share.write, ...share.files ?? []].map((place) => place.normalize());
+    const now = share.lost === undefined ? own : [];
+    const { after = now, former = [] } = foreseen.get(share.name) ?? {};
+    return own.length === 0 || (own.includes("") && !share.isLink) ? [] : { ...share, now, after, former };
+  });
+}
+
+async function findArrivals(files: readonly FileChange[], backend: Backend): Promise<readonly Arrival[]> {
+  // The undo of a move restores a content under one name, and deletes it under another.
+  const leaving = new Map<string, string[]>();
+  await forEachInTurns(files, ({ name, sha256, moved }) => {
+    const record = sha256 === undefined && !moved ? backend.look(name) : undefined;
+    if (record !== undefined && !record.deleted) leaving.getOrInsert(record.sha256, []).push(name.normalize());
+  });
+  const arrivals: Arrival[] = [];
+  await forEachInTurns([...files.entries()], ([index, line]) => {
+    const [name, restores] = [line.name.normalize(), factOf(line, "restores")];
+    if (line.sha256 === undefined || isOwnFile(name)) return;
+    if (restores === undefined) {
+      const sources = sourcesOf(files, index).map((source) => source.name.normalize());
+      return void (sources.length > 0 && arrivals.push({ name, sources }));
+    }
+    const records = restores.name === undefined ? backend.past.versions(line.name) : [];
+    // The name may be in use again. The line of a backup names no version.
+    const since = restores.stamp ?? records[1]?.stamp ?? "";
+    const end = records.findLast(({ deleted, stamp }) => deleted && stamp > since);
+    const sources = records.length > 0 && end === undefined ? [name] : leaving.get(line.sha256)?.slice(0, sourcesMax);
+    const [earlier, deletedAt] = [restores.name?.normalize(), end && stampMillis(end.stamp)];
+    arrivals.push({ name, sources: sources ?? [], earlier, deletedAt });
+  });
+  return arrivals;
+}
+
+function isNewFor({ isLink, write, now, after, former }: Reader, { name, sources, earlier }: Arrival): boolean {
+  const hides = isLink === true && write.length === 0;
+  const shows = (places: readonly string[], file: string) =>
+    places.some((place) => isWithin(file, place) && !(hides && isHiddenPath(file.slice(place.length))));
+  if (!shows(after, name) || sources.some((source) => shows(now, source))) return false;
+  if (earlier !== undefined) return !shows([...now, ...former], earlier);
+  // A key has the deleted files where it may write.
+  return isLink === true || sources.length > 0 || !shows(write.map((folder) => folder.normalize()), name);
+}
+
+function gainOf([reader, files]: [Reader | undefined, ReadonlyMap<string, boolean>]): Gain {
+  const { old = [], others = [] } = Object.groupBy(files.keys(), (name) => files.get(name) ? "old" : "others");
+  return {
+    ...(reader && { name: reader.label ?? reader.name }),
+    ...(reader?.isLink && { isLink: true }),
+    count: files.size,
+    names: [...old.sort(), ...others.sort()].slice(0, gainedNamesMax),
+    ...(old.length > 0 && { deletedBefore: old.length }),
+  };
+}
