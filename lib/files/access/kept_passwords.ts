@@ -74,7 +74,10 @@ async function findOpenedAddress(write: PlannedWrite, headers: Line): Promise<Re
   const { backend, stored, names, before, after, isSingle, turns } = write;
   if (await before.passwordOf(headers.name) === undefined) return undefined;
   const [restores, top] = [factOf(headers, "restores"), folderAbove(headers.name)];
-  const undone = restores?.undoes === undefined ? undefined : backend.look(headers.name)?.stamp;
+  // A later command may have stored the same `_headers` again.
+  const undone = restores?.undoes === undefined
+    ? undefined
+    : backend.past.versions(headers.name).findLast((record) => factOf(record, "command") === restores.undoes)?.stamp;
   let refusal: Refused | undefined;
   for (const prefix of new Set([...await before.foldersRuledBy(top), ...await after.foldersRuledBy(top)])) {
     const staying = await listAll(backend, { prefix }, ({ name }) => !names.has(name.normalize()));
