@@ -14,7 +14,9 @@ export function describeGains(gains: readonly Gain[] = [], { isDone, listFiles }
     const { name, isLink, count, names, deletedBefore: old } = same.reduce((first) => first);
     const list = `${same.length > 1 ? "s" : ""} ${same.map(({ name = "" }) => quoteText(name)).join(", ")}`;
     const who = name === undefined ? "Guests" : isLink ? `The guests of the link${list}` : `The key${list}`;
-    const part = old ? `, ${old < count ? `${numberText(old)} of them ` : ""}deleted before their link was made` : "";
+    const part = old
+      ? `, ${old < count ? `${numberText(old)} of them ` : ""}deleted or replaced before their link was made`
+      : "";
     const files = countText(count, "file") + part + (listFiles?.(names, count) ?? "");
     return `${who} ${isDone ? "can now" : "could then"} read ${files}`;
   });

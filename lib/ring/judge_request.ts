@@ -47,7 +47,7 @@ export interface Gain extends CountedFiles {
   /** Its name for people. A client with a key gets one gain for all, without a name. */
   readonly name?: string;
   readonly isLink?: true;
-  /** How many of the files were deleted before the link was made. Their names come first. */
+  /** How many of the files were deleted or replaced before the link was made. Their names come first. */
   readonly deletedBefore?: number;
 }
 

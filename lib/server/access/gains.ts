@@ -29,8 +29,10 @@ interface Arrival {
   readonly sources: readonly string[];
   /** For an older version: its name, if that was another one. */
   readonly earlier?: string | undefined;
-  /** For a deleted file: the time of its deletion, in milliseconds since 1970. */
-  readonly deletedAt?: number | undefined;
+  /** For an older version: when it was deleted or replaced, in milliseconds since 1970. */
+  readonly endedAt?: number | undefined;
+  /** Whether it replaces a later version of the same file. */
+  readonly isRevert?: boolean;
 }
 
 /** A link or a key, with the places that it opens now, after the change, and before it has moved. */
@@ -46,11 +48,11 @@ export async function findGains(
   for (const reader of await listReaders(files, { backend, links })) {
     for (const place of reader.after) byPlace.getOrInsert(place, []).push(reader);
   }
-  /** For each name: whether the file was deleted before the link was made. */
+  /** For each name: whether the file was deleted or replaced before the link was made. */
   const gained = new Map<Reader | undefined, Map<string, boolean>>();
   const [rules, turns] = [new SiteRules(backend), new Turns()];
   for (const arrival of byPlace.size === 0 ? [] : await findArrivals(files, backend)) {
-    const { name, sources, deletedAt = Infinity } = arrival;
+    const { name, sources } = arrival;
     if (turns.isOver) await turns.share();
     if (key !== undefined && ![name, ...sources].every((one) => key.mayWrite(one))) continue;
     for (const reader of ["", ...foldersAbove(name), name].flatMap((place) => byPlace.get(place) ?? [])) {
@@ -58,7 +60,7 @@ export async function findGains(
       // The key of a deploy learns nothing from a file of the site.
       if (!reader.isLink && backend.privacy.now.site && !await findProtection(name, { backend, rules })) continue;
       const names = gained.getOrInsertComputed(key === undefined ? reader : undefined, () => new Map());
-      names.set(name, names.get(name) || (reader.isLink === true && deletedAt <= (reader.given ?? reader.made)));
+      names.set(name, names.get(name) || isBefore(reader, arrival));
     }
   }
   const gains = Array.from(gained, gainOf).sort((a, b) => (b.deletedBefore ?? 0) - (a.deletedBefore ?? 0));
@@ -100,21 +102,36 @@ async function findArrivals(files: readonly FileChange[], backend: Backend): Pro
     }
     const records = restores.name === undefined ? backend.past.versions(line.name) : [];
     // The name may be in use again. The line of a backup names no version.
-    const since = restores.stamp ?? records[1]?.stamp ?? "";
-    const end = records.findLast(({ deleted, stamp }) => deleted && stamp > since);
-    const sources = records.length > 0 && end === undefined ? [name] : leaving.get(line.sha256)?.slice(0, sourcesMax);
-    const [earlier, deletedAt] = [restores.name?.normalize(), end && stampMillis(end.stamp)];
-    arrivals.push({ name, sources: sources ?? [], earlier, deletedAt });
+    const since = restores.stamp ?? records.find(({ sha256 }) => sha256 === line.sha256)?.stamp ?? records[1]?.stamp ??
+      "";
+    const later = records.filter(({ stamp }) => stamp > since);
+    const [isRevert, end] = [records.length > 0 && !later.some(({ deleted }) => deleted), later.at(-1)];
+    if (isRevert && records[0]?.sha256 === line.sha256) return;
+    const sources = leaving.get(line.sha256)?.slice(0, sourcesMax) ?? [];
+    arrivals.push({
+      name,
+      sources,
+      earlier: restores.name?.normalize(),
+      endedAt: end && stampMillis(end.stamp),
+      isRevert,
+    });
   });
   return arrivals;
 }
 
-function isNewFor({ isLink, write, now, after, former }: Reader, { name, sources, earlier }: Arrival): boolean {
+/** Whether a version had ended when a link was made, or was given its place. */
+function isBefore({ isLink, made, given = made }: Reader, { endedAt = Infinity }: Arrival): boolean {
+  return isLink === true && endedAt <= given;
+}
+
+function isNewFor(reader: Reader, arrival: Arrival): boolean {
+  const [{ isLink, write, now, after, former }, { name, sources, earlier }] = [reader, arrival];
   const hides = isLink === true && write.length === 0;
   const shows = (places: readonly string[], file: string) =>
     places.some((place) => isWithin(file, place) && !(hides && isHiddenPath(file.slice(place.length))));
   if (!shows(after, name) || sources.some((source) => shows(now, source))) return false;
   if (earlier !== undefined) return !shows([...now, ...former], earlier);
+  if (arrival.isRevert && shows(now, name)) return isBefore(reader, arrival);
   // A key has the deleted files where it may write.
   return isLink === true || sources.length > 0 || !shows(write.map((folder) => folder.normalize()), name);
 }

@@ -37,6 +37,7 @@ const cases = [
   ],
   [`delete album/passport; ${share}; move album/ party/`, "restore / --at THEN", "oma: album/passport, 1 before"],
   [`backup ~/b; delete album/passport; ${share}`, "restore album/ --from ~/b", "oma: album/passport, 1 before"],
+  [`put ~/tax/a --as album/cake; ${share}`, "restore album/ --at THEN", "oma: album/cake, 1 before"],
   ["key add kid --read album/ --json", "move tax/a album/", "kid: album/a"],
 
   // These look like it, and show nobody anything new.
@@ -46,6 +47,7 @@ const cases = [
   [share, "move tax/a album/.a", ""],
   [share, "put ~/tax/a --as album/a", ""],
   [`${share}; move album/ party/`, "undo", ""],
+  [`move album/cake album/tart; ${share}`, "restore album/ --at THEN", ""],
   [`${share}; move album/cake album/tart`, "undo", ""],
   [`${share}; put ~/tax/a --as album/cake`, "undo", ""],
   [`${share}; put ~/tax/a --as album/cake; move album/ party/`, "restore party/cake --at THEN", ""],
@@ -80,7 +82,8 @@ testAsOwner("a terminal asks only before guests see what was deleted before thei
   await owner.run("restore album/cake --deleted");
   const lines = ["restore album/ --deleted", `restore album/ --at ${time}`, `undo ${undo}`, "restore / --from ~/b"];
   for (const line of lines) await assertRejects(() => owner.run(line), Error, "Nothing was restored");
-  const question = 'The guests of the link "oma" could then read 1 file, deleted before their link was made: ' +
+  const question =
+    'The guests of the link "oma" could then read 1 file, deleted or replaced before their link was made: ' +
     '"album/passport". Restore?';
   assertEquals([terminal.questions, await owner.names()], [lines.map(() => question), ["album/cake"]]);
   await owner.run("restore album/ --deleted --yes");
