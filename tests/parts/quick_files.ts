@@ -180,6 +180,7 @@ export const quickFiles = {
   "server/catching_up_test.ts": () => import("../server/catching_up_test.ts"),
   "server/computers/disclosures_test.ts": () => import("../server/computers/disclosures_test.ts"),
   "server/computers/secret_uses_test.ts": () => import("../server/computers/secret_uses_test.ts"),
+  "server/computers/verdict_test.ts": () => import("../server/computers/verdict_test.ts"),
   "server/disk_fault_test.ts": () => import("../server/disk_fault_test.ts"),
   "server/driver_test.ts": () => import("../server/driver_test.ts"),
   "server/expiry_warning_test.ts": () => import("../server/expiry_warning_test.ts"),

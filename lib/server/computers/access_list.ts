@@ -3,7 +3,7 @@ import type { Share } from "../../protocol/http_replies.ts";
 import { type Computer, isActive } from "../../protocol/own_files/computer.ts";
 import type { StoredLogin } from "../../protocol/own_files/login_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";
-import { localAddressOf } from "../../ring/address.ts";
+import { localAddressOf, parseAddress } from "../../ring/address.ts";
 import type { AccessList, AccessRow } from "../../ring/computer_request.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { ListedMember } from "../../ring/request.ts";
@@ -78,13 +78,14 @@ export function listAccess(facts: AccessFacts, asker: Asker): AccessList {
 
 function rowOfServer(member: ListedMember, { now, isAlone }: { now: number; isAlone: boolean }): AccessRow {
   const address = localAddressOf(member.address);
+  const { host, port } = parseAddress(address) ?? {};
   return {
     kind: "server",
     name: member.name ?? address,
     detail: member.name === undefined ? member.status : `${address}, ${member.status}`,
     ...(isLive(member) && { usedAt: now }),
     // A server that is only forgotten still has the secret. Its name may be that of another one, too.
-    end: isAlone ? "ring leave" : `${changeLine} --without ${member.id.slice(0, 8)}`,
+    end: isAlone ? `ring leave --ip ${host} --port ${port}` : `${changeLine} --without ${member.id.slice(0, 8)}`,
   };
 }
 

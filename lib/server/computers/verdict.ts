@@ -1,5 +1,6 @@
 /** The verdict of `ring forget`: decides whether the end of a computer locks a thief out, and puts that into words. */
 import { type Computer, isActive } from "../../protocol/own_files/computer.ts";
+import type { StoredLogin } from "../../protocol/own_files/login_files.ts";
 import { printable } from "../../protocol/records/name.ts";
 import { isLoopback } from "../../ring/address.ts";
 import type { Forgotten } from "../../ring/computer_request.ts";
@@ -111,7 +112,7 @@ function findDisclosed(suspects: readonly Computer[], { witnesses, computers }: 
 }
 
 /** The access that may be on the same machine, each with the command that ends it. The ring cannot know where it is. */
-function findPossible(own: readonly Computer[], { computers, logins, uses }: Evidence): readonly string[] {
+function findPossible(own: readonly Computer[], { computers, logins, uses, former }: Evidence): readonly string[] {
   // A new installation of a machine gets the name of the old one with a number.
   const isNumbered = (name: string, wanted: string) =>
     name.startsWith(stemOf(wanted)) && /^\d+$/.test(name.slice(stemOf(wanted).length));
@@ -119,12 +120,21 @@ function findPossible(own: readonly Computer[], { computers, logins, uses }: Evi
   const namesakes = namesOf(computers).filter((wanted) => own.some(isOf(wanted)))
     .flatMap((wanted) => computers.filter(isOf(wanted)).flatMap(({ name }) => keysOf(name, computers)))
     .filter((one) => isActive(one) && !own.some(({ machine }) => machine === one.machine));
+  // Behind a router, all machines have one address: a login at that of its own computer says nothing.
+  const isElsewhere = ({ client, computer }: StoredLogin) =>
+    own.some(({ host }) => host === client) && computers.some(({ id, host }) => id === computer && host !== client);
+  const describeLogin = ({ id, browser, client, since }: StoredLogin, fact: string) =>
+    `the login of ${browser} at ${client}, of ${dayOf(since)}, ${fact}: ring login end ${id}`;
   return [
+    ...former.filter((member) => own.some(({ host }) => isAtHost(member, host))).map((member) =>
+      `the secret of the former server ${describeServer(member)}, which had its address: ${changeLine}`
+    ),
+    ...logins.filter(isElsewhere).map((login) => describeLogin(login, "which has its address")),
     ...namesakes.map(({ name, joinedAt }) =>
       `the computer ${name}, which joined on ${dayOf(joinedAt)} with a name like that: ${forgetLine(name)}`
     ),
-    ...logins.filter(({ user, computer }) => (user ?? computer) === undefined).map(({ id, browser, client, since }) =>
-      `the login of ${browser} at ${client}, of ${dayOf(since)}, which belongs to no computer: ring login end ${id}`
+    ...logins.filter(({ user, computer }) => (user ?? computer) === undefined).map((login) =>
+      describeLogin(login, "which belongs to no computer")
     ),
     ...uses.map(({ client, program, at }) =>
       `${program} at ${client}, which used the secret on ${dayOf(at)}: ${changeLine}`
@@ -152,7 +162,7 @@ function findRisks(computer: Computer, { computers, witnesses, uses, now }: Evid
 }
 
 /** The servers that may know of a disclosure or of a client with the secret, and have not told. */
-function findDoubts(own: readonly Computer[], { witnesses, settled, gaps }: Evidence): readonly string[] {
+function findDoubts(own: readonly Computer[], { witnesses, settled, gaps, notedSince }: Evidence): readonly string[] {
   const gone = own.flatMap(({ servers }) => servers)
     .filter((id) => !settled.has(id) && !witnesses.some(({ member }) => member.id === id));
   const forgetful = witnesses.filter(({ answer }) =>
@@ -160,6 +170,9 @@ function findDoubts(own: readonly Computer[], { witnesses, settled, gaps }: Evid
   );
   return [
     ...gaps,
+    ...own.every(({ endedAt = 0 }) => endedAt < notedSince)
+      ? ["The computer had ended before a server began to note who uses the secret."]
+      : [],
     ...forgetful.map(({ member }) => `${describeServer(member)} has lost its notes.`),
     ...gone.map((id) => `The server ${id.slice(0, 8)} was forgotten since the computer joined, and cannot be asked.`),
   ];

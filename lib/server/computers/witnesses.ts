@@ -15,6 +15,8 @@ export interface Testimony {
   readonly notedSince: number;
   /** The servers that have handed over their notes, and have not returned since. */
   readonly settled: ReadonlySet<MemberId>;
+  /** The servers that were forgotten. Their machines may still have the secret. */
+  readonly former: readonly Member[];
   /** A sentence for each reason why a note may be missing. */
   readonly gaps: readonly string[];
 }
@@ -43,15 +45,16 @@ export function mergeAnswers(witnesses: readonly Witness[], members: readonly Me
     uses,
     notedSince: Math.max(begunAt, ...notes.map(({ upgradedAt }) => upgradedAt)),
     settled,
+    former: members.filter(({ status }) => status === "forgotten"),
     gaps,
   };
 }
 
 function describeGap({ member, answer }: Witness): string | undefined {
-  const [name, remedy] = [describeServer(member), "Upgrade it, and repeat this command."];
+  const name = describeServer(member);
   if (answer === "away") return `${name} is away. Repeat this command when it is back.`;
-  if (answer === "older") return `${name} runs ${releasesWithout("knowsComputers")}. ${remedy}`;
-  return answer.notes === undefined ? `${describeAbsence("listsAccess", name)}. ${remedy}` : undefined;
+  if (answer === "older") return `${name} runs ${releasesWithout("knowsComputers")}.`;
+  return answer.notes === undefined ? `${describeAbsence("listsAccess", name)}.` : undefined;
 }
 
 export function describeServer({ name, address }: ListedMember): string {

@@ -31,7 +31,7 @@ testWithoutSite("access lists every kind with its maker, and the command that en
     ["link", "laptop", "ring key remove oma"],
     ["login", "laptop", "ring login end ID"],
     ["secret", undefined, "ring secret change"],
-    ["server", undefined, "ring leave"],
+    ["server", undefined, `ring leave --ip ${owner.ring.server().address.replace(":", " --port ")}`],
   ]);
   const [text, page] = [await laptop.type("access"), (await browser.send("GET _ring/access.json")).text];
   assertMatch(text, /^computer +laptop: .*\(this computer\)\n.*last used on .*; to end it: ring forget laptop$/m);
