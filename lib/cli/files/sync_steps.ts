@@ -187,7 +187,9 @@ async function prepareQuestion(
 ): Promise<ReadersQuestion> {
   const ruled = ruledFolders(steps);
   await addMounted(context, { readers: before, places: ruled });
-  return { before, ruled, places: steps.filter(isUpload).map(({ name }) => name) };
+  // With a site folder, only a `_headers` changes the readers of a name, and `ruled` asks for all files below that.
+  const wasPublic = (name: string) => before.isKnown && before.files.get(name.normalize()) === "everybody";
+  return { before, ruled, places: steps.filter(isUpload).map(({ name }) => name).filter((name) => !wasPublic(name)) };
 }
 
 /** Prints whether the deploy would be refused, or whose readers it would change. */

@@ -1,5 +1,5 @@
 /** A deploy sends a few requests for many files. */
-import { assert } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { Pipeline } from "../../../lib/client/pipeline.ts";
 import { testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
@@ -18,15 +18,37 @@ for (const [ring, test] of [["with", testAsOwner], ["without", testWithoutSite]]
     test(`${ring} a site folder, ${filesCount} pages ${layout} need at most ${requestsMax} requests`, async (owner) => {
       for (const text of ["first", "changed"]) {
         for (let number = 0; number < filesCount; number++) owner.save({ [`site/${nameOf(number)}`]: text + number });
-        const types: string[] = [];
-        using _ = replaceMethod(Pipeline.prototype, "ask", (ask) =>
-          function (this: Pipeline, request, upload) {
-            types.push(request.type);
-            return ask.call(this, request, upload);
-          });
+        using requests = recordRequests();
+        const { types } = requests;
         await owner.run("sync ~/site/ --yes");
         assert(types.includes("CHANGE") && types.length <= requestsMax, `${types.length} requests: ${types}`);
       }
     });
   }
+}
+
+testAsOwner("a deploy that replaces public pages lists them again only if a _headers changes", async (owner) => {
+  const deploy = (text: string) => {
+    owner.save({ "site/index.html": text, "site/club/a.html": text });
+    return owner.run("sync ~/site/ --yes");
+  };
+  await deploy("first");
+  using requests = recordRequests();
+  await deploy("second");
+  assertEquals(requests.types.slice(requests.types.indexOf("CHANGE")), ["CHANGE", "STATUS", "PLAN"]);
+  owner.save({ "site/_headers": "/club/*\n  Basic-Auth: ada:secret\n" });
+  for (const text of ["third", "fourth"]) {
+    assertStringIncludes((await deploy(text)).output, 'protects 1 file: "www/club/a.html"');
+  }
+});
+
+/** Collects the types of all requests of clients, until the result is disposed of. */
+function recordRequests(): Disposable & { readonly types: readonly string[] } {
+  const types: string[] = [];
+  const replaced = replaceMethod(Pipeline.prototype, "ask", (ask) =>
+    function (this: Pipeline, request, upload) {
+      types.push(request.type);
+      return ask.call(this, request, upload);
+    });
+  return { ...replaced, types };
 }
