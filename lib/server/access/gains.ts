@@ -6,6 +6,7 @@ import { findProtection } from "../../files/access/listed_readers.ts";
 import { SiteRules } from "../../files/access/site_rules.ts";
 import { sourcesOf } from "../../files/access/write_intent.ts";
 import type { FileChange } from "../../files/change.ts";
+import { earlierVersions } from "../../files/moves/earlier_names.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import type { Share } from "../../protocol/http_replies.ts";
 import { factOf } from "../../protocol/records/facts.ts";
@@ -14,6 +15,7 @@ import { foldersAbove, isOwnFile, isWithin } from "../../protocol/records/name.t
 import { type Gain, gainedNamesMax, gainsMax } from "../../ring/judge_request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
+import { compareStamps } from "../../storage/versions/version_rules.ts";
 import type { LinkEnds } from "./link_ends.ts";
 
 /** The most bytes of the names in all gains: the rest of a verdict may almost fill a frame. */
@@ -52,9 +54,9 @@ export async function findGains(
   const gained = new Map<Reader | undefined, Map<string, boolean>>();
   const [rules, turns] = [new SiteRules(backend), new Turns()];
   for (const arrival of byPlace.size === 0 ? [] : await findArrivals(files, backend)) {
-    const { name, sources } = arrival;
+    const { name, sources, earlier = name } = arrival;
     if (turns.isOver) await turns.share();
-    if (key !== undefined && ![name, ...sources].every((one) => key.mayWrite(one))) continue;
+    if (key !== undefined && ![name, earlier, ...sources].every((one) => key.mayWrite(one))) continue;
     for (const reader of ["", ...foldersAbove(name), name].flatMap((place) => byPlace.get(place) ?? [])) {
       if (!isNewFor(reader, arrival)) continue;
       // The key of a deploy learns nothing from a file of the site.
@@ -100,12 +102,15 @@ async function findArrivals(files: readonly FileChange[], backend: Backend): Pro
       const sources = sourcesOf(files, index).map((source) => source.name.normalize());
       return void (sources.length > 0 && arrivals.push({ name, sources }));
     }
-    const records = restores.name === undefined ? backend.past.versions(line.name) : [];
+    const moved = restores.name === undefined ? [] : earlierVersions(backend.past, line.name);
+    const records = [...backend.past.versions(line.name), ...moved].sort(compareStamps);
     // The name may be in use again. The line of a backup names no version.
     const since = restores.stamp ?? records.find(({ sha256 }) => sha256 === line.sha256)?.stamp ?? records[1]?.stamp ??
       "";
     const later = records.filter(({ stamp }) => stamp > since);
-    const [isRevert, end] = [records.length > 0 && !later.some(({ deleted }) => deleted), later.at(-1)];
+    const isRevert = records.length > 0 && !later.some(({ deleted }) => deleted);
+    // A move writes the same content again.
+    const end = later.findLast(({ deleted, sha256 }) => deleted || sha256 !== line.sha256);
     if (isRevert && records[0]?.sha256 === line.sha256) return;
     const sources = leaving.get(line.sha256)?.slice(0, sourcesMax) ?? [];
     arrivals.push({
@@ -130,7 +135,7 @@ function isNewFor(reader: Reader, arrival: Arrival): boolean {
   const shows = (places: readonly string[], file: string) =>
     places.some((place) => isWithin(file, place) && !(hides && isHiddenPath(file.slice(place.length))));
   if (!shows(after, name) || sources.some((source) => shows(now, source))) return false;
-  if (earlier !== undefined) return !shows([...now, ...former], earlier);
+  if (earlier !== undefined) return !shows([...now, ...former], earlier) || isBefore(reader, arrival);
   if (arrival.isRevert && shows(now, name)) return isBefore(reader, arrival);
   // A key has the deleted files where it may write.
   return isLink === true || sources.length > 0 || !shows(write.map((folder) => folder.normalize()), name);

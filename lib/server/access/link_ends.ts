@@ -276,7 +276,7 @@ export class LinkEnds implements Job {
     if (ended === undefined) return false;
     const since = this.#links.noteOf(link)?.resumed ?? link.since;
     const versions = lines.filter(({ name, sha256 }) => sha256 !== undefined && !isOwnFile(name) && isAt(link, name))
-      .map((line) => ({ name: line.name, stamp: factOf(line, "restores")?.stamp ?? ended }));
+      .map((line) => ({ name: line.name, stamp: restoredAt(link, line) ?? ended }));
     // Still older versions belong to an earlier folder of this name.
     const isOfLink = ({ name, stamp }: { name: string; stamp: Stamp }) =>
       (this.#backend.past.versions(name).findLast((next) => next.stamp > stamp)?.stamp ?? "") > since;
@@ -430,4 +430,10 @@ function isAt({ place }: Link, name: string): boolean {
   const normal = name.normalize();
   if (isOwnFile(name) || !place.endsWith("/")) return placeOf(normal) === place;
   return normal.startsWith(place);
+}
+
+/** The stamp of the version that a line restores, if that version was at the place of a link. */
+function restoredAt(link: Link, line: ListedFile): Stamp | undefined {
+  const { stamp, name = line.name } = factOf(line, "restores") ?? {};
+  return isAt(link, name) ? stamp : undefined;
 }

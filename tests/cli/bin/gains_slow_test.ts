@@ -8,6 +8,7 @@ import { useTerminal } from "../terminal.ts";
 import { askPage, put } from "./household.ts";
 
 const share = "key add oma --link --read album/ --json";
+const crop = "put ~/tax/a --as album/cake";
 
 /** Runs commands that are separated by semicolons. */
 async function type(owner: Owner, lines: string): Promise<void> {
@@ -37,7 +38,13 @@ const cases = [
   ],
   [`delete album/passport; ${share}; move album/ party/`, "restore / --at THEN", "oma: album/passport, 1 before"],
   [`backup ~/b; delete album/passport; ${share}`, "restore album/ --from ~/b", "oma: album/passport, 1 before"],
-  [`put ~/tax/a --as album/cake; ${share}`, "restore album/ --at THEN", "oma: album/cake, 1 before"],
+  [`${crop}; ${share}`, "restore album/ --at THEN", "oma: album/cake, 1 before"],
+  [`${crop}; move album/cake album/tart; ${share}`, "restore album/tart --at THEN", "oma: album/tart, 1 before"],
+  [
+    `move album/cake album/b; put ~/tax/a --as album/b; ${share}`,
+    "restore album/b --at THEN",
+    "oma: album/b, 1 before",
+  ],
   ["key add kid --read album/ --json", "move tax/a album/", "kid: album/a"],
 
   // These look like it, and show nobody anything new.
@@ -49,10 +56,12 @@ const cases = [
   [`${share}; move album/ party/`, "undo", ""],
   [`move album/cake album/tart; ${share}`, "restore album/ --at THEN", ""],
   [`${share}; move album/cake album/tart`, "undo", ""],
-  [`${share}; put ~/tax/a --as album/cake`, "undo", ""],
-  [`${share}; put ~/tax/a --as album/cake; move album/ party/`, "restore party/cake --at THEN", ""],
+  [`${share}; ${crop}`, "undo", ""],
+  [`${share}; ${crop}; move album/ party/`, "restore party/cake --at THEN", ""],
   [`delete album/passport; ${share}; move album/ party/`, "restore album/ --at THEN", ""],
   [`delete album/passport; ${share}; delete album/; put ~/tax/a --as album/new`, "restore album/ --deleted", ""],
+  [`move album/cake album/b; ${share}; put ~/tax/a --as album/b`, "restore album/b --at THEN", ""],
+  [`${share}; delete album/; put ~/album/cake --as tax/a; move tax/a album/`, "restore album/a --at THEN", ""],
   [`${share}; key remove oma`, "move tax/a album/", ""],
   ["key add inbox --link --add-to album/ --json", "move tax/a album/", ""],
   ["key add all --read / --json; delete tax/a", "undo", ""],
@@ -63,7 +72,7 @@ const cases = [
 for (const [before, command, expected] of cases) {
   testAsOwner(`the gains of "${command}" after "${before}" are: ${expected || "none"}`, async (owner) => {
     const time = await put(owner, { "album/cake": "cake", "album/passport": "passport", "tax/a": "a" });
-    owner.save({ "tax/a": "a" });
+    owner.save({ "tax/a": "a", "album/cake": "cake" });
     await type(owner, before);
     for (const flags of ["--dry-run", ""]) {
       const { json, output } = await owner.run(`${command.replace("THEN", time)} ${flags}`.trim());

@@ -123,8 +123,8 @@ testAsOwner("a restore says that a version from a private folder gets into the s
 
 testAsOwner("a restore names the links that show a file only since its move", async (owner) => {
   const time = await put(owner, { "d/a": "draft", "family/b": "draft" });
-  await put(owner, { "d/a": "final", "family/b": "final" });
   await owner.run("key add oma --link --read family/");
+  await put(owner, { "d/a": "final", "family/b": "final" });
   for (const line of ["move d/a family/a", "move family/b family/c"]) await owner.run(line);
   assertStringIncludes((await owner.run(`restore family/a --at ${time}`)).output, 'link "oma" can now read');
   assertEquals((await owner.run(`restore family/c --at ${time}`)).output.includes("oma"), false);
