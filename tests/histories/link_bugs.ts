@@ -11,6 +11,20 @@ export const linkBugs: readonly PlantedBug[] = [
     replace: "shares.flatMap(",
   },
   {
+    name: "a link ends when a version from before its rename is restored",
+    rule: "links",
+    file: "lib/server/access/link_ends.ts",
+    find: "restoredAt(link, line) ||",
+    replace: 'factOf(line, "restores")?.stamp ||',
+  },
+  {
+    name: "the earlier version of another file revives a link",
+    rule: "links",
+    file: "lib/server/access/link_ends.ts",
+    find: "restoredAt(link, line) ??",
+    replace: 'factOf(line, "restores")?.stamp ??',
+  },
+  {
     name: "a dry run does not name the link that gains a moved file",
     rule: "dryRuns",
     file: "lib/server/access/gains.ts",

@@ -289,7 +289,7 @@ export class LinkEnds implements Job {
   #bringsOtherFile(link: Link, lines: readonly ListedFile[]): boolean {
     const { pauses = [] } = this.#links.noteOf(link) ?? {};
     return pauses.length > 0 && lines.some((line) => {
-      const { stamp = "" } = line.sha256 !== undefined && !isOwnFile(line.name) && factOf(line, "restores") || {};
+      const stamp = line.sha256 !== undefined && !isOwnFile(line.name) && restoredAt(link, line) || "";
       return isAt(link, line.name) && pauses.some(([ended, resumed]) => ended <= stamp && stamp < resumed);
     });
   }

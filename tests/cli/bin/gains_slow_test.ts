@@ -45,6 +45,12 @@ const cases = [
     "restore album/b --at THEN",
     "oma: album/b, 1 before",
   ],
+  [`${crop}; ${share}; move album/ party/`, "restore party/cake --at THEN", "oma: party/cake, 1 before"],
+  [
+    `${share}; move album/ party/; put ~/album/cake --as tax/a; move tax/a party/`,
+    "restore party/a --at THEN",
+    "oma: party/a",
+  ],
   ["key add kid --read album/ --json", "move tax/a album/", "kid: album/a"],
 
   // These look like it, and show nobody anything new.
@@ -97,6 +103,14 @@ testAsOwner("a terminal asks only before guests see what was deleted before thei
   assertEquals([terminal.questions, await owner.names()], [lines.map(() => question), ["album/cake"]]);
   await owner.run("restore album/ --deleted --yes");
   assertEquals(await owner.names(), ["album/cake", "album/passport"]);
+});
+
+testAsOwner("the link of a renamed album survives the restore of a version from before the rename", async (owner) => {
+  const time = await put(owner, { "album/cake": "cake", "album/dog": "dog" });
+  owner.save({ "tax/a": "a" });
+  await type(owner, `${share}; ${crop}; move album/ party/; restore party/cake --at ${time}`);
+  const { shares } = JSON.parse((await askPage(owner, "GET shares.json")).text);
+  assertEquals(shares[0]?.read, ["party/"]);
 });
 
 testAsOwner("a key learns only that guests see its files, and nothing about other folders", async (owner) => {
