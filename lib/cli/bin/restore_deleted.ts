@@ -51,10 +51,10 @@ export async function restoreDeleted(
   const json = { name, skipped, others: others.map(deletedJson) };
   // A database and its logs come back together, or not at all.
   const mode = steps.some(({ item }) => isLog(item)) ? "whole" : "together";
-  if (dryRun) return await printSteps(context, { steps, json, opensNew: true, skipsRefused: mode === "together" });
-  if ((await context.connectOptions()).secret?.user !== undefined) {
-    throw new RingError("forbidden", `Cannot restore ${quoteText(name)} with a key: use ${wayOfKeys}`);
-  }
+  const hasKey = (await context.connectOptions()).secret?.user !== undefined;
+  const skipsRefused = mode === "together" && !hasKey;
+  if (dryRun) return await printSteps(context, { steps, json, opensNew: true, skipsRefused });
+  if (hasKey) throw new RingError("forbidden", `Cannot restore ${quoteText(name)} with a key: use ${wayOfKeys}`);
   if (mayAsk({ yes })) {
     const { refusal, opened, added } = await judge(context, possibleSteps(steps), { mode: "together", status });
     const shown = mergeFiles(opened, added);

@@ -120,6 +120,7 @@ testAsOwner("a key learns only that guests see its files, and nothing about othe
   const { text } = await askPage(owner, "POST undelete?name=album/&dry-run", password);
   assertEquals(JSON.parse(text).gains, [{ count: 2, names: ["album/passport", "album/cake"], deletedBefore: 1 }]);
   owner.logIn(password);
+  assertMatch((await owner.run("restore album/ --deleted --dry-run")).output, /would refuse this/);
   const probe = [{ name: "tax/c", sha256: "0".repeat(64), size: 1 }, { name: "album/cake", moved: true }] as const;
   assertEquals(await owner.context().ask((client) => client.judge(probe, { onlyGains: true })), {});
 });
