@@ -2,13 +2,10 @@
 import type { Gain } from "../ring/judge_request.ts";
 import { countText, numberText } from "../runtime/counts.ts";
 import { groupBy } from "../runtime/group_by.ts";
-import { quoteText } from "./records/name.ts";
-
-/** With `isDone`, the change is made. `listFiles` gives the end of a sentence. */
-type Wording = { readonly isDone?: boolean; readonly listFiles?: (names: readonly string[], count: number) => string };
+import { namesText, quoteText } from "./records/name.ts";
 
 /** One sentence for all that gain the same files, without a full stop. Adds up the gains of several verdicts. */
-export function describeGains(gains: readonly Gain[] = [], { isDone, listFiles }: Wording = {}): readonly string[] {
+export function describeGains(gains: readonly Gain[] = [], { isDone = false } = {}): readonly string[] {
   const sums = Array.from(groupBy(gains, ({ name, isLink }) => `${isLink} ${name}`), ([, parts]) => parts.reduce(add));
   return Array.from(groupBy(sums, ({ name: _, ...files }) => JSON.stringify(files)), ([, same]) => {
     const { name, isLink, count, names, deletedBefore: old } = same.reduce((first) => first);
@@ -17,7 +14,7 @@ export function describeGains(gains: readonly Gain[] = [], { isDone, listFiles }
     const part = old
       ? `, ${old < count ? `${numberText(old)} of them ` : ""}deleted or replaced before their link was made`
       : "";
-    const files = countText(count, "file") + part + (listFiles?.(names, count) ?? "");
+    const files = countText(count, "file") + part + namesText(names, count);
     return `${who} ${isDone ? "can now" : "could then"} read ${files}`;
   });
 }

@@ -23,7 +23,7 @@ import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
 import { filesText, judgeArrivals, reportGains, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
 import type { Step } from "../../sync/send/step.ts";
-import { namesText, shellWord, sizeText } from "../../sync/words.ts";
+import { shellWord, sizeText } from "../../sync/words.ts";
 import { flagsOfServer, withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -264,7 +264,7 @@ export function confirmReaders(
   const published = isMoved && opened
     ? [`That version was private, and everybody could read ${filesText(opened)}`]
     : [];
-  const shown = describeGains(gains.filter((gain) => isMoved || gain.deletedBefore), { listFiles: namesText });
+  const shown = describeGains(gains.filter((gain) => isMoved || gain.deletedBefore));
   if (!mayAsk({ yes })) published.forEach((line) => context.warn(line));
   else if (published.length + shown.length > 0) confirmPublic([...published, ...shown].join(". "));
 }

@@ -31,7 +31,7 @@ const endings: Readonly<Partial<Record<AccessRow["kind"], Ending>>> = {
     parameter: "computer",
     effect: "Its key, its logins and its invitations end. To come back, it has to join again.",
   },
-  login: { verb: "End", path: "end-login", parameter: "id", effect: "That browser has to log in again." },
+  login: { verb: "End", path: "end-login", parameter: "id", effect: "It has to log in again." },
   key: {
     verb: "End",
     path: "unshare",
@@ -74,7 +74,9 @@ export async function showAccess(): Promise<void> {
       ),
     );
     close.focus();
-    await showList();
+    // A browser that has ended its own access gets no list any more.
+    if (row.isOwn && "json" in answer) list.replaceChildren();
+    else await showList();
   }
 
   async function showList(): Promise<void> {

@@ -4,6 +4,7 @@
  * A name is a key, never a path on a server's disk. But clients turn names into paths and URLs. So names are refused if
  * they could lead out of a folder (path traversal), or could not be seen in a terminal.
  */
+import { numberText } from "../../runtime/counts.ts";
 import { nameBytesMax, ownFolder } from "../../ring/file_record.ts";
 
 /** Control characters (C0, DEL and C1), which a terminal may interpret as commands. */
@@ -146,4 +147,15 @@ export function quoteText(text: string): string {
 /** Makes untrusted text safe for a terminal: replaces everything unprintable by escapes. */
 export function printable(text: string): string {
   return text.replace(unprintable, (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`);
+}
+
+/** How many names of a long list are shown. */
+const namesShownMax = 5;
+
+/** The first of `count` names, after a colon: `: "a", "b" and 3 more`. Empty if there are no names. */
+export function namesText(names: readonly string[], count = names.length): string {
+  if (names.length === 0) return "";
+  const shown = names.slice(0, namesShownMax).map(quoteText).join(", ");
+  const more = count - Math.min(names.length, namesShownMax);
+  return more === 0 ? `: ${shown}` : `: ${shown} and ${numberText(more)} more`;
 }

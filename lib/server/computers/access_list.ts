@@ -69,6 +69,7 @@ export function listAccess(facts: AccessFacts, asker: Asker): AccessList {
   const limits = [
     `Copies of the secret that no client has used since ${dayOf(facts.notedSince)}, as on a former server.`,
     "Invitations that were made with the secret, until a computer joins with one.",
+    "When a login, a key or a link was last used.",
     "Logins of the last hour that the ring could not store.",
     "Visitors of public folders, also those with a password: `ring private` lists these folders.",
     ...gaps.map((gap) => `Further clients with the secret: ${gap}`),

@@ -123,7 +123,7 @@ export function reportVerdict(
 
 /** Names the links and keys that gain files. */
 export function reportGains(report: Pick<Report, "warn">, { gains }: Verdict, { isDone = true } = {}): VerdictResult {
-  for (const line of describeGains(gains, { isDone, listFiles: namesText })) report.warn(line);
+  for (const line of describeGains(gains, { isDone })) report.warn(line);
   return optional("gains", gains);
 }
 

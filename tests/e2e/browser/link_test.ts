@@ -141,7 +141,7 @@ Deno.test({
       await owner.waitForText("#crumbs", "Rome");
       await owner.page.click("#bin-open");
       await owner.page.getByLabel("Restore Rome/2.png").click();
-      await owner.waitForText("#question-text", 'link "Oma" could then read');
+      await owner.waitForText("#question-text", 'link "Oma" could then read 1 file: "Rome/2.png"');
     });
 
     await step("the page asks before a private version of a moved file gets more readers", async () => {
