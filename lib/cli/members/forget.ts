@@ -1,6 +1,7 @@
 /** `ring forget`: ends a computer, or removes a server that is gone from the ring. */
 import { RingError } from "../../client/ring_error.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import type { Forgotten } from "../../ring/computer_request.ts";
 import { agrees, mayAsk } from "../../runtime/question.ts";
 import { isMeant } from "../../server/peers/gone_member.ts";
@@ -67,7 +68,12 @@ async function forget(context: CommandContext, name: string, { yes }: { yes: boo
 }
 
 async function forgetComputer(context: CommandContext, name: string): Promise<Forgotten | undefined> {
-  const { forgotten } = await context.ask((client) => client.askComputers({ act: "forget", name: name.normalize() }));
+  const forgotten = await context.ask(async (client) => {
+    // Asks first, as a computer may forget itself.
+    const { listsAccess, address } = await client.status();
+    const { forgotten } = await client.askComputers({ act: "forget", name: name.normalize() });
+    return listsAccess || forgotten?.verdict !== "enough" ? forgotten : withDoubt(forgotten, address);
+  });
   if (forgotten === undefined) return undefined;
   const { names, verdict, lines } = forgotten;
   context.print(`forgot the computer ${names.join(", also called ")}: its key, logins and invitations have ended`);
@@ -76,6 +82,16 @@ async function forgetComputer(context: CommandContext, name: string): Promise<Fo
     else context.print(line);
   }
   return forgotten;
+}
+
+/** Replaces the "enough" of a server without `listsAccess`. That is its first line. */
+function withDoubt(forgotten: Forgotten, server: string): Forgotten {
+  const lines = [
+    "The ring cannot tell whether that is enough. To be safe, type `ring secret change`:",
+    `  ${describeAbsence("listsAccess", server)}.`,
+    ...forgotten.lines.slice(1),
+  ];
+  return { ...forgotten, verdict: "unknown", lines };
 }
 
 async function forgetServer(context: CommandContext, name: string): Promise<JsonFields> {

@@ -67,7 +67,7 @@ export function listAccess(facts: AccessFacts, asker: Asker): AccessList {
     })),
   ];
   const limits = [
-    `Copies of the secret that no client has used since ${dayOf(facts.notedSince)}, as on a former server.`,
+    `The secret on a former server, and other copies of it that no client has used since ${dayOf(facts.notedSince)}.`,
     "Invitations that were made with the secret, until a computer joins with one.",
     "When a login, a key or a link was last used.",
     "Logins of the last hour that the ring could not store.",

@@ -46,6 +46,7 @@ import { randomId, type Store } from "../../storage/store.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { Driver } from "../driver.ts";
 import type { Job, Jobs } from "../jobs.ts";
+import type { ServerNames } from "../peers/server_names.ts";
 import type { RingSecrets } from "../ring_secrets.ts";
 import { type AccessFacts, type Asker, listAccess } from "./access_list.ts";
 import { Disclosures, type DisclosuresOptions } from "./disclosures.ts";
@@ -83,6 +84,7 @@ export class ComputerKeeper implements Job {
   readonly #secrets: RingSecrets;
   readonly #jobs: Jobs;
   readonly #driver: Driver;
+  readonly #names: ServerNames;
   /** The computers that have sent requests since the last run, by their IDs. */
   readonly #used = new Map<string, Computer>();
   /** Settles when the last computer has its name. */
@@ -93,6 +95,7 @@ export class ComputerKeeper implements Job {
     options: Omit<DisclosuresOptions, "backend"> & {
       readonly jobs: Jobs;
       readonly driver: Driver;
+      readonly names: ServerNames;
       readonly store: Store;
     },
   ) {
@@ -101,6 +104,7 @@ export class ComputerKeeper implements Job {
     this.#secrets = options.secrets;
     this.#jobs = options.jobs;
     this.#driver = options.driver;
+    this.#names = options.names;
     this.computers = new Computers(backend);
     this.disclosures = new Disclosures({ ...options, backend });
     const isNew = options.store.load().incarnation === 0;
@@ -260,7 +264,7 @@ export class ComputerKeeper implements Job {
     const logins = currentLogins(stored, (name) => keys.some((key) => key.name === name))
       .filter(({ computer }) => computer === undefined || isActive(computers.find(({ id }) => id === computer)));
     const invitations = new Map((await this.#readAll(ownNames.invitations)).map(([end, id]) => [Number(end), id]));
-    const testimony = mergeAnswers(witnesses, this.#driver.node.members);
+    const testimony = mergeAnswers(witnesses, this.#driver.node.members.map((one) => this.#names.withName(one)));
     return { ...testimony, computers, logins, keys, invitations, now: Date.now() };
   }
 

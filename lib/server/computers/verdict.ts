@@ -4,6 +4,7 @@ import type { StoredLogin } from "../../protocol/own_files/login_files.ts";
 import { printable } from "../../protocol/records/name.ts";
 import { isLoopback } from "../../ring/address.ts";
 import type { Forgotten } from "../../ring/computer_request.ts";
+import type { ListedMember } from "../../ring/request.ts";
 import { utcText } from "../../ring/utc_text.ts";
 import { type AccessFacts, changeLine, dayOf, forgetLine } from "./access_list.ts";
 import { describeDisclosure } from "./disclosures.ts";
@@ -18,6 +19,10 @@ const namedMax = 20;
 
 /** The most characters of a name that stay before its number. */
 const stemLengthMax = 27;
+
+/** For how many days the notes may lack a program that had the secret before they began: a backup may be monthly. */
+const settlingDays = 31;
+const settlingMs = settlingDays * 86_400_000;
 
 /** A key, a link or a mount that a computer has made or extended. */
 export interface Grant {
@@ -48,7 +53,7 @@ export function stemOf(wanted: string): string {
 
 /** Works out the verdict about the computer of this name. */
 export function judgeForgotten(name: string, evidence: Evidence): Forgotten {
-  const { computers, grants, keys, notedSince } = evidence;
+  const { computers, grants, keys, logins, notedSince } = evidence;
   const own = keysOf(name, computers);
   // The computers that a thief may have joined.
   const suspects = closureOf(own, {
@@ -78,7 +83,13 @@ export function judgeForgotten(name: string, evidence: Evidence): Forgotten {
   const possible = findPossible(own, evidence);
   const verdict = reasons.length > 0 ? "change" : doubts.length + possible.length > 0 ? "unknown" : "enough";
   const keyNames = keys.filter(({ isLink }) => !isLink).map(({ name }) => name);
-  const rest = made.length + sameMachine.length + keyNames.length > 0 ? ", apart from what is listed below" : "";
+  // The link of `ring login` works in a browser on any machine.
+  const otherLogins = logins.filter((login) => !hasAddressOf(login, { own, computers })).flatMap((login) =>
+    computers.filter(({ id }) => id === login.computer).map((maker) => describeLogin(login, `made by ${maker.name}`))
+  );
+  const rest = made.length + sameMachine.length + otherLogins.length + keyNames.length > 0
+    ? ", apart from what is listed below"
+    : "";
   const lines = [
     ...verdict === "enough" ? [`That is enough${rest}: no server has given the ring's secret to ${name}.`] : [],
     ...section(`If ${name} is in other hands, that is not enough. Type \`ring secret change\`, because:`, reasons),
@@ -92,6 +103,7 @@ export function judgeForgotten(name: string, evidence: Evidence): Forgotten {
       "These computers are on the same machine, and go on:",
       sameMachine.map((one) => `${one}: ${forgetLine(one)}`),
     ),
+    ...section(`These logins go on. End each whose browser is on ${name}:`, otherLogins),
     ...keyNames.length === 0
       ? []
       : [`These keys go on: ${listOf(keyNames)}. If a program on ${name} had one, type \`ring key remove NAME\`.`],
@@ -120,16 +132,13 @@ function findPossible(own: readonly Computer[], { computers, logins, uses, forme
   const namesakes = namesOf(computers).filter((wanted) => own.some(isOf(wanted)))
     .flatMap((wanted) => computers.filter(isOf(wanted)).flatMap(({ name }) => keysOf(name, computers)))
     .filter((one) => isActive(one) && !own.some(({ machine }) => machine === one.machine));
-  // Behind a router, all machines have one address: a login at that of its own computer says nothing.
-  const isElsewhere = ({ client, computer }: StoredLogin) =>
-    own.some(({ host }) => host === client) && computers.some(({ id, host }) => id === computer && host !== client);
-  const describeLogin = ({ id, browser, client, since }: StoredLogin, fact: string) =>
-    `the login of ${browser} at ${client}, of ${dayOf(since)}, ${fact}: ring login end ${id}`;
   return [
-    ...former.filter((member) => own.some(({ host }) => isAtHost(member, host))).map((member) =>
-      `the secret of the former server ${describeServer(member)}, which had its address: ${changeLine}`
+    ...former.filter((member) => own.some((one) => mayRunOn(member, one))).map((member) =>
+      `the secret of the former server ${describeServer(member)}, which had its name or address: ${changeLine}`
     ),
-    ...logins.filter(isElsewhere).map((login) => describeLogin(login, "which has its address")),
+    ...logins.filter((login) => hasAddressOf(login, { own, computers })).map((login) =>
+      describeLogin(login, "which has its address")
+    ),
     ...namesakes.map(({ name, joinedAt }) =>
       `the computer ${name}, which joined on ${dayOf(joinedAt)} with a name like that: ${forgetLine(name)}`
     ),
@@ -142,12 +151,21 @@ function findPossible(own: readonly Computer[], { computers, logins, uses, forme
   ];
 }
 
+/** Whether another computer's login has an address of the forgotten one. Behind one router, both have the same. */
+function hasAddressOf(
+  { client, computer }: StoredLogin,
+  { own, computers }: Record<"own" | "computers", readonly Computer[]>,
+): boolean {
+  return own.some(({ host }) => host === client) &&
+    computers.some(({ id, host }) => id === computer && host !== client);
+}
+
 /** The ways to the secret that the machine itself has. */
 function findRisks(computer: Computer, { computers, witnesses, uses, now }: Evidence): readonly string[] {
   const { name, host, hadSecret, invitation, invitedBy } = computer;
   const isInvited = invitation * 1000 > now &&
     (invitedBy === undefined || isActive(computers.find(({ id }) => id === invitedBy)));
-  const servers = witnesses.filter(({ member }) => member.name === name || isAtHost(member, host));
+  const servers = witnesses.filter(({ member }) => mayRunOn(member, computer));
   return [
     ...hadSecret ? [`${name} once had the secret, and its disk may still have it.`] : [],
     ...isInvited
@@ -161,6 +179,11 @@ function findRisks(computer: Computer, { computers, witnesses, uses, now }: Evid
   ];
 }
 
+/** Whether a server has the name or the address of a computer. */
+function mayRunOn(server: ListedMember, { name, host }: Computer): boolean {
+  return server.name === name || isAtHost(server, host);
+}
+
 /** The servers that may know of a disclosure or of a client with the secret, and have not told. */
 function findDoubts(own: readonly Computer[], { witnesses, settled, gaps, notedSince }: Evidence): readonly string[] {
   const gone = own.flatMap(({ servers }) => servers)
@@ -170,8 +193,11 @@ function findDoubts(own: readonly Computer[], { witnesses, settled, gaps, notedS
   );
   return [
     ...gaps,
-    ...own.every(({ endedAt = 0 }) => endedAt < notedSince)
-      ? ["The computer had ended before a server began to note who uses the secret."]
+    ...own.some(({ joinedAt }) => joinedAt < notedSince) &&
+        own.every(({ endedAt = 0 }) => endedAt < notedSince + settlingMs)
+      ? [
+        `The servers had noted who uses the secret for less than ${settlingDays} days, and the computer joined earlier.`,
+      ]
       : [],
     ...forgetful.map(({ member }) => `${describeServer(member)} has lost its notes.`),
     ...gone.map((id) => `The server ${id.slice(0, 8)} was forgotten since the computer joined, and cannot be asked.`),
@@ -190,6 +216,10 @@ function closureOf(
 
 function isRejoined(one: Computer, other: Computer): boolean {
   return one.replaces.includes(other.id) || other.replaces.includes(one.id);
+}
+
+function describeLogin({ id, browser, client, since }: StoredLogin, fact: string): string {
+  return `the login of ${browser} at ${client}, of ${dayOf(since)}, ${fact}: ring login end ${id}`;
 }
 
 function section(title: string, lines: readonly string[]): readonly string[] {

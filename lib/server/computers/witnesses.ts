@@ -2,7 +2,7 @@
 import { describeAbsence, releasesWithout } from "../../ring/abilities.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { type SecretUse, secretUsesMax } from "../../ring/computer_request.ts";
-import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
+import { isLive, type MemberId } from "../../ring/membership/member.ts";
 import type { ListedMember } from "../../ring/request.ts";
 import type { Witness } from "./disclosures.ts";
 
@@ -16,13 +16,13 @@ export interface Testimony {
   /** The servers that have handed over their notes, and have not returned since. */
   readonly settled: ReadonlySet<MemberId>;
   /** The servers that were forgotten. Their machines may still have the secret. */
-  readonly former: readonly Member[];
+  readonly former: readonly ListedMember[];
   /** A sentence for each reason why a note may be missing. */
   readonly gaps: readonly string[];
 }
 
 /** @param members The whole list, with the forgotten servers. */
-export function mergeAnswers(witnesses: readonly Witness[], members: readonly Member[]): Testimony {
+export function mergeAnswers(witnesses: readonly Witness[], members: readonly ListedMember[]): Testimony {
   const notes = witnesses.flatMap(({ answer }) => typeof answer === "object" ? answer.notes ?? [] : []);
   const handedOver = notes.flatMap(({ handedOver }) => handedOver);
   const settled = new Set(

@@ -149,18 +149,24 @@ testWithoutSite(
     await Laptop.join(owner, "second", await lost.invite());
     assertMatch(await forget(owner, "lost"), /secret change.*\n.*invitation with which lost has joined is still valid/);
     await backdate(lost);
-    assertEquals((await forget(owner, "lost")).replaceAll(/ (on|since) [\d :-]+(UTC)?/g, "").split("\n").slice(1, -1), [
-      "That is enough, apart from what is listed below: no server has given the ring's secret to lost.",
-      "These go on. End each that you do not know:",
-      "  the key ben, made by lost: ring key remove ben",
-      "  the link oma, extended by lost: ring key remove oma",
-      "  the link opa, made by lost: ring key remove opa",
-      "  the computer second, which joined with an invitation of lost: ring forget second",
-      "These keys go on: ben, mine. If a program on lost had one, type `ring key remove NAME`.",
-      "A thief may have read the address of any link.",
-      "The servers note who uses the secret. `ring access` lists all that can get in.",
-      "`ring log` shows which files were changed, and `ring private` who can read them.",
-    ]);
+    assertEquals(
+      (await forget(owner, "lost")).replaceAll(/( on| since|, of) [\d :-]+(UTC)?|(?<=login end) \w+/g, "").split("\n")
+        .slice(1, -1),
+      [
+        "That is enough, apart from what is listed below: no server has given the ring's secret to lost.",
+        "These go on. End each that you do not know:",
+        "  the key ben, made by lost: ring key remove ben",
+        "  the link oma, extended by lost: ring key remove oma",
+        "  the link opa, made by lost: ring key remove opa",
+        "  the computer second, which joined with an invitation of lost: ring forget second",
+        "These logins go on. End each whose browser is on lost:",
+        "  the login of HTTP at 127.0.0.1, made by desk: ring login end",
+        "These keys go on: ben, mine. If a program on lost had one, type `ring key remove NAME`.",
+        "A thief may have read the address of any link.",
+        "The servers note who uses the secret. `ring access` lists all that can get in.",
+        "`ring log` shows which files were changed, and `ring private` who can read them.",
+      ],
+    );
   },
 );
 

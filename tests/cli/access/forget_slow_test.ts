@@ -175,6 +175,15 @@ const histories: Readonly<Record<string, History>> = {
       assertEquals((await send({ target: "/", headers: { "user-agent": "rclone/v1.71" } })).status, 200);
     },
   },
+  "a browser that another computer has logged in": {
+    verdict: "enough",
+    says: /^ {2}the login of .*, made by desk: ring login end \w+$/,
+    isMended: true,
+    async play(owner) {
+      await (await join(owner, "desk")).logIn();
+      await join(owner);
+    },
+  },
   "rclone with a key": {
     verdict: "enough",
     says: /^These keys go on: rclone\./,
@@ -248,6 +257,18 @@ for (const [name, { verdict, says = /^That is enough/, isMended, play }] of Obje
     assertEquals((await judge(owner)).verdict, "enough");
   });
 }
+
+testWithoutSite("the verdict is unknown for a laptop that was a server at another address", async (owner) => {
+  const server = await addServer(owner, { name: "laptop" });
+  await eventually(async () => (await owner.run("access")).output.includes("laptop"));
+  await server.stop();
+  await untilAway(owner, server);
+  await forget(owner, server.address);
+  await join(owner);
+  const { verdict, lines } = await judge(owner);
+  assertEquals(verdict, "unknown");
+  assertMatch(lines.join("\n"), /the secret of the former server laptop .*: ring secret change/);
+}, { server: { name: "attic" } });
 
 testWithoutSite("the notes about the secret survive a restart, and end only with the secret", async (owner) => {
   const { ring, secret } = owner;

@@ -27,7 +27,7 @@ export function put(client: RingClient, [name, text]: readonly [string, string])
   return client.put(name, { size: body.length, body });
 }
 
-/** Lets a computer have joined in 1970, with an invitation of that time, on a machine of this name. */
+/** Lets a computer have joined with an invitation that has long ended, on a machine of this name. */
 export function backdate({ owner, joined }: Laptop, machine = joined.name ?? ""): Promise<unknown> {
   return owner.context().ask(async (client) => {
     const name = ownNames.computers + joined.secret.computer;
@@ -35,7 +35,7 @@ export function backdate({ owner, joined }: Laptop, machine = joined.name ?? "")
     assert(computer !== undefined);
     return await put(client, [
       name,
-      encodeComputer({ ...computer, machine, joinedAt: 1, invitation: computer.invitation % 1e8 }),
+      encodeComputer({ ...computer, machine, invitation: computer.invitation % 1e8 }),
     ]);
   });
 }

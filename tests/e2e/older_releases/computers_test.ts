@@ -67,3 +67,21 @@ testReleases("forget cannot tell beside a server that notes no uses of the secre
     assertMatch(stdout.split("cannot tell")[1] ?? "", doubt);
   }
 }, { only: ["c5a9f00d"] });
+
+testReleases("forget does not pass on the `enough` of a server that notes no uses", async (machine, then) => {
+  await Deno.writeTextFile(machine.path("secret"), Secret.generate(), { mode: 0o600 });
+  const old = await machine.startServer(["--secret-file", "secret", "--data", "old"], then);
+  const owner = [...old.clientFlags, "--secret-file", "secret", "--timeout", "60s"];
+  const as = (user: string) => ({ env: { XDG_CONFIG_HOME: machine.path(user) } });
+  const first = (await machine.run(["invite", ...owner])).stdout.trim();
+  await machine.run(["join", first, "--name", "ada", "--timeout", "60s"], as("ada"));
+  const second = (await machine.run(["invite", "--timeout", "60s"], as("ada"))).stdout.trim();
+  await machine.run(["join", second, "--name", "ben", "--timeout", "60s"], as("ben"));
+  // Ends the invitation with which Ben has joined.
+  await machine.run(["forget", "ada", ...owner]);
+  for (const [options, verdict] of [[then, "enough"], [{}, "unknown"]] as const) {
+    const { stdout } = await machine.run(["forget", "ben", "--json", ...owner], options);
+    assertEquals(JSON.parse(stdout).computers[0].verdict, verdict, stdout);
+    assertEquals(stdout.includes("That is enough"), verdict === "enough");
+  }
+}, { only: ["c5a9f00d"] });

@@ -23,7 +23,12 @@ const cases: readonly (readonly [string, string, Partial<Evidence>])[] = [
   ["enough", "another computer's login behind one router", { computers: desk("10.0.0.7"), logins: login("10.0.0.7") }],
   ["change", "a command with the secret at its address", { uses: use("10.0.0.7") }],
   ["unknown", "a command with the secret elsewhere", { uses: use("10.0.0.8") }],
-  ["enough", "an upgrade before its end", { notedSince: 15 }],
+  ["enough", "an upgrade before its join", { notedSince: 5 }],
+  ["enough", "an upgrade 32 days before its end", {
+    notedSince: 15,
+    computers: [{ ...laptop, endedAt: 32 * 86_400_000 }],
+  }],
+  ["unknown", "an upgrade just before its end", { notedSince: 15 }],
   ["unknown", "an upgrade after its end", { notedSince: 25 }],
 ];
 
