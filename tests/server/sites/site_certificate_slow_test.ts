@@ -162,6 +162,9 @@ Deno.test({
     await using site = await Site.open("127.0.0.1");
     const server = await site.start("127.0.0.1");
     const first = await trustedOf(server, site);
+    // The authority keeps the real time, and dates in whole seconds: the next certificate has to be the newer one.
+    const second = Math.floor(Date.now() / 1000);
+    await eventually(() => Date.now() / 1000 >= second + 1);
     const aheadMs = (certificateDays * 2 / 3 + 2) * 86_400_000;
     using _ = replaceMethod(Date, "now", (now) => () => now() + aheadMs);
     assertNotEquals(await trustedOf(server, site, first), first);
