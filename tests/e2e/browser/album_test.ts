@@ -21,10 +21,11 @@ Deno.test({
     const film = randomBytes(3_000_000);
     const images = ["one", "two", "six"].map((text) => chosenFile("image.txt", text));
     const files = [chosenFile("film.bin", film), ...images, chosenFile("long.bin", new Uint8Array(4_000_001))];
-    Object.assign(line, { sentBytes: 0, breaksAt: 2_000_000 });
+    // On a faster line, a busy server has not read the bytes yet when the retry cuts off their request.
+    Object.assign(line, { sentBytes: 0, breaksAt: 2_000_000, bytesPerSecond: 500_000 });
     await choose(files);
     await watched.waitForText("#uploads-note", "No connection");
-    line.isBroken = false;
+    Object.assign(line, { isBroken: false, bytesPerSecond: Infinity });
     await watched.waitForText("#toast-text", "4 files added, 1 failed. 3 got a number");
     await watched.waitForText("#uploads-list .failed", "larger than 4.0 MB");
     assert(line.sentBytes < 4_000_000, `${line.sentBytes} bytes`);
