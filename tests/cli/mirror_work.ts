@@ -4,7 +4,7 @@
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Mirror } from "../../lib/sync/mirror/mirror.ts";
-import { Transfers } from "../../lib/sync/mirror/transfers.ts";
+import { Transfers } from "../../lib/sync/mirror/act/transfers.ts";
 
 const running = new AsyncLocalStorage<Set<Promise<void>>>();
 

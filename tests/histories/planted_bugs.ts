@@ -112,7 +112,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a private mirror uploads into a public folder",
     rule: "privacy",
-    file: "lib/sync/mirror/mirrored_place.ts",
+    file: "lib/sync/mirror/start/mirrored_place.ts",
     find: `if (!dryRun) await client.change([markerLine(prefix, "private")]);`,
     replace: "",
   },

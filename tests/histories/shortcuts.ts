@@ -45,14 +45,14 @@ export const shortcuts: readonly Mutant[] = [
   },
   {
     name: "a file of 70 kB fills a batch of a mirror",
-    file: "lib/sync/mirror/transfers.ts",
+    file: "lib/sync/mirror/act/transfers.ts",
     find: "batchBytesMax = 4 * 1024 * 1024",
     replace: "batchBytesMax = 100 * 1024",
     also: [{ find: "quickBytesMax = 256 * 1024", replace: "quickBytesMax = 32 * 1024" }],
   },
   {
     name: "a mirror hashes few new files before it sends the first",
-    file: "lib/sync/mirror/turn_budget.ts",
+    file: "lib/sync/mirror/wait/turn_budget.ts",
     find: "hashedMin = 1000",
     replace: "hashedMin = 3",
   },

@@ -114,15 +114,15 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   // The mirror
   "sync/folder/folder_watcher.ts": { burstEvents: 6, foundPathsMax: 4, overflowEvents: 12 },
   "sync/folder/watched_tree.ts": { singleWatchesMax: 3 },
-  "sync/mirror/bookkeeping.ts": { savedNamesMax: 2 },
-  "sync/mirror/folder_changes.ts": { copiesAtOnceMax: 2, lanesMax: 2, provenAtOnceMax: 2 },
-  "sync/mirror/mirrored_folder.ts": { slicedNames: 4 },
-  "sync/mirror/turn_budget.ts": { plannedFilesMax: 3 },
-  "sync/mirror/notes.ts": { notedMax: 3 },
-  "sync/mirror/ring_changes.ts": { losersAtOnceMax: 1 },
-  "sync/mirror/ring_versions.ts": { askedAtOnceMax: 2 },
-  "sync/mirror/state.ts": { pageNames: 2 },
-  "sync/mirror/transfers.ts": { batchFilesMax: 3 },
+  "sync/mirror/note/bookkeeping.ts": { savedNamesMax: 2 },
+  "sync/mirror/act/folder_changes.ts": { copiesAtOnceMax: 2, lanesMax: 2, provenAtOnceMax: 2 },
+  "sync/mirror/notice/mirrored_folder.ts": { slicedNames: 4 },
+  "sync/mirror/wait/turn_budget.ts": { plannedFilesMax: 3 },
+  "sync/mirror/report/notes.ts": { notedMax: 3 },
+  "sync/mirror/act/ring_changes.ts": { losersAtOnceMax: 1 },
+  "sync/mirror/observe/ring_versions.ts": { askedAtOnceMax: 2 },
+  "sync/mirror/note/state.ts": { pageNames: 2 },
+  "sync/mirror/act/transfers.ts": { batchFilesMax: 3 },
 };
 
 /**

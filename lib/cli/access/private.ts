@@ -13,7 +13,7 @@ import { type Opening, reportSecrets } from "../../sync/access/opened_files.ts";
 import { describePrivacy, describePrivacyChange } from "../../sync/access/private_ring.ts";
 import { askReaders, reportReaders } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
+import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
 import { listPrivateFolders } from "../../sync/public_places.ts";
 import { compareAndChange } from "../../sync/send/compare_again.ts";
 import { assertAccepted, filesText, judge, reportVerdict } from "../../sync/send/judge.ts";

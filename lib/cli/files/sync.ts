@@ -12,7 +12,7 @@ import { observeDeploy } from "../../sync/deploy/observe.ts";
 import { findIgnoredPasswords, findPasswordGaps } from "../../sync/deploy/password_gaps.ts";
 import { WatchedFolder } from "../../sync/folder/watched_folder.ts";
 import { ArgumentError, LocalError, localFailure } from "../../sync/local_error.ts";
-import { ownFolder } from "../../sync/mirror/local_tree.ts";
+import { ownFolder } from "../../sync/mirror/notice/local_tree.ts";
 import { compareAndChange } from "../../sync/send/compare_again.ts";
 import { isOfRing } from "../../sync/send/send.ts";
 import { isUpload } from "../../sync/send/step.ts";

@@ -7,8 +7,8 @@ import { countText } from "../../runtime/counts.ts";
 import { mayAsk } from "../../runtime/question.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { keepMsDefault } from "../../storage/versions/version_rules.ts";
-import { asideDays, asideFolder } from "../../sync/mirror/aside_files.ts";
-import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
+import { asideDays, asideFolder } from "../../sync/mirror/act/aside_files.ts";
+import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
 import {
   countVersions,
   type EarlierName,

@@ -16,7 +16,7 @@ import { describeGains } from "../../protocol/gain_sentences.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
+import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
 import { formatAgo, formatTime, timeExamples } from "../../sync/past_time.ts";
 import { findEarlierFolder } from "../../sync/ring_files.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";

@@ -11,7 +11,7 @@ import { countText } from "../../runtime/counts.ts";
 import { healthOfOlder, withoutDismissed } from "../../status/health.ts";
 import { describeWell, namesOf } from "../../status/problems.ts";
 import { formatMoment, formatSize } from "../../status/units.ts";
-import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
+import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
 
 /** Why a client with a key gets no health: it would name files and machines. */
 export const needsSecretText = "Whether all is well is shown only with the ring's secret, not with a key";

@@ -3,7 +3,7 @@ import { isOwnFile, printable } from "../../protocol/records/name.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { Selection } from "../../sync/folder/selection.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import type { MirroredPlace } from "../../sync/mirror/mirrored_place.ts";
+import type { MirroredPlace } from "../../sync/mirror/start/mirrored_place.ts";
 import { shellWord } from "../../sync/words.ts";
 import type { CommandContext } from "../context.ts";
 

@@ -24,30 +24,30 @@ import type { WatchFs } from "../../sync/folder/folder_events.ts";
 import { watchInThread } from "../../sync/folder/watcher_thread.ts";
 import { exists } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
-import { Alarm } from "../../sync/mirror/alarm.ts";
-import type { MirrorParts } from "../../sync/mirror/bookkeeping.ts";
-import { FolderWriter, guessDisk, makeOwnFolder, prepareDisk } from "../../sync/mirror/folder_writer.ts";
-import { checkRing, findJoined, serversIn } from "../../sync/mirror/known_servers.ts";
-import { LocalBodies } from "../../sync/mirror/local_bodies.ts";
-import { LocalTree } from "../../sync/mirror/local_tree.ts";
-import { guardState, identifyFolder, LostStateError, regainState } from "../../sync/mirror/lost_state.ts";
+import { FolderWriter, guessDisk, makeOwnFolder, prepareDisk } from "../../sync/mirror/act/folder_writer.ts";
+import { LocalBodies } from "../../sync/mirror/act/local_bodies.ts";
+import { stepsToJudge } from "../../sync/mirror/act/ring_steps.ts";
 import { Mirror } from "../../sync/mirror/mirror.ts";
-import { MirroredFolder } from "../../sync/mirror/mirrored_folder.ts";
-import { MirroredNames } from "../../sync/mirror/mirrored_names.ts";
+import type { MirrorParts } from "../../sync/mirror/note/bookkeeping.ts";
+import { dropForeignLog, hasSeal, noteClosed } from "../../sync/mirror/note/seal.ts";
+import { MirrorState } from "../../sync/mirror/note/state.ts";
+import { LocalTree } from "../../sync/mirror/notice/local_tree.ts";
+import { MirroredFolder } from "../../sync/mirror/notice/mirrored_folder.ts";
+import { MirroredNames } from "../../sync/mirror/notice/mirrored_names.ts";
+import { MirroredRing } from "../../sync/mirror/notice/mirrored_ring.ts";
+import type { FolderStep, RingStep } from "../../sync/mirror/plan.ts";
+import { Notes } from "../../sync/mirror/report/notes.ts";
+import { checkRing, findJoined, serversIn } from "../../sync/mirror/start/known_servers.ts";
+import { guardState, identifyFolder, LostStateError, regainState } from "../../sync/mirror/start/lost_state.ts";
 import {
   assertSamePlace,
   type MirroredPlace,
   notePlace,
   placeIn,
   preparePlace,
-} from "../../sync/mirror/mirrored_place.ts";
-import { MirroredRing } from "../../sync/mirror/mirrored_ring.ts";
-import { assertNotNested } from "../../sync/mirror/nested_mirrors.ts";
-import { Notes } from "../../sync/mirror/notes.ts";
-import type { FolderStep, RingStep } from "../../sync/mirror/plan.ts";
-import { stepsToJudge } from "../../sync/mirror/ring_steps.ts";
-import { dropForeignLog, hasSeal, noteClosed } from "../../sync/mirror/seal.ts";
-import { MirrorState } from "../../sync/mirror/state.ts";
+} from "../../sync/mirror/start/mirrored_place.ts";
+import { assertNotNested } from "../../sync/mirror/start/nested_mirrors.ts";
+import { Alarm } from "../../sync/mirror/wait/alarm.ts";
 import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import { sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";

@@ -5,7 +5,7 @@
 import { hash } from "node:crypto";
 import { basename, dirname } from "node:path";
 import { escapeXml } from "../../protocol/xml.ts";
-import { MirroredFolder } from "../../sync/mirror/mirrored_folder.ts";
+import { MirroredFolder } from "../../sync/mirror/notice/mirrored_folder.ts";
 import { shellWord } from "../../sync/words.ts";
 import type { Variables } from "../flags/variables.ts";
 import { mirrorCommand } from "../mirror/mirror.ts";

@@ -17,7 +17,7 @@ export type ExclusionReason =
   | "packages"
   | "dotFile";
 
-/** The copy that a mirror makes of the loser of a conflict (`lib/sync/mirror/conflict_copies.ts`). */
+/** The copy that a mirror makes of the loser of a conflict (`lib/sync/mirror/act/conflict_copies.ts`). */
 const conflictCopy = / \(conflict \S+ -?\d+-\d\d-\d\d \d\d\.\d\d( \d+)?\)/;
 
 /** Whether a file has the name of a mirror's copy of the loser of a conflict. */

@@ -27,7 +27,7 @@ import { databaseOf } from "../../protocol/records/sqlite_files.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Replaceable, Series } from "../../ring/request.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
-import { isConflict } from "./database_logs.ts";
+import { isConflict } from "./databases/database_logs.ts";
 
 /** The evidence that a change in the folder may be nobody's work: see `evidence.ts`. */
 export type Doubt = "copy" | "cut" | "emptied" | "noState" | "rules";

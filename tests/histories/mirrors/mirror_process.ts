@@ -20,8 +20,8 @@ import type { ClientRequest, MirrorReport } from "../../../lib/ring/request.ts";
 import { ChangeFeed } from "../../../lib/server/port/change_feed.ts";
 import { type Clock, systemClock } from "../../../lib/runtime/clock.ts";
 import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
-import { MirroredRing } from "../../../lib/sync/mirror/mirrored_ring.ts";
-import { type Batch, Transfers } from "../../../lib/sync/mirror/transfers.ts";
+import { MirroredRing } from "../../../lib/sync/mirror/notice/mirrored_ring.ts";
+import { type Batch, Transfers } from "../../../lib/sync/mirror/act/transfers.ts";
 import { replaceMethod } from "../../server/double.ts";
 
 /** The machine on which a mirror runs. */

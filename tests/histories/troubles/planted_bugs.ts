@@ -49,7 +49,7 @@ export const statusBugs: readonly PlantedBug[] = [
   {
     name: "a mirror without its folder looks like a sleeping laptop",
     rule: "status",
-    file: "lib/sync/mirror/lost_state.ts",
+    file: "lib/sync/mirror/start/lost_state.ts",
     find: "await reportFolderGone(parts, gone)",
     replace: "true",
   },

@@ -10,7 +10,7 @@ import {
 } from "../../../lib/protocol/own_files/backup_states.ts";
 import { Jobs } from "../../../lib/server/jobs.ts";
 import { Notifier } from "../../../lib/server/news/notifier.ts";
-import { readMirrorList } from "../../../lib/sync/mirror/listed_mirrors.ts";
+import { readMirrorList } from "../../../lib/sync/mirror/report/listed_mirrors.ts";
 import { MirrorFile } from "../../../lib/web/api/mirror_file.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 import { healthWith } from "../../status/seen_servers.ts";

@@ -2,8 +2,8 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { systemClock } from "../../../lib/runtime/clock.ts";
 import { readableNames } from "../../../lib/runtime/system/files.ts";
-import { AsideFiles } from "../../../lib/sync/mirror/aside_files.ts";
-import { factsOf } from "../../../lib/sync/mirror/local_tree.ts";
+import { AsideFiles } from "../../../lib/sync/mirror/act/aside_files.ts";
+import { factsOf } from "../../../lib/sync/mirror/notice/local_tree.ts";
 import { needs } from "../../support/permission.ts";
 import { TempDirectory } from "../../support/temp_directory.ts";
 import { asideTexts } from "./folder_texts.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { exclusionReason, privateExclusionReason } from "../../../lib/protocol/records/excluded_names.ts";
 import { isFromGuest } from "../../../lib/protocol/records/guest_files.ts";
-import { conflictName, machineOf } from "../../../lib/sync/mirror/conflict_copies.ts";
+import { conflictName, machineOf } from "../../../lib/sync/mirror/act/conflict_copies.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 

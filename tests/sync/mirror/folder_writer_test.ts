@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { systemClock } from "../../../lib/runtime/clock.ts";
-import { FolderWriter, makeOwnFolder, prepareDisk } from "../../../lib/sync/mirror/folder_writer.ts";
-import { LocalTree } from "../../../lib/sync/mirror/local_tree.ts";
+import { FolderWriter, makeOwnFolder, prepareDisk } from "../../../lib/sync/mirror/act/folder_writer.ts";
+import { LocalTree } from "../../../lib/sync/mirror/notice/local_tree.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { needs } from "../../support/permission.ts";
 import { TempDirectory } from "../../support/temp_directory.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { keptBytesMax } from "../../../lib/sync/folder/read_file.ts";
-import { KeptContents } from "../../../lib/sync/mirror/kept_contents.ts";
+import { KeptContents } from "../../../lib/sync/mirror/act/kept_contents.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 

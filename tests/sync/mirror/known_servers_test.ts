@@ -5,7 +5,7 @@ import { Remote } from "../../../lib/client/remote.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { systemClock } from "../../../lib/runtime/clock.ts";
-import { findJoined } from "../../../lib/sync/mirror/known_servers.ts";
+import { findJoined } from "../../../lib/sync/mirror/start/known_servers.ts";
 import { Owner, testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ip, Ring, untilAlive } from "../../server/ring.ts";

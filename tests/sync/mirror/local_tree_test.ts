@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { LocalTree } from "../../../lib/sync/mirror/local_tree.ts";
+import { LocalTree } from "../../../lib/sync/mirror/notice/local_tree.ts";
 import { needs } from "../../support/permission.ts";
 
 const onDisk = needs("read", "write");

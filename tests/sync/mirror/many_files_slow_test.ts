@@ -2,12 +2,12 @@
 import { assert, assertEquals } from "@std/assert";
 import { CommandContext } from "../../../lib/cli/context.ts";
 import { RingClient } from "../../../lib/client/client.ts";
-import { backlogFilesMin } from "../../../lib/sync/mirror/backlog_progress.ts";
-import { LocalTree } from "../../../lib/sync/mirror/local_tree.ts";
-import { MirroredFolder, slicedNames } from "../../../lib/sync/mirror/mirrored_folder.ts";
-import { MirroredRing } from "../../../lib/sync/mirror/mirrored_ring.ts";
-import { Transfers } from "../../../lib/sync/mirror/transfers.ts";
-import { plannedFilesMax } from "../../../lib/sync/mirror/turn_budget.ts";
+import { backlogFilesMin } from "../../../lib/sync/mirror/report/backlog_progress.ts";
+import { LocalTree } from "../../../lib/sync/mirror/notice/local_tree.ts";
+import { MirroredFolder, slicedNames } from "../../../lib/sync/mirror/notice/mirrored_folder.ts";
+import { MirroredRing } from "../../../lib/sync/mirror/notice/mirrored_ring.ts";
+import { Transfers } from "../../../lib/sync/mirror/act/transfers.ts";
+import { plannedFilesMax } from "../../../lib/sync/mirror/wait/turn_budget.ts";
 import { noProgress } from "../../../lib/sync/report.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";

@@ -1,6 +1,6 @@
 /** The place of a mirror: private folders, and what a mirror says about who can read its files. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import { choosePlace, type MirroredPlace } from "../../../lib/sync/mirror/mirrored_place.ts";
+import { choosePlace, type MirroredPlace } from "../../../lib/sync/mirror/start/mirrored_place.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 
 Deno.test("flags, the last start and the answer to a question choose the place", () => {

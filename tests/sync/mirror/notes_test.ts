@@ -1,6 +1,6 @@
 /** The notes of a mirror. */
 import { assertEquals } from "@std/assert";
-import { batchBytesMax, Transfers } from "../../../lib/sync/mirror/transfers.ts";
+import { batchBytesMax, Transfers } from "../../../lib/sync/mirror/act/transfers.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 

@@ -7,7 +7,7 @@ import { withFacts } from "../../../lib/protocol/records/facts.ts";
 import { emptySha256, type FileRecord } from "../../../lib/ring/file_record.ts";
 import type { Series } from "../../../lib/ring/request.ts";
 import { Random } from "../../../lib/simulator/random.ts";
-import { isConflict } from "../../../lib/sync/mirror/database_logs.ts";
+import { isConflict } from "../../../lib/sync/mirror/databases/database_logs.ts";
 import { type Entry, type Plan, planMirror, type Step } from "../../../lib/sync/mirror/plan.ts";
 import { stampAt } from "../../storage/sample.ts";
 

@@ -1,6 +1,6 @@
 /** A deleted or purged file does not return from a mirror. */
 import { assertEquals, assertRejects } from "@std/assert";
-import { findPurge } from "../../../lib/sync/mirror/ring_versions.ts";
+import { findPurge } from "../../../lib/sync/mirror/observe/ring_versions.ts";
 import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { testWithoutSite } from "../../cli/owner.ts";

@@ -1,7 +1,7 @@
 /** A mirror takes no save back. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { withDatabaseLogs } from "../../../lib/sync/mirror/database_logs.ts";
-import { isDamaged } from "../../../lib/sync/mirror/doubted_files.ts";
+import { withDatabaseLogs } from "../../../lib/sync/mirror/databases/database_logs.ts";
+import { isDamaged } from "../../../lib/sync/mirror/observe/doubted_files.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 
 Deno.test("a shorter file with its old date is damaged only if no program has changed it", () => {

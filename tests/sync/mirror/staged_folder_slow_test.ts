@@ -1,7 +1,7 @@
 /** A new folder arrives with one rename, which replaces nothing. */
 import { assert, assertEquals } from "@std/assert";
 import { readableNames } from "../../../lib/runtime/system/files.ts";
-import { FolderWriter } from "../../../lib/sync/mirror/folder_writer.ts";
+import { FolderWriter } from "../../../lib/sync/mirror/act/folder_writer.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
-import { MirrorState } from "../../../lib/sync/mirror/state.ts";
+import { MirrorState } from "../../../lib/sync/mirror/note/state.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
 const facts = { size: 1, modified: 2, changed: 3 };

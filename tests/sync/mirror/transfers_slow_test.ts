@@ -1,7 +1,7 @@
 /** In a mirror, nothing waits for anything else. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { systemClock } from "../../../lib/runtime/clock.ts";
-import { batchBytesMax } from "../../../lib/sync/mirror/transfers.ts";
+import { batchBytesMax } from "../../../lib/sync/mirror/act/transfers.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 import { ip } from "../../server/ring.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";

@@ -1,6 +1,6 @@
 /** The table of waiting, without a disk or a clock. */
 import { assertEquals } from "@std/assert";
-import { chooseDue, type Observation, untilEvent } from "../../../lib/sync/mirror/waiting.ts";
+import { chooseDue, type Observation, untilEvent } from "../../../lib/sync/mirror/wait/waiting.ts";
 
 const facts = { size: 1, modified: 1, changed: 1 };
 

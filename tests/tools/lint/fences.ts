@@ -21,9 +21,9 @@ export const fences: Readonly<Record<string, readonly string[]>> = {
   // A deploy also uses this folder with a server that lacks the ability `judges`.
   "sync/deploy/no_site_folder/": ["cli/files/publish.ts", "cli/files/sync.ts", "cli/files/sync_steps.ts"],
   "sync/mirror/no_site_folder/": [
-    "sync/mirror/empty_folders.ts",
+    "sync/mirror/folders/empty_folders.ts",
     "sync/mirror/mirror.ts",
-    "sync/mirror/ring_changes.ts",
+    "sync/mirror/act/ring_changes.ts",
   ],
 };
 

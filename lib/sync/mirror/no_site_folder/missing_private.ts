@@ -13,10 +13,10 @@ import { foldersOf, isWithin } from "../../../protocol/records/name.ts";
 import { LocalError } from "../../local_error.ts";
 import { findPublic } from "../../public_places.ts";
 import { namesText, shellWord } from "../../words.ts";
-import type { MirrorParts } from "../bookkeeping.ts";
+import { readKnown, writeKnown } from "../folders/private_folders.ts";
+import type { MirrorParts } from "../note/bookkeeping.ts";
 import type { Entry, RingStep } from "../plan.ts";
-import { readKnown, writeKnown } from "../private_folders.ts";
-import { isAddition } from "../published_files.ts";
+import { isAddition } from "../report/published_files.ts";
 
 /** How long new files are stored as private after something private was missing, in milliseconds. */
 const closingMs = 3_600_000;

@@ -8,7 +8,7 @@ import { countText } from "../../../runtime/counts.ts";
 import { LocalError } from "../../local_error.ts";
 import { canUndo, commonName } from "../../places.ts";
 import { shellWord, sizeText } from "../../words.ts";
-import type { Bookkeeping, MirrorParts } from "../bookkeeping.ts";
+import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import type { Entry, RingStep } from "../plan.ts";
 
 /**

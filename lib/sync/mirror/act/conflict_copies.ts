@@ -1,0 +1,232 @@
+/**
+ * Keeps the loser of a conflict as a file in the same folder, such as `plan (conflict laptop 2026-12-19 14.30).txt`. A
+ * version in the ring is not enough: versions are dropped after some time, after many saves, or on a full disk.
+ *
+ * The mirror that finds the conflict writes the copy, before the loser is replaced. A private mirror then sends it like
+ * any new file. Other mirrors leave it out (`lib/protocol/records/excluded_names.ts`), so that no site shows it.
+ */
+import { basename, extname } from "node:path";
+import { isFromGuest } from "../../../protocol/records/guest_files.ts";
+import { isLongerThan, parentOf } from "../../../protocol/records/name.ts";
+import { originOf } from "../../../protocol/records/origin.ts";
+import { databaseEndings } from "../../../protocol/records/sqlite_files.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
+import { stampMillis } from "../../../ring/stamp.ts";
+import { syncPath } from "../../../runtime/system/files.ts";
+import { hashFile } from "../../folder/read_file.ts";
+import { exists } from "../../folder/write_file.ts";
+import { hostName } from "../../host_name.ts";
+import { LocalError } from "../../local_error.ts";
+import { currentVersion, receive } from "../../receive.ts";
+import { FileChangedError } from "../../send/put_file.ts";
+import { sendAll } from "../../send/send.ts";
+import type { Upload } from "../../send/step.ts";
+import { dateText } from "../../words.ts";
+import { type AsideDatabase, filesOf } from "../databases/aside_databases.ts";
+import { noteCopy } from "../folders/private_folders.ts";
+import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
+import { copyChecked } from "./local_bodies.ts";
+
+/** The longest name of a file on most disks, and the longest ending that a copy keeps, in bytes. */
+const nameBytesMax = 255;
+const endingBytesMax = 32;
+
+/** How many copies of one file can have the same machine and date. */
+const numberMax = 1000;
+
+/** The content that has lost a conflict, with the machine that has saved it. `modified` is the date of the file. */
+interface Loser {
+  readonly sha256: string;
+  readonly machine: string;
+  readonly modified: number;
+}
+
+/** The name for the copy of a file. `number` tells several copies of one minute apart. */
+export function conflictName(
+  name: string,
+  { machine, modified, number }: Omit<Loser, "sha256"> & { readonly number: number },
+): string {
+  const last = basename(name);
+  const ending = isLongerThan(extname(last), endingBytesMax) ? "" : extname(last);
+  // Windows and exFAT allow no colons.
+  const date = dateText(new Date(modified)).replace(":", ".");
+  const writer = machine.replace(/[^\p{L}\p{N}.]+/gu, "-");
+  const end = ` (conflict ${writer} ${date}${number === 1 ? "" : ` ${number}`})${ending}`;
+  const start = [...last.slice(0, last.length - ending.length)];
+  while (start.length > 0 && isLongerThan(start.join("") + end, nameBytesMax)) start.pop();
+  return name.slice(0, -last.length) + start.join("") + end;
+}
+
+/** The writer of a file: the name of its computer, its key, or the server on its machine, or else its IP address. */
+export function machineOf(
+  record: Pick<FileRecord, "more">,
+  { members }: { readonly members: readonly { readonly address: string; readonly name?: string }[] },
+): string {
+  const { by = "unknown", computer } = originOf(record);
+  if (computer !== undefined) return computer;
+  return members.find(({ address }) => address.startsWith(`${by}:`) || address.startsWith(`[${by}]:`))?.name ?? by;
+}
+
+/** Writes the copies of one mirror. Each method returns the name of the copy, and throws if there is none. */
+export class ConflictCopies {
+  readonly #parts: MirrorParts;
+  readonly #books: Bookkeeping;
+
+  constructor(parts: MirrorParts, books: Bookkeeping) {
+    this.#parts = parts;
+    this.#books = books;
+  }
+
+  /** Keeps the content at `source`, which was saved on this machine, and loses against the record `winner`. */
+  keepLocal(
+    name: string,
+    { source, winner, sha256, modified }: Omit<Loser, "machine"> & {
+      readonly source: string;
+      readonly winner: FileRecord;
+    },
+  ): Promise<string> {
+    return this.#keep(name, {
+      loser: { sha256, modified, machine: hostName() ?? "localhost" },
+      record: winner,
+      write: (path) => copyChecked(source, { path, sha256, mode: null }),
+    });
+  }
+
+  /** Keeps the current file of the ring, which loses against the file of the folder. */
+  async keepRemote(name: string, record: FileRecord): Promise<string> {
+    const { remote, report, tree, ring, place } = this.#parts;
+    const { sha256, modified = stampMillis(record.stamp) } = record;
+    const write = async (path: string, copy: string) => {
+      if (!await this.#download(record, path)) return false;
+      if (tree.traits.keepsModes) {
+        // A file that only its owner can read gets no copy that others can.
+        Deno.chmodSync(path, (Deno.statSync(tree.pathOf(name)).mode ?? 0o600) & 0o777);
+      }
+      await syncPath(path);
+      if (!place.isPrivate || !isFromGuest(record)) return true;
+      // The upload names its source, so the copy keeps the guest mark. Otherwise a guest's page could run scripts.
+      Deno.utimeSync(path, new Date(), new Date(modified));
+      const upload: Upload = {
+        type: "upload",
+        name: ring.nameInRing(copy),
+        path,
+        size: record.size,
+        renamedFrom: record.name,
+        replaces: "",
+        mirrored: {},
+      };
+      await sendAll(remote, [upload], { mode: "alone", report });
+      return true;
+    };
+    const loser = { sha256, modified, machine: machineOf(record, await remote.status()) };
+    return await this.#keep(name, { loser, record, write });
+  }
+
+  /**
+   * Renames a database of the folder with its logs, so that the copy can be opened. The ring's files are fetched then.
+   * Returns `undefined` if the folder has none of these files.
+   */
+  async setDatabaseAside(name: string): Promise<string | undefined> {
+    const { tree, writer, notes } = this.#parts;
+    for (const ending of databaseEndings) this.#books.forget(name + ending);
+    // Otherwise the files would count as deleted after a crash.
+    await this.#books.save();
+    const found = databaseEndings.filter((ending) => tree.findFacts(name + ending));
+    if (found.length === 0) return undefined;
+    const dates = found.map((ending) => tree.findFacts(name + ending)?.modified ?? 0);
+    const copy = this.#chooseDatabaseName(name, Math.max(...dates));
+    for (const ending of found) {
+      writer.rename(name + ending, copy + ending);
+      this.#books.planAgain(copy + ending);
+    }
+    await writer.syncFolder(parentOf(copy));
+    notes.noteEvent({ type: "conflict", name, count: 1 });
+    return copy;
+  }
+
+  /** Brings a database that was set aside back into the folder. Hard links let its program go on writing there. */
+  async keepAsideDatabase(database: AsideDatabase): Promise<string> {
+    const { tree, writer, notes } = this.#parts;
+    // A file may have taken the name of its folder.
+    const name = writer.makeFolders(database.name) === undefined ? database.name : basename(database.name);
+    const files = filesOf(database);
+    const copy = this.#chooseDatabaseName(name, Math.max(...files.map(({ facts }) => facts.modified)));
+    for (const { ending, path } of files) {
+      Deno.linkSync(path, tree.pathOf(copy + ending));
+      this.#books.planAgain(copy + ending);
+    }
+    tree.refresh();
+    await writer.syncFolder(parentOf(copy));
+    writer.aside.databases.remove(database);
+    notes.noteEvent({ type: "conflict", name: database.name, count: 1 });
+    return copy;
+  }
+
+  /** Finds a name for a copy that is free for a database and for its logs. */
+  #chooseDatabaseName(name: string, modified: number): string {
+    const { tree, ring } = this.#parts;
+    const isFree = (file: string) => tree.look(file).type === "absent" && !ring.find(file);
+    for (let number = 1; number <= numberMax; number++) {
+      const copy = conflictName(name, { machine: hostName() ?? "localhost", modified, number });
+      if (databaseEndings.every((ending) => isFree(copy + ending))) return copy;
+    }
+    throw noFreeName(name);
+  }
+
+  /** Downloads a file to `path`. Returns whether the ring still has this content. */
+  async #download(record: FileRecord, path: string): Promise<boolean> {
+    const { remote, writer } = this.#parts;
+    const options = { request: currentVersion, temporaryPath: () => writer.newTemporaryPath() };
+    for await (const result of receive(remote, [record], options)) {
+      if (result.type === "failed") throw result.error;
+      if (result.answer.sha256 === record.sha256) Deno.renameSync(result.path, path);
+    }
+    return exists(path);
+  }
+
+  /** `write` returns whether it has written the loser to a temporary path. `record` gives the executable bit. */
+  async #keep(
+    name: string,
+    { loser, record, write }: {
+      readonly loser: Loser;
+      readonly record: FileRecord;
+      readonly write: (path: string, copy: string) => Promise<boolean>;
+    },
+  ): Promise<string> {
+    const { writer } = this.#parts;
+    const { copy, isThere } = await this.#chooseName(name, loser);
+    if (isThere) return copy;
+    const path = writer.newTemporaryPath();
+    try {
+      const dated = { ...record, modified: loser.modified };
+      const isPlaced = await write(path, copy) && writer.makeFolders(copy) === undefined &&
+        writer.place(dated, { name: copy, path, replaces: undefined }) !== undefined;
+      if (!isPlaced) throw new FileChangedError(name);
+    } finally {
+      if (exists(path)) Deno.removeSync(path);
+    }
+    await writer.syncFolder(parentOf(copy));
+    this.#books.planAgain(copy);
+    this.#parts.notes.noteEvent({ type: "conflict", name, count: 1 });
+    noteCopy(copy, this.#parts);
+    return copy;
+  }
+
+  /** Finds a free name, or the copy that an earlier try has made. */
+  async #chooseName(name: string, loser: Loser): Promise<{ copy: string; isThere: boolean }> {
+    const { tree, folder, ring } = this.#parts;
+    for (let number = 1; number <= numberMax; number++) {
+      const copy = conflictName(name, { ...loser, number });
+      const { type } = tree.look(copy);
+      // The plan may have a step for this name, such as the deletion of an earlier copy.
+      if (ring.changed.has(copy) || (type === "absent" && folder.changed.has(copy))) continue;
+      const isThere = type === "file" && await hashFile(tree.pathOf(copy)) === loser.sha256;
+      if (isThere || type === "absent") return { copy, isThere };
+    }
+    throw noFreeName(name);
+  }
+}
+
+function noFreeName(name: string): LocalError {
+  return new LocalError(`Cannot keep both changes of ${name}: there is no free name beside it`);
+}

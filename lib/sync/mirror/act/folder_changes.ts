@@ -1,0 +1,509 @@
+/** Carries out the changes of the folder. Those that need a download run in the background (`transfers.ts`). */
+import { existsSync } from "node:fs";
+import { RingError } from "../../../client/ring_error.ts";
+import { piecedBytesMin } from "../../../protocol/pieces.ts";
+import { conflictText, hasWonConflict } from "../../../protocol/records/command_kind.ts";
+import { withFacts } from "../../../protocol/records/facts.ts";
+import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
+import { originOf } from "../../../protocol/records/origin.ts";
+import { filesOfDatabase } from "../../../protocol/records/sqlite_files.ts";
+import { type FileRecord, inlineBytesMax } from "../../../ring/file_record.ts";
+import { numberText } from "../../../runtime/counts.ts";
+import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
+import { ifFound } from "../../../storage/disk/data_directory.ts";
+import { hashFile } from "../../folder/read_file.ts";
+import { exists } from "../../folder/write_file.ts";
+import { LocalError, localFailure } from "../../local_error.ts";
+import { currentVersion, receive, type Received } from "../../receive.ts";
+import { receiveSmall } from "../../receive_small.ts";
+import { FileChangedError } from "../../send/put_file.ts";
+import { sendAll } from "../../send/send.ts";
+import { sizeText } from "../../words.ts";
+import { DatabaseChanges } from "../databases/database_changes.ts";
+import { removeEmptied } from "../folders/empty_folders.ts";
+import { RenamedFolders } from "../folders/renamed_folders.ts";
+import { planFollowing } from "../folders/renamed_here.ts";
+import type { Planned } from "../mirror.ts";
+import type { Bookkeeping, Contents, MirrorParts } from "../note/bookkeeping.ts";
+import type { FileFacts, SyncedFile } from "../note/state.ts";
+import { type Erase, type FolderStep, type Get, isExecutable } from "../plan.ts";
+import { ConflictCopies } from "./conflict_copies.ts";
+import type { Leaving } from "./folder_writer.ts";
+import { findProven } from "./proofs.ts";
+import { uploadOf } from "./ring_steps.ts";
+import { canStage, StagedFolder } from "./staged_folder.ts";
+import { TaskQueue } from "./task_queue.ts";
+import { batchBytesMax, cutBatches, groupSteps, type Transfers } from "./transfers.ts";
+
+/** How many files are copied on this machine at the same time. */
+const copiesAtOnceMax = 16;
+
+/**
+ * How many connections get large files at the same time: each waits for the disk after a file. Small files share one
+ * more.
+ */
+const lanesMax = 8;
+
+/** How many deleted files get their proofs at a time. */
+const provenAtOnceMax = 1000;
+
+/** The files of the folder that some steps replace. */
+interface Replacing {
+  readonly contents: Contents;
+  /** The names whose contents the ring has. */
+  findProven(): Promise<ReadonlySet<string>>;
+}
+
+/** A step, and the content that has arrived for it. */
+interface Arrived {
+  readonly step: Get;
+  readonly bytes: Uint8Array;
+}
+
+/** Changes the folder as the ring has changed. */
+export class FolderChanges {
+  readonly databases: DatabaseChanges;
+  readonly #parts: MirrorParts;
+  readonly #books: Bookkeeping;
+  readonly #copies: ConflictCopies;
+  readonly #transfers: Transfers;
+
+  constructor(parts: MirrorParts, { books, transfers }: { books: Bookkeeping; transfers: Transfers }) {
+    this.#parts = parts;
+    this.#books = books;
+    this.#transfers = transfers;
+    this.databases = new DatabaseChanges(parts, books);
+    this.#copies = new ConflictCopies(parts, books);
+  }
+
+  /** Carries out the steps that need no download, and begins the others. Those that fail are planned again later. */
+  async begin(steps: readonly FolderStep[], contents: Contents): Promise<void> {
+    const groups = groupSteps(steps, (step) => {
+      if (step.type === "erase") return 0;
+      const here = contents.get(step.name);
+      const isHere = step.from !== undefined || here?.sha256 === step.record.sha256;
+      // An empty file needs a request, too.
+      return (isHere ? 0 : step.record.size || 1) + (step.keep ? here?.facts.size ?? 0 : 0);
+    });
+    const { local = [], remote = [] } = Object.groupBy(groups, ({ bytes }) => bytes === 0 ? "local" : "remote");
+    await this.#carryOut(local.flatMap(({ steps }) => steps), contents);
+    this.#transfers.add(
+      cutBatches(remote).map((batch) => ({ ...batch, to: "folder", run: () => this.#carryOut(batch.steps, contents) })),
+    );
+  }
+
+  /** Renames the folders that the ring has renamed. Returns whether that has outdated the plan. */
+  async renameFolders(planned: Planned): Promise<boolean> {
+    if (planned.plan.folder.length === 0) return false;
+    const folders = new RenamedFolders(planned, { parts: this.#parts, books: this.#books });
+    let hasChanged = false;
+    try {
+      for await (const { renaming, first } of folders.find()) {
+        hasChanged ||= first.length > 0;
+        await this.#carryOut(first, planned.contents);
+        if (await folders.rename(renaming, first)) hasChanged = true;
+      }
+    } catch (error) {
+      // The files are moved one by one.
+      this.#parts.notes.reportFailure(this.#parts.path, error);
+    }
+    return hasChanged;
+  }
+
+  /** Begins to bring the changes of the ring into the folders that were renamed here. Returns whether there are any. */
+  async beginFollowing(planned: Planned): Promise<boolean> {
+    const { steps, renamings } = await planFollowing(planned.entries, { parts: this.#parts, books: this.#books });
+    if (steps.length === 0) return false;
+    const run = async () => {
+      await this.#carryOut(steps, planned.contents);
+      // The old names rest again, so that the rename is one change with the files that have just arrived.
+      const names = renamings.flatMap(({ from }) => this.#parts.state.names(from).toArray());
+      await forEachInTurns(names, (name) => this.#books.planAgain(name));
+    };
+    const bytes = steps.reduce((sum, { record }) => sum + record.size, 0);
+    const heldFolders = renamings.flatMap(({ from, to }) => [from, to]);
+    this.#transfers.add([{ to: "folder", steps, bytes, heldFolders, run }]);
+    return true;
+  }
+
+  async #carryOut(planned: readonly FolderStep[], contents: Contents): Promise<void> {
+    const { remote, report, path, tree } = this.#parts;
+    const steps = await this.databases.prepare(planned, contents);
+    const gets = steps.filter((step) => step.type === "get");
+    const erasures = steps.filter((step) => step.type === "erase");
+    const sources = new Set(gets.map(({ from }) => from));
+    const done = { get: 0, erase: 0 };
+    const turns = new Turns();
+    const attempt = async (step: FolderStep, change: () => boolean | Promise<boolean>) => {
+      if (turns.isOver) await turns.share();
+      if (this.#books.flushing !== undefined) await this.#books.flushing;
+      try {
+        if (await change()) done[step.type]++;
+      } catch (error) {
+        this.#books.postpone(step.name, error);
+      }
+    };
+    using _ = remote.keepConnection();
+    const prove = (steps: readonly FolderStep[]) => {
+      const leaving = steps.filter(({ name, doubt }) => !doubt && contents.has(name) && tree.findFacts(name));
+      return findProven(leaving, { contents, parts: this.#parts });
+    };
+    const erase = async (steps: readonly Erase[], { isAlone }: { isAlone: boolean }) => {
+      for (let start = 0; start < steps.length; start += provenAtOnceMax) {
+        const some = steps.slice(start, start + provenAtOnceMax);
+        const proving = prove(some);
+        for (const step of some) {
+          await attempt(step, async () => this.#erase(step, { contents, proven: await proving, isAlone }));
+        }
+      }
+    };
+    // Deleted files go first, as a new folder may need the name of one. The sources of moves go last.
+    const { first = [], last = [] } = Object.groupBy(erasures, ({ name }) => sources.has(name) ? "last" : "first");
+    await erase(first, { isAlone: erasures.length === 1 });
+    const replaced = gets.filter(({ keep, sha256, record }) => !keep && sha256 !== record.sha256);
+    let proving: Promise<ReadonlySet<string>> | undefined;
+    const replacing = { contents, findProven: () => proving ??= prove(replaced) };
+    // Small files get their proofs before their download, large ones after it. The steps that need them report a
+    // failure.
+    if (gets.every(({ record }) => record.size <= batchBytesMax)) await replacing.findProven().catch(() => {});
+    const inNewFolders = this.#findInNewFolders(gets);
+    const wanted = [...inNewFolders];
+    const queue = new TaskQueue(copiesAtOnceMax);
+    await Promise.all(
+      gets.filter((step) => !inNewFolders.has(step)).map((step) =>
+        queue.run(() =>
+          attempt(step, async () => {
+            const result = await this.#getHere(step, replacing);
+            if (result === "wanted") wanted.push(step);
+            return result === true;
+          })
+        )
+      ),
+    );
+    // Each file replaces nothing, so it does no harm if the ring has a newer version by now.
+    const added = wanted.filter(({ name }) => !contents.has(name)).map((step) => ({ ...step.record, step }));
+    const rest = new Set(wanted);
+    const bytes = added.reduce((sum, { size }) => sum + (size <= inlineBytesMax ? size : 0), 0);
+    if (bytes > 0) this.#parts.writer.aside.makeRoom(bytes);
+    for await (const [folder, files] of byFolder(receiveSmall(remote, added))) {
+      for (const { step } of files) rest.delete(step);
+      if (turns.isOver) await turns.share();
+      if (files.every(({ step }) => inNewFolders.has(step)) && await this.#placeFolder(folder, files)) {
+        done.get += files.length;
+        continue;
+      }
+      for (const { step, bytes } of files) await attempt(step, () => this.#placeBytes(step, { bytes, contents }));
+    }
+    await this.#download([...rest], (result) =>
+      attempt(result.file, async () => {
+        if (result.type === "failed") throw result.error;
+        const { file: step, path, answer } = result;
+        // If the ring has a newer version by now, the next plan gets that.
+        if (answer.sha256 !== step.record.sha256) return false;
+        return this.#place(step, { path, contents, replaces: await findLeaving(step, replacing) });
+      }));
+    await erase(last, { isAlone: false });
+    if (done.get + done.erase > 1) {
+      report.print(`${path}: ${numberText(done.get)} got, ${numberText(done.erase)} deleted`);
+    }
+  }
+
+  /**
+   * The steps that only add a small file to a folder that does not exist yet: folder by folder, the outer ones first.
+   */
+  #findInNewFolders(gets: readonly Get[]): ReadonlySet<Get> {
+    const { tree, state } = this.#parts;
+    const isPlain = ({ sha256, from, follows, record }: Get) =>
+      (sha256 ?? from ?? follows) === undefined && record.size <= inlineBytesMax;
+    const folders = Map.groupBy(canStage(tree.traits) ? gets.filter(isPlain) : [], ({ name }) => parentOf(name));
+    const isNew = (folder: string) => folder !== "" && tree.isFree(folder) && !state.hasFolder(folder);
+    return new Set(folders.keys().filter(isNew).toArray().sort().flatMap((folder) => folders.get(folder) ?? []));
+  }
+
+  /** Creates a folder together with its files. Returns whether that was possible. */
+  async #placeFolder(name: string, files: readonly Arrived[]): Promise<boolean> {
+    const { tree, folder, writer, report } = this.#parts;
+    const synced = new Map<string, SyncedFile>();
+    try {
+      using staged = new StagedFolder(tree);
+      await forEachInTurns(files, ({ step: { name, record }, bytes }) => {
+        const { sha256, stamp, modified } = record;
+        const file = { bytes, modified, isExecutable: isExecutable(record) };
+        synced.set(name, {
+          sha256,
+          stamp,
+          facts: staged.add(name, file),
+          isExecutable: file.isExecutable,
+          isOwn: false,
+        });
+      });
+      if (this.#books.flushing !== undefined) await this.#books.flushing;
+      if (!folder.isThere || writer.makeFolders(name) !== undefined || !staged.place(name)) return false;
+    } catch (error) {
+      // The files are placed one by one, which reports the error.
+      if (localFailure(error, `create ${name}`) instanceof LocalError) return false;
+      throw error;
+    }
+    this.#books.noteNewFolder(name, synced);
+    for (const { step } of files) report.printFile(gotText(step));
+    return true;
+  }
+
+  /**
+   * Gets a file without a download. Returns whether the folder has it now, or that its content is `wanted` from the
+   * ring.
+   */
+  async #getHere(step: Get, replacing: Replacing): Promise<boolean | "wanted"> {
+    const { contents } = replacing;
+    const { tree, writer, bodies } = this.#parts;
+    const { name, record, keep, from = "" } = step;
+    const here = contents.get(name);
+    if (keep) await this.#keepLoser(step, contents);
+    if (here?.sha256 === record.sha256) return this.#changeMode(step, here.facts);
+    const source = contents.get(from);
+    // Nothing may be awaited while a file is taken away.
+    const leaving = source && await findLeaving(step, replacing);
+    if (source !== undefined) this.#assertChangeable(from, contents);
+    const taken = source && writer.take(record, { name: from, facts: source.facts });
+    const path = taken ?? writer.newTemporaryPath();
+    try {
+      // Creates no folder yet: the download may not happen.
+      const outermost = foldersOf(name).values().map((folder) => tree.look(folder).type).find((type) =>
+        type !== "folder"
+      );
+      if ((outermost ?? "absent") !== "absent" && !this.#makeFolders(name)) return false;
+      if (taken !== undefined) return this.#place(step, { path, contents, replaces: leaving });
+      if (!await bodies.copyBody(record, path)) return "wanted";
+      return this.#place(step, { path, contents, replaces: await findLeaving(step, replacing) });
+    } finally {
+      if (taken !== undefined && exists(path)) writer.putBack(path, from);
+      if (taken === undefined && existsSync(path)) Deno.removeSync(path);
+    }
+  }
+
+  /** Finishes a step whose content is at its name already. */
+  #changeMode(step: Get, before: FileFacts): boolean {
+    const facts = this.#parts.writer.changeMode(step.record, { name: step.name, facts: before });
+    return facts !== undefined && this.#handleGot(step, facts);
+  }
+
+  /**
+   * Downloads files, and calls `use` for each. After a failure, waits for all connections: the next plan must not
+   * overlap with them.
+   */
+  async #download(steps: readonly Get[], use: (result: Received<Get>) => Promise<void>): Promise<void> {
+    const { remote, writer, state, tree } = this.#parts;
+    const isPieced = ({ record }: Get) => record.size >= piecedBytesMin;
+    const copies = state.findContents(steps.filter(isPieced).map(({ record }) => record.sha256));
+    const basesOf = (step: Get) => {
+      if (!isPieced(step)) return undefined;
+      const older = tree.pathOf(copies.get(step.record.sha256) ?? step.name);
+      return { older, kept: writer.keptPathOf(step.name) };
+    };
+    // An interrupted download has left a part, which takes its room already.
+    const partBytes = (step: Get) => ifFound(() => Deno.statSync(writer.keptPathOf(step.name)))?.size ?? 0;
+    const bytes = steps.reduce((sum, step) => sum + step.record.size - (isPieced(step) ? partBytes(step) : 0), 0);
+    if (bytes > 0) writer.aside.makeRoom(bytes);
+    let largeCount = 0;
+    const lanes = Map.groupBy(steps, ({ record }) => record.size <= inlineBytesMax ? "small" : largeCount++ % lanesMax);
+    const results = await Promise.allSettled(
+      lanes.values().map(async (files) => {
+        const received = receive(remote, files, {
+          request: (client, { record }, options) => currentVersion(client, record, options),
+          basesOf,
+          temporaryPath: () => writer.newTemporaryPath(),
+          syncsLarge: true,
+        });
+        for await (const result of received) await use(result);
+      }),
+    );
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  /** Writes a new file. Returns whether that was possible. */
+  #placeBytes(step: Get, { bytes, contents }: { bytes: Uint8Array; contents: Contents }): boolean {
+    const path = this.#parts.writer.newTemporaryPath();
+    try {
+      Deno.writeFileSync(path, bytes, { createNew: true });
+      return this.#place(step, { path, contents, replaces: undefined });
+    } finally {
+      if (existsSync(path)) Deno.removeSync(path);
+    }
+  }
+
+  /** Renames the complete file at `path` to its name in the folder. Returns whether that was possible. */
+  #place(
+    step: Get,
+    { path, contents, replaces }: { path: string; contents: Contents; replaces: Leaving | undefined },
+  ): boolean {
+    const { tree, folder, writer } = this.#parts;
+    const { name, record } = step;
+    this.#assertChangeable(name, contents);
+    // A program has written another file of this database during the download.
+    const isSaved = (other: string) =>
+      other !== name && folder.changed.has(other) && !contents.has(other) && tree.findFacts(other) &&
+      !writer.isDetached(other);
+    if (filesOfDatabase(name).some(isSaved)) throw new FileChangedError(name);
+    if (!this.#makeFolders(name)) return false;
+    const executable = (step.isExecutable ?? isExecutable(record)) || undefined;
+    const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, { name, path, replaces });
+    // Somebody has changed the file meanwhile. The ring still has the other content.
+    if (facts === undefined) throw new FileChangedError(name);
+    return this.#handleGot(step, facts);
+  }
+
+  /**
+   * Ends a step if the folder has gone since the plan, or if a program has opened or written the database of this name.
+   */
+  #assertChangeable(name: string, contents: Contents): void {
+    if (this.databases.isInUse(name, contents) || !this.#parts.folder.isThere) throw new FileChangedError(name);
+  }
+
+  /** Creates the folders of a file. Returns whether nothing is in the way. */
+  #makeFolders(name: string): boolean {
+    const obstacle = this.#parts.writer.makeFolders(name);
+    if (obstacle !== undefined) this.#books.noteObstacle(name, obstacle);
+    return obstacle === undefined;
+  }
+
+  /** Notes that the folder has the file of the ring, and prints it. */
+  #handleGot(step: Get, facts: FileFacts): true {
+    const { report, state } = this.#parts;
+    const { name, record, keep } = step;
+    const wasOwn = state.findFile(name)?.isOwn === true;
+    const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), isOwn: false };
+    this.#books.noteReceived(step, file);
+    report.printFile(gotText(step));
+    const { what = "" } = wasOwn && !keep ? originOf(record) : {};
+    if (step.isExecutable !== undefined) this.#books.planAgain(name);
+    // The winner may mirror another folder of the ring, and uses its own names.
+    const names = ["", ...foldersOf(record.name).map((folder) => `${folder}/`)].map((folder) =>
+      record.name.slice(folder.length).normalize()
+    );
+    if (names.some((name) => hasWonConflict(what, name))) {
+      // The mirror of the winner has made the copy.
+      this.#reportConflict(step, `ring versions ${record.name}`);
+    }
+    return true;
+  }
+
+  /** Keeps the file of the folder as a copy, and as the version before the one that wins. */
+  async #keepLoser(step: Get, contents: Contents): Promise<void> {
+    const { remote, report, path, tree, ring, notes } = this.#parts;
+    const { name, record } = step;
+    const here = contents.get(name);
+    if (here === undefined || here.facts.size === 0) {
+      return notes.warn(`${name} is empty here, as after a power failure: it comes back from the ring`);
+    }
+    const copy = await this.#copies.keepLocal(name, {
+      source: tree.pathOf(name),
+      winner: record,
+      sha256: here.sha256,
+      modified: here.facts.modified,
+    });
+    const command = remote.another(`mirror ${path}${conflictText}${name}`);
+    const upload = { ...uploadOf(name, { tree, ring, content: here }), before: record.stamp };
+    await sendAll(command, [upload], { mode: "alone", report }).catch((error) => {
+      // With a key that may only read, the copy has to do.
+      if (!(error instanceof RingError && error.kind === "forbidden")) throw error;
+    });
+    this.#reportConflict(step, copy);
+  }
+
+  #reportConflict({ name, record }: Get, kept: string): void {
+    const { by = "somebody else" } = originOf(record);
+    this.#parts.report.warn(`Conflict in ${name}: that of ${by} is newer. Yours is kept: ${kept}`);
+  }
+
+  #erase(
+    step: Erase,
+    { contents, proven, isAlone }: { contents: Contents; proven: ReadonlySet<string>; isAlone: boolean },
+  ): true {
+    const { report, tree, writer } = this.#parts;
+    const { name, record } = step;
+    this.#assertChangeable(name, contents);
+    const facts = contents.get(name)?.facts;
+    const file: Leaving | undefined = facts && { facts, keptIn: proven.has(name) ? "ring" : "nowhere" };
+    const isErased = tree.look(name).type !== "file" || (file !== undefined && writer.erase(record, { name, file }));
+    if (!isErased) throw new FileChangedError(name);
+    removeEmptied({ name, record, isAlone }, this.#parts);
+    this.#books.noteReceived(step);
+    report.printFile(`deleted ${name}`);
+    return true;
+  }
+
+  /** Keeps what a program has written into a file after the mirror has replaced or deleted it. */
+  async keepLateWrite(path: string, winner: FileRecord): Promise<void> {
+    const { remote, report, tree, writer, ring, notes, path: folder } = this.#parts;
+    const name = ring.localName(winner);
+    const kept = await this.#copyLateWrite(path, winner).then(
+      (copy) => ({ text: copy, path: tree.pathOf(copy) }),
+      (error) => {
+        // The program is still writing, or the folder of the file has become something else.
+        if (!(error instanceof FileChangedError)) throw error;
+        const aside = writer.setAside(path, name);
+        return { text: aside, path: aside };
+      },
+    );
+    report.warn(lateWriteText(name, kept.text));
+    const { size } = Deno.statSync(kept.path);
+    const before = winner.stamp;
+    const upload = { type: "upload", name: winner.name, path: kept.path, size, before } as const;
+    const run = () =>
+      sendAll(remote.another(`mirror ${folder}`), [upload], { mode: "alone", report }).catch((error) =>
+        notes.reportFailure(name, error)
+      );
+    this.#transfers.add([{ to: "ring", steps: [], bytes: size, run }]);
+  }
+
+  /** Keeps the late writes at the end of the mirror. They become only copies: the end does not wait for the ring. */
+  async keepLateWritesHere(): Promise<void> {
+    const { writer, ring, notes } = this.#parts;
+    await this.databases.keepLateWrites();
+    for (const [path, winner] of writer.findLateWrites()) {
+      const name = ring.localName(winner);
+      try {
+        notes.warn(lateWriteText(name, await this.#copyLateWrite(path, winner)));
+      } catch (error) {
+        notes.reportFailure(name, error);
+      }
+    }
+  }
+
+  async #copyLateWrite(path: string, winner: FileRecord): Promise<string> {
+    const name = this.#parts.ring.localName(winner);
+    const modified = Math.max(0, Deno.statSync(path).mtime?.getTime() ?? 0);
+    const sha256 = await hashFile(path);
+    return await this.#copies.keepLocal(name, { source: path, winner, sha256, modified });
+  }
+}
+
+/** The file that a step replaces; `undefined` if its name is free. */
+async function findLeaving({ name, keep }: Get, { contents, findProven }: Replacing): Promise<Leaving | undefined> {
+  const facts = contents.get(name)?.facts;
+  if (facts === undefined) return undefined;
+  return { facts, keptIn: keep ? "folder" : (await findProven()).has(name) ? "ring" : "nowhere" };
+}
+
+/** Collects the files of one folder that arrive one after another. */
+async function* byFolder(
+  received: AsyncIterable<{ readonly file: { readonly step: Get }; readonly bytes: Uint8Array }>,
+): AsyncGenerator<readonly [folder: string, files: readonly Arrived[]], void, void> {
+  let [folder, files]: [string, Arrived[]] = ["", []];
+  for await (const { file: { step }, bytes } of received) {
+    if (parentOf(step.name) !== folder) {
+      if (files.length > 0) yield [folder, files];
+      [folder, files] = [parentOf(step.name), []];
+    }
+    files.push({ step, bytes });
+  }
+  if (files.length > 0) yield [folder, files];
+}
+
+function gotText({ name, record }: Get): string {
+  return `got ${name} ${sizeText(record.size)}`;
+}
+
+function lateWriteText(name: string, copy: string): string {
+  return `${name} was changed after it was replaced; this is kept: ${copy}`;
+}

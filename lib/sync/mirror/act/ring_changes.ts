@@ -1,0 +1,439 @@
+/**
+ * Passes the changes of the ring to `send`, batch by batch (`transfers.ts`), and notes their results. Files that change
+ * together are one command.
+ */
+import type { RingClient } from "../../../client/client.ts";
+import { ReaderMap } from "../../../client/reader_map.ts";
+import type { Remote } from "../../../client/remote.ts";
+import { ChangedError, RingError } from "../../../client/ring_error.ts";
+import { optional } from "../../../protocol/field.ts";
+import { conflictText } from "../../../protocol/records/command_kind.ts";
+import { withFacts } from "../../../protocol/records/facts.ts";
+import { isFromGuest } from "../../../protocol/records/guest_files.ts";
+import { originOf } from "../../../protocol/records/origin.ts";
+import { databaseOf, filesOfDatabase, isLog } from "../../../protocol/records/sqlite_files.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
+import { countText, numberText } from "../../../runtime/counts.ts";
+import { Turns } from "../../../runtime/turn.ts";
+import { LocalError } from "../../local_error.ts";
+import { reportPrivate } from "../../report.ts";
+import { closeFolders, planPrivate } from "../../send/private_places.ts";
+import { type Changed, type Result, send, type SendOptions } from "../../send/send.ts";
+import type { Step } from "../../send/step.ts";
+import { namesText, sizeText } from "../../words.ts";
+import { isOwnLog, rewritesOfDatabases } from "../databases/database_logs.ts";
+import { FolderIdentities } from "../folders/folder_identity.ts";
+import { placesToClose } from "../no_site_folder/missing_private.ts";
+import type { Bookkeeping, Contents, MirrorParts } from "../note/bookkeeping.ts";
+import { askEach, findVersion, listVersions } from "../observe/ring_versions.ts";
+import type { Put, RingStep } from "../plan.ts";
+import { hasSwitchedBranch } from "../report/branch_switch.ts";
+import { undoText } from "../report/notes.ts";
+import { isAddition, prepareLocks, tellAdded, tellLocks } from "../report/published_files.ts";
+import { keepPrivate, publicText } from "../start/mirrored_place.ts";
+import { ConflictCopies } from "./conflict_copies.ts";
+import { resolveClash } from "./name_clashes.ts";
+import { stepsToSend } from "./ring_steps.ts";
+import { TaskQueue } from "./task_queue.ts";
+import { type Batch, cutBatches, type Group, groupSteps, type Transfers } from "./transfers.ts";
+
+/** How many files that lose conflicts are downloaded at the same time. */
+const losersAtOnceMax = 16;
+
+/** How many bytes at the end of a file are compared with the last printed line. */
+const tailBytes = 4096;
+
+/**
+ * From this number of files on, a return to older contents is an event. Editors and settings go back in one file all
+ * day.
+ */
+const revertedMin = 2;
+
+/** The plan that a batch is a part of. */
+interface Command {
+  readonly remote: Remote;
+  readonly contents: Contents;
+  /** How many new files all its batches have. Its undo would delete them, also in this folder. */
+  readonly addedCount: number;
+  /** The steps of all its batches that replace a content. The first batch that succeeds takes them for its report. */
+  readonly replacing: Put[];
+}
+
+/** Changes the ring as the folder has changed. */
+export class RingChanges {
+  readonly #parts: MirrorParts;
+  readonly #books: Bookkeeping;
+  readonly #copies: ConflictCopies;
+  readonly #transfers: Transfers;
+  /** The file whose upload was printed last, and that line. */
+  #printed = { name: "", line: "" };
+
+  constructor(parts: MirrorParts, { books, transfers }: { books: Bookkeeping; transfers: Transfers }) {
+    this.#parts = parts;
+    this.#books = books;
+    this.#transfers = transfers;
+    this.#copies = new ConflictCopies(parts, books);
+  }
+
+  /** Begins to carry out some steps. Those that fail are planned again. */
+  async begin(steps: readonly RingStep[], known: Contents): Promise<void> {
+    if (steps.length === 0) return;
+    const turns = new Turns();
+    const { state } = this.#parts;
+    const rewrites = rewritesOfDatabases(steps, this.#parts);
+    const contents = new Map(known);
+    for (const { name } of rewrites) {
+      const { sha256, facts, isExecutable = false } = state.findFile(name) ?? {};
+      if (sha256 && facts) contents.set(name, { sha256, facts, isExecutable });
+    }
+    const command = this.#commandFor(steps, contents);
+    const { databases = [], others = [] } = Object.groupBy(
+      groupSteps([...steps, ...rewrites], (step) => bytesOf(step, contents)),
+      (group) => isDatabase(group) ? "databases" : "others",
+    );
+    const batchOf = (group: Group<RingStep>, mode: SendOptions["mode"]): Batch => ({
+      ...group,
+      to: "ring",
+      run: async () => {
+        for (const steps of await new FolderIdentities(this.#parts).divide(group.steps)) {
+          await this.#carryOut(steps, { ...command, mode });
+        }
+      },
+    });
+    const batches = [
+      ...databases.map((group) => batchOf(group, "whole")),
+      ...cutBatches(others).map((group) => batchOf(group, "together")),
+    ];
+    await turns.share();
+    this.#transfers.add(batches);
+  }
+
+  #commandFor(steps: readonly RingStep[], contents: Contents): Command {
+    const { remote, path } = this.#parts;
+    const conflicts = steps.filter((step) => step.type === "put" && step.loser !== undefined);
+    const names = conflicts.map(({ name }) => name).join(", ");
+    const addedCount =
+      steps.filter((step) => step.type === "put" && step.replaces === "" && step.from === undefined).length;
+    const replacing = steps.filter((step) => step.type === "put").filter((step) => isWorthUndo(step));
+    const what = `mirror ${path}${names && conflictText}${names}`;
+    return { remote: remote.another(what), contents, addedCount, replacing };
+  }
+
+  /**
+   * Turns the moves of files that the key may not delete into plain uploads. The deletions then fail by themselves. An
+   * upload whose move has failed gets its old name, too.
+   */
+  async withAllowedMoves(planned: readonly RingStep[]): Promise<readonly RingStep[]> {
+    const { remote, ring, hasKey } = this.#parts;
+    const steps = planned.map((step) => {
+      const oldName = this.#books.of(step.name).movedFrom;
+      const isPlain = step.type === "put" && (step.from ?? step.oldName) === undefined;
+      return isPlain && oldName !== undefined ? { ...step, oldName } : step;
+    });
+    const moves = steps.filter((step) => step.type === "put").filter(({ from }) => from);
+    if (!hasKey || moves.length === 0) return steps;
+    const answers = await remote.ask((client) =>
+      Array.fromAsync(askEach(moves, ({ from = "" }) => listVersions(client, ring.nameInRing(from))))
+    );
+    const refused = new Set<RingStep>(answers.flatMap(([step, versions]) => versions ? [] : [step]));
+    return steps.map((step) => {
+      if (step.type !== "put" || !refused.has(step)) return step;
+      const { from = "", ...upload } = step;
+      return from === step.name ? step : { ...upload, oldName: from };
+    });
+  }
+
+  /** Keeps the files of the ring that these steps replace in conflicts. Returns the names that have to wait. */
+  async #keepLosers(steps: readonly RingStep[]): Promise<ReadonlySet<string>> {
+    const { notes } = this.#parts;
+    const conflicts = steps.flatMap((step) =>
+      step.type === "put" && step.loser !== undefined ? [{ ...step, record: step.loser }] : []
+    );
+    const waiting = new Set<string>();
+    const keep = async ({ name, record, from, oldName = from }: Put & { record: FileRecord }) => {
+      const { by = "somebody else" } = originOf(record);
+      try {
+        const kept = record.size === 0 ? "was empty" : `is kept: ${await this.#copies.keepRemote(name, record)}`;
+        notes.warn(`Conflict in ${name}: yours is newer. That of ${by} ${kept}`);
+      } catch (error) {
+        // The old name of a renamed file waits, too, so that the next plan still finds it.
+        for (const one of new Set([name, oldName ?? name])) {
+          waiting.add(one);
+          this.#books.postpone(one, error);
+        }
+      }
+    };
+    const queue = new TaskQueue(losersAtOnceMax);
+    await Promise.all(conflicts.map((conflict) => queue.run(() => keep(conflict))));
+    return waiting;
+  }
+
+  /**
+   * Begins to put the renamed files that the ring cannot move, unless their old names are plain public files. Each PUT
+   * names the old name as its source, so the file stays private, or keeps its guest mark. Returns whether there were
+   * such files.
+   */
+  async beginRenamed(steps: readonly RingStep[], contents: Contents): Promise<boolean> {
+    const { remote, ring } = this.#parts;
+    const puts = steps.filter((step) => step.type === "put");
+    const act = async (client: RingClient, step: Put) =>
+      await isPlain(client, ring.nameInRing(step.oldName ?? "")) ? [] : [step];
+    const renamed = puts.filter(({ oldName }) => oldName);
+    const dotSteps = (await Array.fromAsync(remote.each(renamed, { act }))).flat();
+    if (dotSteps.length === 0) return false;
+    // Moves come first: a renamed private folder becomes private itself only if it has no other files yet.
+    const moves = puts.filter(({ from }) => from !== undefined);
+    const left = new Set(moves.map(({ from }) => from));
+    const removals = steps.filter(({ type, name }) => type === "remove" && left.has(name));
+    const all = [...moves, ...removals, ...dotSteps];
+    const command = this.#commandFor(all, contents);
+    const run = async () => {
+      await this.#carryOut([...moves, ...removals], { ...command, mode: "together" });
+      await this.#carryOut(dotSteps, { ...command, mode: "alone" });
+    };
+    const bytes = all.reduce((sum, step) => sum + bytesOf(step, contents), 0);
+    this.#transfers.add([{ to: "ring", steps: all, bytes, run }]);
+    return true;
+  }
+
+  /** Carries out one batch. Only renamed files go `alone`. */
+  async #carryOut(
+    planned: readonly RingStep[],
+    { remote, contents, addedCount, replacing, mode }: Command & Pick<SendOptions, "mode">,
+  ): Promise<void> {
+    const { path, report, tree, place: { prefix, isPrivate } } = this.#parts;
+    const unkept = await this.#keepLosers(planned);
+    const steps = planned.filter(({ name }) => !unkept.has(name));
+    if (steps.length === 0) return;
+    const areRenamed = mode === "alone";
+    using _ = remote.keepConnection();
+    const puts = steps.filter(({ type }) => type === "put").map(({ name }) => name);
+    if (isPrivate && puts.length > 0 && !await remote.ask((client) => keepPrivate(client, prefix))) {
+      for (const { name } of steps) this.#books.postpone(name, new LocalError(publicText(prefix)));
+      return;
+    }
+    for (const step of steps) {
+      if (step.type === "put" && (step.from ?? step.name) !== step.name) {
+        this.#books.note(step.name, { movedFrom: step.from });
+      }
+    }
+    const listed = await this.#parts.selection.findListed(puts);
+    const names = steps.filter(isAddition).map(({ name }) => name);
+    const moved = steps.filter((step) => step.type === "put" && step.from !== undefined).map(({ name }) => name);
+    const closed = await placesToClose({ names, moved }, this.#parts);
+    const privateParts = await planPrivate(remote, { ...listed, places: [...listed.places, ...closed] });
+    try {
+      await closeFolders(remote, privateParts);
+    } catch (error) {
+      if (!(error instanceof RingError)) throw error;
+      return await this.#reconsider(steps, new Map(steps.map(({ name }) => [name, error])));
+    }
+    const question = await prepareLocks(steps, this.#parts);
+    const sent = await stepsToSend(steps, { ...this.#parts, remote, contents, kept: this.#books.contents });
+    const options: SendOptions = areRenamed ? { mode, report } : { mode, report, privateParts };
+    const failed = new Map<string, unknown>();
+    const done: RingStep[] = [];
+    // Closing a database deletes its logs. The summary does not count that as a deletion.
+    const isBesideDatabase = ({ name }: RingStep) => isLog(name) && tree.findFacts(databaseOf(name)) !== undefined;
+    const turns = new Turns();
+    for await (const result of withRefusals([...sent.keys()], { remote, options })) {
+      if (turns.isOver) await turns.share();
+      // The next plan has these steps again.
+      if (result.type === "left") continue;
+      for (const step of sent.get(result.step) ?? []) {
+        if (result.type === "failed") failed.set(step.name, result.error);
+        else if (result.answer.status === 412) {
+          // Somebody else has put the same content meanwhile. The record is no write of this folder.
+          failed.set(step.name, new RingError("conflict", `${step.name} was changed in the ring`));
+        } else {
+          if (step.type === "put" || !isBesideDatabase(step)) done.push(step);
+          this.#handleChanged(step, { answer: result.answer, contents });
+        }
+        if (areRenamed && step.type === "put") this.#finishRenamed(step, failed);
+      }
+    }
+    reportPrivate(remote, report);
+    this.#noteDeletion(steps, remote.commandId);
+    if (done.length > 1) {
+      const putCount = done.filter(({ type }) => type === "put").length;
+      const counts = `${numberText(putCount)} put, ${numberText(done.length - putCount)} deleted in the ring`;
+      const also = addedCount === 0 ? "" : `, and delete ${countText(addedCount, "new file")} everywhere`;
+      const undo = done.some(isWorthUndo)
+        ? `; to take this back${also}: ${undoText(remote.commandId, this.#parts)}`
+        : "";
+      report.print(`${path}: ${counts}${undo}`);
+    }
+    await this.#reconsider(steps, failed);
+    await tellAdded(done, this.#parts);
+    await tellLocks(question, this.#parts);
+    if (done.length > 0) await this.#reportReverted(replacing.splice(0), remote);
+  }
+
+  /**
+   * Reports the files to which a command gives the contents of older versions. A backup may have been copied by
+   * mistake.
+   */
+  async #reportReverted(puts: readonly Put[], remote: Remote): Promise<void> {
+    const { ring, notes, report } = this.#parts;
+    if (puts.length < revertedMin) return;
+    const findOlder = (client: RingClient, { name, sha256, replaces }: Put) =>
+      findVersion(
+        client,
+        ring.nameInRing(name),
+        (one) => one.sha256 === sha256 && one.size > 0 && one.stamp < replaces,
+      );
+    const found = await remote.ask((client) => Array.fromAsync(askEach(puts, (put) => findOlder(client, put))));
+    const names = found.flatMap(([{ name }, version]) => version ? [name] : []).sort();
+    const { length: count, 0: name = "" } = names;
+    if (count < revertedMin || names.every((name) => hasSwitchedBranch(name, this.#parts))) return;
+    const command = remote.commandId;
+    notes.noteEvent({ type: "revert", name, count, ...optional("command", command) });
+    report.warn(
+      `${numberText(count)} files have got the contents of older versions${namesText(names)}; ` +
+        `to take this back: ${undoText(command, this.#parts)}`,
+    );
+  }
+
+  /** Notes the files that a command has deleted, and not only moved. */
+  #noteDeletion(steps: readonly RingStep[], command: string | undefined): void {
+    const { state, notes } = this.#parts;
+    const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
+    const deleted = steps.filter(({ type, name }) => type === "remove" && !moved.has(name) && !state.findFile(name));
+    const [first] = deleted;
+    if (first !== undefined && !deleted.every(({ name }) => hasSwitchedBranch(name, this.#parts))) {
+      notes.noteEvent({ type: "deletion", name: first.name, count: deleted.length, ...optional("command", command) });
+    }
+  }
+
+  /** Handles the result of the PUT of a renamed file. */
+  #finishRenamed({ name, oldName = name, isExecutable }: Put, failed: Map<string, unknown>): void {
+    // The old name waits, too, so that the next plan still finds it.
+    if (failed.has(name)) return void failed.set(oldName, failed.get(name));
+    const { state } = this.#parts;
+    const synced = state.findFile(name);
+    if (!isExecutable || synced === undefined) return;
+    // A PUT cannot set the executable bit. The next plan does.
+    state.noteFile(name, { ...synced, isExecutable: false });
+    this.#books.planAgain(name);
+  }
+
+  /** Notes a step that the ring has carried out, and prints it. */
+  #handleChanged(step: RingStep, { answer: { stamp = "" }, contents }: { answer: Changed; contents: Contents }): void {
+    const { report, writer, tree, ring, state } = this.#parts;
+    const { name } = step;
+    ring.noteOwnChange();
+    if (step.type === "remove") {
+      this.#books.noteEqual(name, { stamp, isSent: true });
+      return report.print(`deleted ${name} in the ring`);
+    }
+    const content = contents.get(name);
+    if (content === undefined) return;
+    const { isExecutable, series, from } = step;
+    // Somebody else may have changed the executable bit.
+    const more = withFacts(undefined, { executable: isExecutable || undefined });
+    const facts = isExecutable === content.isExecutable
+      ? content.facts
+      : writer.changeMode({ more }, { name, facts: content.facts }) ?? content.facts;
+    // A rename does not turn a downloaded log into that of an open database.
+    const isOwn = from === undefined || !isLog(from) || isOwnLog(from, { facts, synced: state.findFile(from) });
+    this.#books.noteEqual(name, { stamp, isSent: true }, { ...content, facts, isExecutable, isOwn, series });
+    // The folder of the file may have been renamed meanwhile. That event covers only the files that the state had.
+    if (tree.findFacts(name) === undefined) this.#books.planAgain(name);
+    this.#printPut(name, content.facts.size);
+    if (from === undefined) this.#books.shareBlocks(name, content);
+  }
+
+  /** Prints an upload, unless the file is the mirror's own output: the line would change it, and so on for ever. */
+  #printPut(name: string, size: number): void {
+    const { report, tree } = this.#parts;
+    const { name: last, line } = this.#printed;
+    if (name === last && readTail(tree.pathOf(name)).includes(line)) return;
+    this.#printed = { name, line: `put ${name} ${sizeText(size)}` };
+    report.printFile(this.#printed.line);
+  }
+
+  /** Plans files again that could not be changed. */
+  async #reconsider(steps: readonly RingStep[], failed: ReadonlyMap<string, unknown>): Promise<void> {
+    const { ring } = this.#parts;
+    const changed: string[] = [];
+    for (const [name, error] of failed) {
+      const kind = error instanceof RingError ? error.kind : undefined;
+      if (kind === "conflict" || kind === "notFound") changed.push(name);
+      else if (kind === "unavailable" || kind === "unknown") throw error;
+      else this.#books.postpone(name, error);
+    }
+    if (changed.length === 0) return;
+    await ring.refresh(new Set(changed.flatMap(filesOfDatabase)));
+    const expected = new Map(steps.map(({ name, replaces }) => [name, replaces]));
+    // If the ring still has the expected version, something else has refused the write, such as a lock.
+    const puts = new Set(steps.filter(({ type }) => type === "put").map(({ name }) => name));
+    let hasResolved = false;
+    for (const name of changed) {
+      const { stamp = "", deleted } = ring.find(name) ?? {};
+      const isAsExpected = (deleted ? "" : stamp) === expected.get(name);
+      if (!isAsExpected) continue;
+      try {
+        // One clash may be the reason for all refusals. The next plan shows that.
+        hasResolved ||= puts.has(name) && await resolveClash(name, { parts: this.#parts, copies: this.#copies });
+        if (!hasResolved) this.#books.postpone(name, failed.get(name));
+      } catch (error) {
+        this.#books.postpone(name, error);
+      }
+    }
+    if (hasResolved) this.#books.endWaits();
+  }
+}
+
+/** Whether a step deletes a file, or replaces a content that no conflict copy keeps. */
+function isWorthUndo(step: RingStep): boolean {
+  return step.type === "remove" || (step.replaces !== "" && step.from !== step.name && step.loser === undefined);
+}
+
+/** The bytes that travel for a step. */
+function bytesOf(step: RingStep, contents: Contents): number {
+  if (step.type === "remove") return 0;
+  const sent = step.from === undefined ? contents.get(step.name)?.facts.size ?? 0 : 0;
+  return sent + (step.loser?.size ?? 0);
+}
+
+/** Whether a group changes a log together with its database, and moves nothing. */
+function isDatabase({ steps }: Group<RingStep>): boolean {
+  const isMove = (step: RingStep) => step.type === "put" && (step.from ?? step.name) !== step.name;
+  return steps.length > 1 && steps.some(({ name }) => isLog(name)) && !steps.some(isMove);
+}
+
+/** Sends steps. If the ring refuses a whole change because a file has changed, all its steps fail. */
+async function* withRefusals(
+  steps: readonly Step[],
+  { remote, options }: { remote: Remote; options: SendOptions },
+): AsyncGenerator<Result, void, void> {
+  try {
+    yield* send(remote, steps, options);
+  } catch (error) {
+    if (options.mode !== "whole" || !(error instanceof ChangedError)) throw error;
+    for (const step of steps) yield { type: "failed", step, error };
+  }
+}
+
+/** The end of a file as a text; empty if the file cannot be read. */
+function readTail(path: string): string {
+  try {
+    using file = Deno.openSync(path);
+    file.seekSync(Math.max(0, file.statSync().size - tailBytes), Deno.SeekMode.Start);
+    const bytes = new Uint8Array(tailBytes);
+    return new TextDecoder().decode(bytes.subarray(0, file.readSync(bytes) ?? 0));
+  } catch {
+    return ""; // the next plan reports that
+  }
+}
+
+/** Whether the ring has a file of this name that everybody may read, and that is no guest's. */
+async function isPlain(client: RingClient, name: string): Promise<boolean> {
+  const places = new Set<string>();
+  const { value: record } = await client.list(name, { places }).next();
+  // The places leave out the passwords of a `_headers` beside the file.
+  const readers = new ReaderMap();
+  await client.list(name, { readers }).next();
+  return record?.name.normalize() === name && !isFromGuest(record) && readers.files.get(name) !== "password" &&
+    !places.values().some((place) => name.startsWith(place.normalize()));
+}

@@ -1,0 +1,139 @@
+/** Turns the steps of a mirror's plan into those of `send`: the names of the ring, and renamed files as one step. */
+import { extname } from "node:path";
+import type { RingClient } from "../../../client/client.ts";
+import { optional } from "../../../protocol/field.ts";
+import { storedContentType } from "../../../protocol/records/content_type.ts";
+import { withFacts } from "../../../protocol/records/facts.ts";
+import { factsWithoutOrigin } from "../../../protocol/records/origin.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
+import { Turns } from "../../../runtime/turn.ts";
+import type { Deletion, FileFields, Step, Upload } from "../../send/step.ts";
+import { FolderIdentities } from "../folders/folder_identity.ts";
+import type { Content, Contents, MirrorParts } from "../note/bookkeeping.ts";
+import type { Put, RingStep } from "../plan.ts";
+import type { KeptContents } from "./kept_contents.ts";
+
+/** The steps for `send`, each with the steps of the plan that it carries out. */
+export type SentSteps = ReadonlyMap<Step, readonly RingStep[]>;
+
+/** Makes the steps for `send`. Moved files come first, and deletions last. */
+export async function stepsToSend(
+  steps: readonly RingStep[],
+  { contents, kept, ...parts }: Pick<MirrorParts, "remote" | "tree" | "ring" | "state" | "hasKey"> & {
+    readonly contents: Contents;
+    readonly kept: KeptContents;
+  },
+): Promise<SentSteps> {
+  const { ring, hasKey } = parts;
+  const puts = steps.filter((step) => step.type === "put");
+  const removals = new Map(steps.flatMap((step) => step.type === "remove" ? [[step.name, step]] : []));
+  const sources = await findSources(puts, parts);
+  const deletionFor = ({ name, replaces, series }: RingStep, more: string | undefined): Deletion => ({
+    type: "delete",
+    name: ring.nameInRing(name),
+    replaces,
+    mirrored: { series },
+    ...optional("more", more),
+  });
+  const folders = new FolderIdentities(parts);
+  const removed = new Set(removals.keys());
+  const moves = new Map<Step, readonly RingStep[]>();
+  const others = new Map<Step, readonly RingStep[]>();
+  const turns = new Turns();
+  for (const put of puts) {
+    if (turns.isOver) await turns.share();
+    const { replaces, series, sha256, oldName = put.from === put.name ? undefined : put.from } = put;
+    const removal = removals.get(put.from ?? "");
+    // A moved file keeps its old name until it has the new one.
+    removals.delete(put.from ?? "");
+    const content = contents.get(put.name);
+    if (content === undefined) continue;
+    const source = sources.get(put);
+    const upload = uploadOf(put.name, { ...parts, content });
+    const body = kept.find(put.name, sha256);
+    const fields = fieldsOf(put, { source, name: upload.name });
+    const base = {
+      name: upload.name,
+      replaces,
+      mirrored: { series },
+      // The step fails if another mirror has moved the file first. The next plan then names it as the source.
+      ...(removal &&
+        { old: { ...deletionFor(removal, folders.factsOfMove({ from: removal.name, to: put.name })), isMoved: true } }),
+    };
+    // The ring accepts only contents that a client with a key has sent.
+    const step: Step = source !== undefined && !hasKey
+      ? { type: "copy", ...base, content: { ...fields, sha256, size: upload.size } }
+      : {
+        ...upload,
+        ...base,
+        ...optional("content", body && { body, modified: Math.max(0, content.facts.modified) }),
+        ...optional("fields", fields),
+        ...optional("renamedFrom", oldName && ring.nameInRing(oldName)),
+      };
+    if (removal === undefined) others.set(step, [put]);
+    else moves.set(step, [put, removal]);
+  }
+  const facts = removals.size === 0 ? undefined : folders.factsOfLast(removed);
+  for (const removal of removals.values()) others.set(deletionFor(removal, facts?.get(removal.name)), [removal]);
+  return new Map([...moves, ...others]);
+}
+
+/** The steps for the server's verdict in a dry run. They have only the names, and the old names of moved files. */
+export function stepsToJudge(
+  steps: readonly RingStep[],
+  { tree, ring }: Pick<MirrorParts, "tree" | "ring">,
+): readonly Step[] {
+  const removed = new Set(steps.flatMap(({ type, name }) => type === "remove" ? name : []));
+  const deletionOf = (name: string): Deletion => ({ type: "delete", name: ring.nameInRing(name) });
+  const uploads = steps.filter((step) => step.type === "put").map(({ name, from = "" }): Upload => ({
+    type: "upload",
+    name: ring.nameInRing(name),
+    path: tree.pathOf(name),
+    size: tree.findFacts(name)?.size ?? 0,
+    ...(removed.delete(from) && { old: { ...deletionOf(from), isMoved: true } }),
+  }));
+  return [...uploads, ...removed.values().map(deletionOf)];
+}
+
+/** The upload of a file of the folder, if it still has this content. */
+export function uploadOf(
+  name: string,
+  { tree, ring, content: { sha256, facts } }: Pick<MirrorParts, "tree" | "ring"> & { readonly content: Content },
+): Upload {
+  return {
+    type: "upload",
+    name: ring.nameInRing(name),
+    path: tree.pathOf(name),
+    size: facts.size,
+    mirrored: {},
+    expected: { sha256, isUnchanged: () => tree.isUnchanged(name, facts) },
+  };
+}
+
+/** Reads the records of the files whose contents get another name, or another executable bit. */
+async function findSources(
+  puts: readonly Put[],
+  { remote, ring }: Pick<MirrorParts, "remote" | "ring">,
+): Promise<ReadonlyMap<Put, FileRecord | undefined>> {
+  const act = async (client: RingClient, put: Put) => {
+    const name = ring.nameInRing(put.from ?? "");
+    const { value: record } = await client.list(name).next();
+    const isSame = record?.name.normalize() === name && record.sha256 === put.sha256;
+    return [put, isSame ? record : undefined] as const;
+  };
+  const wanted = puts.filter(({ from }) => from !== undefined);
+  return new Map(await Array.fromAsync(remote.each(wanted, { act })));
+}
+
+/** The fields that a file takes from its `source`, and its executable bit; `undefined` if there are none. */
+function fieldsOf(
+  { isExecutable }: Put,
+  { source, name }: { readonly source: FileRecord | undefined; readonly name: string },
+): FileFields | undefined {
+  const more = withFacts(source && factsWithoutOrigin(source), { executable: isExecutable || undefined });
+  if (source === undefined) return isExecutable ? { more } : undefined;
+  const contentType = extname(name) === extname(source.name)
+    ? source.contentType
+    : storedContentType(name, { isUtf8: source.contentType.endsWith("utf-8") });
+  return { contentType, ...optional("modified", source.modified), more };
+}

@@ -1,0 +1,142 @@
+/**
+ * Recognizes the folders that were renamed on this machine, and tells the ring what has become of a folder that loses a
+ * file: the fact `removes` decides whether its links stay, follow or end (`lib/files/place_end.ts`).
+ *
+ * A folder is the same only if its inode and its time of creation are: ext4 gives the inode of a deleted folder to the
+ * next one. The state has both in one text. Where the disk does not tell them, only the moves of the files count.
+ */
+import { foldersOf, foldersOfAll } from "../../../protocol/records/name.ts";
+import { removalFacts } from "../../../protocol/records/removal.ts";
+import { forEachInTurns } from "../../../runtime/turn.ts";
+import { type Group, groupSteps } from "../act/transfers.ts";
+import type { MirrorParts } from "../note/bookkeeping.ts";
+import { unknownChangeTime } from "../note/state.ts";
+import type { RingStep } from "../plan.ts";
+import type { Renaming } from "./renamed_folders.ts";
+
+type Parts = Pick<MirrorParts, "tree" | "state" | "ring">;
+
+/** The folders of a mirror at one moment. Each is looked at once. */
+export class FolderIdentities {
+  readonly #parts: Parts;
+  readonly #seen = new Map<string, { readonly now: string | undefined; readonly noted: readonly string[] }>();
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** The facts for the old name of a moved file. There are none if its folder is gone, and the new one is another. */
+  factsOfMove(move: Renaming): string | undefined {
+    const gone = foldersOf(move.from).find((folder) =>
+      this.#look(folder).now === undefined || this.#findNewName(folder, move) !== undefined
+    );
+    if (gone === undefined) return removalFacts(move.from);
+    const renamed = isExact(this.#look(gone).noted[0]) ? this.#findRenaming(move)?.from : gone;
+    return renamed && removalFacts(this.#parts.ring.nameInRing(`${renamed}/`));
+  }
+
+  /** The facts for those of the `removed` files that are the last ones below a folder that stays. */
+  factsOfLast(removed: ReadonlySet<string>): ReadonlyMap<string, string> {
+    const { state, ring } = this.#parts;
+    const keptAbove = (name: string) => foldersOf(name).filter((folder) => this.#look(folder).now !== undefined);
+    const facts = new Map<string, string>();
+    for (const [kept, names] of Map.groupBy(removed, (name) => keptAbove(name).at(-1) ?? "")) {
+      if (!state.names(kept).every((name) => removed.has(name))) continue;
+      for (const name of names) {
+        if (state.findFile(name)?.facts.changed === unknownChangeTime) continue;
+        const gone = foldersOf(name)[keptAbove(name).length];
+        facts.set(name, removalFacts(ring.nameInRing(gone === undefined ? name : `${gone}/`)));
+      }
+    }
+    return facts;
+  }
+
+  /**
+   * Divides a batch so that a renamed folder is one change of the ring, which its links can follow:
+   *
+   * 1. Its changed files leave their old names. Their old contents must not get the readers of the new name.
+   * 2. The folder moves.
+   * 3. It gets its changed and its new files.
+   */
+  async divide(steps: readonly RingStep[]): Promise<readonly (readonly RingStep[])[]> {
+    const [moves, newNames] = [new Set<RingStep>(), new Map<string, string>()];
+    await forEachInTurns(steps, (step) => {
+      const renaming = step.type === "put" && step.from && this.#findRenaming({ from: step.from, to: step.name });
+      if (!renaming) return;
+      moves.add(step);
+      newNames.set(renaming.from, renaming.to);
+    });
+    if (newNames.size === 0) return [steps];
+    const entered = new Set(newNames.values());
+    const isChanged = ({ type, name }: RingStep) =>
+      type === "remove" &&
+      foldersOf(name).some((from) =>
+        newNames.has(from) && this.#parts.tree.findFacts(newNames.get(from) + name.slice(from.length))
+      );
+    const isAdded = ({ type, name }: RingStep) => type === "put" && foldersOf(name).some((to) => entered.has(to));
+    const isMove = (step: RingStep) => moves.has(step);
+    const stageOf = ({ steps }: Group<RingStep>) =>
+      steps.every(isChanged) ? "before" : !steps.some(isMove) && steps.some(isAdded) ? "after" : "move";
+    const { before, move, after } = Object.groupBy(groupSteps(steps, () => 0), stageOf);
+    return [before, move, after].flatMap((groups) => groups ? [groups.flatMap(({ steps }) => steps)] : []);
+  }
+
+  /** The renames that have led to the folders of these files, at any time. */
+  findRenamings(names: readonly string[]): readonly Renaming[] {
+    const folders = new Map(foldersOfAll(names).values().map((folder) => [this.#look(folder).now ?? "", folder]));
+    const inodes = new Set(folders.keys().filter(isExact));
+    if (inodes.size === 0) return [];
+    return this.#parts.state.findInodes(inodes).flatMap(({ folder: from, inode }) => {
+      const to = folders.get(inode) ?? from;
+      return to === from ? [] : { from, to };
+    });
+  }
+
+  /** The folders of these files that are here under other names now, by their old names. */
+  findNewNames(names: readonly string[]): ReadonlyMap<string, Renaming> {
+    const { state } = this.#parts;
+    // Most folders of a first download have no inode yet, and need no look at the disk.
+    const missing = foldersOfAll(names).values().flatMap((folder) => {
+      const [inode = ""] = state.inodesOf(folder);
+      return isExact(inode) && this.#look(folder).now === undefined ? [[inode, folder] as const] : [];
+    });
+    const oldNames = new Map(missing);
+    if (oldNames.size === 0) return new Map();
+    const found = state.findInodes(new Set(oldNames.keys())).flatMap(({ folder: to, inode }) => {
+      const from = oldNames.get(inode);
+      return from !== undefined && this.#look(to).now === inode ? { from, to } : [];
+    });
+    return new Map(found.map((renaming) => [renaming.from, renaming]));
+  }
+
+  /** The outermost folder that has certainly moved with a file. */
+  #findRenaming(move: Renaming): Renaming | undefined {
+    for (const from of foldersOf(move.from)) {
+      const to = this.#findNewName(from, move);
+      if (to !== undefined && isExact(this.#look(to).now)) return { from, to };
+    }
+    return undefined;
+  }
+
+  /** The folder above the new name of a file that has the inode of `folder`. */
+  #findNewName(folder: string, { from, to }: Renaming): string | undefined {
+    const { noted: [last, earlier] } = this.#look(folder);
+    const wasInEarlier = () => this.#parts.state.findFile(from)?.facts.changed === unknownChangeTime;
+    return foldersOf(to).find((other) => {
+      const { now } = this.#look(other);
+      return other !== folder && now && (now === last || (now === earlier && wasInEarlier()));
+    });
+  }
+
+  #look(folder: string) {
+    return this.#seen.getOrInsertComputed(folder, () => {
+      const found = this.#parts.tree.look(folder);
+      return { now: found.type === "folder" ? found.inode : undefined, noted: this.#parts.state.inodesOf(folder) };
+    });
+  }
+}
+
+/** Whether an inode comes with its time of creation. */
+function isExact(inode: string | undefined): boolean {
+  return inode?.includes(" ") === true;
+}

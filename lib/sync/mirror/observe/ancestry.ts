@@ -1,0 +1,89 @@
+/**
+ * Finds out whether a newer record of the ring descends from the one in the state.
+ *
+ * A greater stamp does not show that. The servers may have been restored from a backup, and somebody may have changed
+ * last week's file there. If the ring lacks the version of the state, and would have kept it, the file of the folder
+ * counts as changed: this is a conflict.
+ *
+ * This decides only between a conflict and a plain change. It never allows a file to be destroyed: see `proofs.ts`.
+ */
+import type { RingClient } from "../../../client/client.ts";
+import { RingError } from "../../../client/ring_error.ts";
+import { emptySha256, type FileRecord } from "../../../ring/file_record.ts";
+import { type Stamp, stampMillis } from "../../../ring/stamp.ts";
+import { forEachInTurns } from "../../../runtime/turn.ts";
+import { thinnedTo } from "../../../storage/versions/version_rules.ts";
+import type { MirrorParts } from "../note/bookkeeping.ts";
+import { type Entry, isOverlooked, seriesOf } from "../plan.ts";
+import { askEach, findPurge, listVersions } from "./ring_versions.ts";
+
+/** An entry whose local file differs from the ring's record. */
+type Contested = Entry & { readonly local: object; readonly remote: FileRecord };
+
+/** Adds to the entries what the versions tell, where the three trees do not suffice. */
+export async function withAncestry(
+  entries: readonly Entry[],
+  { remote, ring }: Pick<MirrorParts, "remote" | "ring">,
+): Promise<readonly Entry[]> {
+  const corrected = new Map<Entry, Entry>();
+  const open: Contested[] = [];
+  await forEachInTurns(entries.filter(isContested), (entry) => {
+    const { name, local, synced, remote } = entry;
+    if (synced !== undefined && remote.stamp < synced.stamp) return;
+    if (local.sha256 !== synced?.sha256) {
+      if (!remote.deleted && remote.stamp !== synced?.stamp) open.push(entry);
+    } else {
+      const isKnown = ring.hasShown(name) || seriesOf(remote)?.after === synced.stamp;
+      if (!isKnown || isOverlooked(entry)) open.push(entry);
+    }
+  });
+  if (open.length > 0) {
+    await remote.ask(async (client) => {
+      const found = askEach(open, (entry) => checkVersions(client, entry));
+      for await (const [entry, checked] of found) corrected.set(entry, checked);
+    });
+  }
+  return entries.map((entry) => corrected.get(entry) ?? entry);
+}
+
+function isContested(entry: Entry): entry is Contested {
+  const { local, remote } = entry;
+  return local !== undefined && remote !== undefined && (remote.deleted === true || remote.sha256 !== local.sha256);
+}
+
+/** Compares an entry with the versions of its file. */
+async function checkVersions(client: RingClient, entry: Contested): Promise<Entry> {
+  const { local, synced, remote } = entry;
+  const versions = await listVersions(client, remote.name);
+  // A key that gets no versions may not write the file. So it could not send the winner of a conflict.
+  if (versions === undefined) return { ...entry, isReadOnly: true };
+  if (synced?.sha256 !== local.sha256 || local.sha256 === emptySha256) return entry;
+  const later = versions.filter(({ stamp }) => stamp > synced.stamp);
+  const isKept = versions.some(({ deleted, sha256 }) => !deleted && sha256 === local.sha256);
+  if (isKept && !isOverlooked(entry)) return entry;
+  // A new mirror does not know earlier deletions, and so seems to overlook the write that they have deleted.
+  const ended: Entry = { ...entry, descent: "deleted" };
+  const purge = await findPurge(client, remote.name);
+  if (purge !== undefined && purge.stamp > synced.stamp) return ended;
+  const isDeleted = later.some((one) => one.deleted && !isOverlooked({ ...entry, remote: one }));
+  if (isKept || later.some((one) => seriesOf(one)?.after === synced.stamp)) return isDeleted ? ended : entry;
+  // Versions end in the order of their age, unless a file has very many.
+  const hasOlder = versions.length < thinnedTo && versions.some(({ stamp }) => stamp < synced.stamp);
+  const isUnknown = hasOlder ||
+    (!remote.deleted && await isComplete(client, { name: remote.name, since: synced.stamp }));
+  return isUnknown ? { ...entry, descent: "unrelated" } : isDeleted ? ended : entry;
+}
+
+/** Whether the ring has dropped no version of a file since a stamp. It tells that only to a client with the secret. */
+async function isComplete(
+  client: RingClient,
+  { name, since }: { readonly name: string; readonly since: Stamp },
+): Promise<boolean> {
+  try {
+    const { steps } = await client.plan({ prefix: name, at: stampMillis(since), partial: true });
+    return steps.every(({ lost }) => !lost);
+  } catch (error) {
+    if (error instanceof RingError && error.kind !== "unavailable") return false;
+    throw error;
+  }
+}

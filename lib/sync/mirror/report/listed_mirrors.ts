@@ -1,0 +1,26 @@
+/** Reads the list of mirrors from a server of any version. */
+import type { RingClient } from "../../../client/client.ts";
+import { RingError } from "../../../client/ring_error.ts";
+import {
+  currentList,
+  decodeMirrorList,
+  emptyMirrorList,
+  type MirrorList,
+} from "../../../protocol/own_files/mirror_list.ts";
+import { ownNames } from "../../../protocol/own_files/own_files.ts";
+import type { StatusAnswer } from "../../../ring/request.ts";
+import { readText } from "../../ring_files.ts";
+
+/** The list is empty for a client with a key, and at a server that lacks files: that would wait for the others. */
+export async function readMirrorList(client: RingClient, { id, members }: StatusAnswer): Promise<MirrorList> {
+  const hasAllFiles = members.some((member) => member.id === id && member.status === "alive");
+  if (!hasAllFiles || client.secret?.user !== undefined) return emptyMirrorList;
+  try {
+    const text = await readText(client, ownNames.mirrors);
+    return currentList(decodeMirrorList(text), { members, now: Date.now() });
+  } catch (error) {
+    // The status of the servers matters most when they cannot serve files.
+    if (error instanceof RingError) return emptyMirrorList;
+    throw error;
+  }
+}

@@ -1,0 +1,141 @@
+/** The notes of a mirror. It runs for weeks and tries again and again, so it must not repeat itself. */
+import { basename } from "node:path";
+import type { MirrorEvent } from "../../../ring/request.ts";
+import { BoundedMap } from "../../../runtime/bounded_map.ts";
+import type { Clock } from "../../../runtime/clock.ts";
+import { countText } from "../../../runtime/counts.ts";
+import { ignoreFileName } from "../../folder/excluded_files.ts";
+import type { Reason } from "../../folder/selection.ts";
+import { localFailure } from "../../local_error.ts";
+import type { Report } from "../../report.ts";
+import { namesText } from "../../words.ts";
+
+/** The same note is printed again after this time, in milliseconds. */
+const againMs = 3_600_000;
+
+/** How many notes are remembered. */
+const notedMax = 100_000;
+
+/** From this number of files on, a deletion is an event. */
+const deletedMin = 10;
+
+/** An event, with the name of its first file in the folder. */
+export type NotedEvent = Omit<MirrorEvent, "id">;
+
+/** A file or a folder that is left out. The name of a folder ends in a slash. */
+export interface LeftOut {
+  readonly name: string;
+  readonly reason: Reason;
+}
+
+/** Prints on stderr what a mirror cannot do, and collects the events for its report. */
+export class Notes {
+  readonly #report: Report;
+  readonly #clock: Clock;
+  /** When each note was printed last. */
+  readonly #noted = new BoundedMap<string, number>(notedMax);
+  readonly #leftOut = new Set<string>();
+  /** The reason for all files that are left out. */
+  readonly #reason: string;
+  #events: NotedEvent[] = [];
+  #isClosed = false;
+
+  constructor(report: Report, { isPrivate, clock }: { readonly isPrivate: boolean; readonly clock: Clock }) {
+    this.#clock = clock;
+    this.#reason = isPrivate ? " of version control" : ", not meant for the web";
+    this.#report = report;
+  }
+
+  /** Stops printing failures. Running transfers fail when the database is closed, and the next start repeats them. */
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+  }
+
+  /** Prints a note, unless it was printed a short time ago. */
+  warn(text: string): void {
+    if (this.#isClosed) return;
+    const now = this.#clock.now();
+    if (now - (this.#noted.get(text) ?? -Infinity) < againMs) return;
+    this.#noted.set(text, now);
+    this.#report.warn(text);
+  }
+
+  /** Why a file or a folder could not be mirrored. */
+  explain(name: string, error: unknown): string {
+    // The error is from SQLite, which has the mirror's state. `node:sqlite` gives the reason as text.
+    const isFull = error instanceof Error && /database or disk is full|disk I\/O error/.test(error.message);
+    if (isFull) return `Cannot save the state of the mirror: its disk is full, or has failed`;
+    return this.#report.explain(localFailure(error, `mirror ${name}`));
+  }
+
+  reportFailure(name: string, error: unknown): void {
+    this.warn(this.explain(name, error));
+  }
+
+  /** Prints the names of files and folders that take no part, each of them once. Those of folders end in a slash. */
+  reportLeftOut(names: readonly string[]): void {
+    this.#reportOnce(names, (count) => `Left out ${count}${this.#reason}`, adviceFor);
+  }
+
+  /** Prints the names of links, pipes and devices, each of them once. */
+  reportLinks(names: readonly string[]): void {
+    this.#reportOnce(names, (count) => `Left out ${count}, as links and special files are not mirrored`);
+  }
+
+  /** Prints the names of files of the ring that the folder does not get, each of them once. */
+  reportNotFetched(files: readonly LeftOut[]): void {
+    for (const [reason, group] of Map.groupBy(files, ({ reason }) => reason)) {
+      const why = reason === "ignored"
+        ? ", ignored on this machine"
+        : reason === "system"
+        ? " of a system or an editor"
+        : this.#reason;
+      const names = group.map(({ name }) => name);
+      this.#reportOnce(
+        names,
+        (count) => `Left ${count} in the ring${why}`,
+        reason === "ignored" ? undefined : adviceFor,
+      );
+    }
+  }
+
+  #reportOnce(names: readonly string[], begin: (count: string) => string, advise = (_name: string) => ""): void {
+    const fresh = [...new Set(names).difference(this.#leftOut)];
+    const [first] = fresh;
+    if (first === undefined) return;
+    for (const name of fresh) this.#leftOut.add(name);
+    const count = countText(fresh.length, ["file or folder", "files or folders"]);
+    this.#report.warn(`${begin(count)}${namesText(fresh)}${advise(first)}`);
+  }
+
+  /** Notes an event. Those of one type become one until they are taken. */
+  noteEvent(event: NotedEvent): void {
+    if (event.type === "deletion" && event.count < deletedMin) return;
+    const same = this.#events.find(({ type, command }) => type === event.type && command === event.command);
+    const others = this.#events.filter((other) => other !== same);
+    this.#events = [...others, same === undefined ? event : { ...same, count: same.count + event.count }];
+  }
+
+  /** The events since the last call. */
+  takeEvents(): readonly NotedEvent[] {
+    return this.#events.splice(0);
+  }
+}
+
+function adviceFor(name: string): string {
+  return `; to mirror one of them, name it in ${ignoreFileName}: !${lineFor(name)}`;
+}
+
+/** How the user decides about a file or a folder that a rule leaves out. */
+export function choiceFor(name: string): string {
+  return `To mirror it, add !${lineFor(name)} to ${ignoreFileName}; to leave it out, add ${lineFor(name)}`;
+}
+
+function lineFor(name: string): string {
+  return basename(name) + (name.endsWith("/") ? "/" : "");
+}
+
+/** The command that takes back another one. No key may run it. */
+export function undoText(command: string | undefined, { hasKey }: { readonly hasKey: boolean }): string {
+  return `${hasKey ? "ask the ring's owner to run " : ""}ring undo ${command}`;
+}

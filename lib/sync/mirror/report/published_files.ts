@@ -1,0 +1,109 @@
+/** Finds out which changes of a mirror publish or share files, or lock a domain, and tells the user. */
+import { ReaderMap } from "../../../client/reader_map.ts";
+import { isPublished } from "../../../protocol/own_files/privacy.ts";
+import { folderAbove, parentOf } from "../../../protocol/records/name.ts";
+import { emptySha256 } from "../../../ring/file_record.ts";
+import {
+  askBeforeRules,
+  askReaders,
+  findNewLocks,
+  type ReadersQuestion,
+  reportOpened,
+} from "../../access/readers_report.ts";
+import { judgeArrivals, reportGains } from "../../send/judge.ts";
+import type { Step } from "../../send/step.ts";
+import { namesText } from "../../words.ts";
+import type { Renaming } from "../folders/renamed_folders.ts";
+import type { MirrorParts } from "../note/bookkeeping.ts";
+import type { Put, RingStep } from "../plan.ts";
+
+/**
+ * Whether the new name of a folder may open it to more visitors, or to another link or key. `isSent` says whether the
+ * ring has renamed the folder already.
+ */
+export async function mayGainReaders(renaming: Renaming, parts: MirrorParts, { isSent = true } = {}): Promise<boolean> {
+  const { remote, ring, place } = parts;
+  const inRing = (folder: string) => ring.nameInRing(`${folder}/`).normalize();
+  const [from, to, readers] = [inRing(renaming.from), inRing(renaming.to), new ReaderMap()];
+  for (const folder of [from, to]) await remote.ask((client) => client.list(folder, { readers }).next());
+  // The links to the folder itself have followed it, so only those around it count.
+  const probe = moveOf({ from: `${from}probe`, to: `${isSent ? folderAbove(to.slice(0, -1)) : to}probe` });
+  if ((await judgeArrivals(remote, [probe], { onlyGains: true, assumesWorst: true })).gains) return true;
+  // Assumes the worst if the server cannot tell.
+  const [before, after] = [readers.places.get(from) ?? "nobody", readers.places.get(to) ?? "everybody"];
+  if (place.isPrivate || before === after) return false;
+  // In a ring that is public as a whole, the rename of a private folder will close its new name.
+  if (before === "nobody") return isSent || (await remote.status()).isPrivate === true;
+  return after === "everybody";
+}
+
+/** Whether a step puts a content whose origin is not known under a new name. */
+export function isAddition(step: RingStep): step is Put {
+  return step.type === "put" && step.replaces === "" && (step.from ?? step.oldName) === undefined;
+}
+
+/**
+ * Names the readers that moves and copies give to files: a file manager does not show which folders are public or
+ * shared. Call this before the steps are carried out.
+ */
+export async function tellNewReaders(steps: readonly RingStep[], parts: MirrorParts): Promise<void> {
+  const { remote, ring, place, report, notes } = parts;
+  // A list names each file once, but a file may have several copies. Its folder decides about its readers.
+  const moves = steps.filter((step) => step.type === "put").flatMap(({ name, oldName = name, from = oldName }, index) =>
+    parentOf(from) === parentOf(name)
+      ? []
+      : moveOf({ from: `${folderAbove(ring.nameInRing(from))}source-${index}`, to: ring.nameInRing(name) })
+  );
+  if (moves.length === 0) return;
+  const status = await remote.status();
+  // Only a mirror of the whole ring can move a file into a public folder.
+  const mayPublish = status.site !== undefined && !place.isPrivate && place.prefix === "" &&
+    moves.some(({ name }) => isPublished(status, name));
+  const { opened, ...verdict } = await judgeArrivals(remote, moves, { status, onlyGains: !mayPublish });
+  reportGains(notes, verdict);
+  if (!mayPublish || opened === undefined) return;
+  report.warn(
+    `Everybody can read what was moved or copied into a public folder${namesText(opened.names, opened.count)}`,
+  );
+  notes.noteEvent({ type: "exposure", name: opened.names[0] ?? "", count: opened.count });
+}
+
+/** A move for a verdict, which needs only the names. */
+function moveOf({ from, to }: Renaming): Step {
+  return {
+    type: "copy",
+    name: to,
+    content: { sha256: emptySha256, size: 0 },
+    old: { type: "delete", name: from, isMoved: true },
+  };
+}
+
+/**
+ * Names the new files that a mirror of the whole ring has published, as a local folder has the name of a public one.
+ */
+export async function tellAdded(done: readonly RingStep[], { remote, place, report }: MirrorParts): Promise<void> {
+  const added = done.filter(isAddition).map(({ name }) => name.normalize()).filter((name) => name.includes("/"));
+  if (place.prefix !== "" || added.length === 0) return;
+  const status = await remote.status();
+  if (status.site === undefined) return;
+  const { files } = await askReaders(remote, added.filter((name) => isPublished(status, name)));
+  reportOpened(report, { opened: added.filter((name) => files.get(name) === "everybody") });
+}
+
+/** Asks for the readers that an uploaded `_headers` may change. */
+export async function prepareLocks(
+  steps: readonly RingStep[],
+  { remote, place }: MirrorParts,
+): Promise<ReadersQuestion> {
+  return place.isPrivate ? {} : await askBeforeRules(remote, steps.filter(({ type }) => type === "put"));
+}
+
+/** Names the domains that those uploads have locked. */
+export async function tellLocks(
+  { before, ruled = [] }: ReadersQuestion,
+  { remote, report }: MirrorParts,
+): Promise<void> {
+  for (const line of await findNewLocks(remote, { before, ruled, after: await askReaders(remote, ruled) })) {
+    report.warn(line);
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * Finds the files that stay behind although the user has not chosen that, and why. While there is one, the folder is
+ * not equal with the ring. Files that the rules leave in the folder, such as `.git/`, are not among them.
+ */
+import { nameError, parentOf } from "../../../protocol/records/name.ts";
+import { system } from "../../../runtime/system/system.ts";
+import { exclusionSentence, ignoreFileName } from "../../folder/excluded_files.ts";
+import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
+import { obstacles, ownFolder } from "../notice/local_tree.ts";
+import { choiceFor } from "./notes.ts";
+
+/** After this time, a file that keeps changing is stuck, and so is a download that has stopped, in milliseconds. */
+const stuckMs = 10_000;
+
+/** The verdict about a name that was passed over: a reason, or that it is not stuck, or not yet. */
+type Verdict = { readonly reason: string } | "free" | "undecided";
+
+/** The stuck files of one mirror. */
+export class StuckFiles {
+  /** The reasons by the names, as {@linkcode refresh} has found them. The name of a folder may end in a slash. */
+  reasons: ReadonlyMap<string, string> = new Map();
+  /** Whether a file may become stuck, or free, without any event. */
+  hasUndecided = false;
+  readonly #parts: MirrorParts;
+  readonly #books: Bookkeeping;
+  /** The files of the folder that wait for their rest, and since when. */
+  #waitingSince = new Map<string, number>();
+
+  constructor(parts: MirrorParts, books: Bookkeeping) {
+    this.#parts = parts;
+    this.#books = books;
+  }
+
+  /**
+   * Finds the stuck files after a turn, and tells the user. `waiting` are the changed names that are not being
+   * transferred.
+   */
+  refresh(waiting: readonly string[]): void {
+    const { tree, folder, notes, clock } = this.#parts;
+    const found = new Map<string, string>();
+    const [before, now] = [this.#waitingSince, clock.now()];
+    this.#waitingSince = new Map(waiting.map((name) => [name, before.get(name) ?? now]));
+    for (const [name, since] of this.#waitingSince) {
+      if (folder.changedAt(name) - since < stuckMs) continue;
+      found.set(name, `${name} is not sent yet, as a program keeps writing it: it goes at the next pause`);
+    }
+    this.hasUndecided = false;
+    for (const name of folder.passedOver.union(tree.twins)) {
+      const verdict = this.#judge(name);
+      if (verdict === "free") folder.noteFree(name);
+      else if (verdict === "undecided") this.hasUndecided = true;
+      else found.set(name, verdict.reason);
+    }
+    for (const reason of found.values()) notes.warn(reason);
+    // The user was told about the others when they were found.
+    this.reasons = new Map([...found, ...this.#books.reasons()]);
+  }
+
+  #judge(name: string): Verdict {
+    try {
+      return this.#examine(name.replace(/\/$/, ""), { isFolder: name.endsWith("/") });
+    } catch (error) {
+      return { reason: this.#parts.notes.explain(name, error) };
+    }
+  }
+
+  #examine(name: string, { isFolder }: { isFolder: boolean }): Verdict {
+    const { tree, selection, ring, clock } = this.#parts;
+    const rule = isFolder ? selection.reasonForFolder(name) : selection.reasonForFile(name);
+    if (rule === "mirror") {
+      return {
+        reason: `${name}/ is left out, as it is a mirror itself. To keep it so, add /${name}/ to ${ignoreFileName}; ` +
+          `to mirror it here, end its mirror, and delete ${name}/${ownFolder}`,
+      };
+    }
+    if (rule !== undefined && rule !== "unfinished") return "free";
+    const found = name === "" ? { type: "folder" } as const : tree.look(name);
+    if (found.type === "twin") return { reason: `${name} is not mirrored: ${obstacles.twin}` };
+    // Some programs, such as those of WSL, can make such a file.
+    if (found.type === "reserved" && tree.list(parentOf(name)).some((one) => one.name === name)) {
+      return { reason: `${name} is not sent: ${system.name} does not allow this name; rename it` };
+    }
+    if (rule === "unfinished" && found.type === "file") {
+      const ageMs = Math.abs(clock.date() - found.facts.modified);
+      const reason = `${name} is not sent, as its name is that of an unfinished download. ${choiceFor(name)}`;
+      return ageMs < stuckMs ? "undecided" : { reason };
+    }
+    // This throws while the folder cannot be read.
+    if (found.type === "folder") tree.list(name);
+    if (found.type !== "file") return "free";
+    if (ring.isInBucket(name)) {
+      return { reason: `${name} is not sent: the ring has this folder in a bucket, which keeps no versions` };
+    }
+    const invalid = nameError(ring.nameInRing(name));
+    if (invalid !== undefined) return { reason: invalid };
+    const record = ring.find(name);
+    const secret = record && !record.deleted ? selection.reasonForContent(name) : undefined;
+    return secret === undefined ? "free" : { reason: exclusionSentence({ name, reason: secret }) };
+  }
+}
