@@ -19,6 +19,7 @@ import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
 import { namesText } from "../words.ts";
 import { FolderChanges } from "./act/folder_changes.ts";
+import { clearObstacles } from "./act/obstacles.ts";
 import { RingChanges } from "./act/ring_changes.ts";
 import { Transfers } from "./act/transfers.ts";
 import { findDatabaseConflicts, findOpenSign, findOpenText, isOwnLog, isSpentLog } from "./databases/database_logs.ts";
@@ -161,7 +162,11 @@ export class Mirror {
     // Otherwise `doubtFolders` would change the state.
     for (const [name, at] of folder.changedFolders) folder.settleFolder(name, at);
     await this.#evidence.collect();
-    return (await this.#plan(await this.#names.collect(endOfTime))).plan;
+    const due = await this.#names.collect(endOfTime);
+    for (const blocked of due.blocked) {
+      if ("obstacle" in blocked) this.#books.noteObstacle(blocked.name, blocked.obstacle);
+    }
+    return (await this.#plan(due)).plan;
   }
 
   /** Plans the due names. Returns their entries as the planner has seen them. */
@@ -230,6 +235,7 @@ export class Mirror {
     await this.#progress.noteWork();
     // The disk may have been taken away meanwhile.
     if (!folder.isThere) return 0;
+    await clearObstacles(due.blocked, { parts: this.#parts, books: this.#books });
     if (due.entries.length > 0) await this.#carryOut(await this.#plan(due));
     this.#hasWorked ||= due.entries.length > 0;
     // Downloads and replaced files may take room only for a moment.
@@ -339,6 +345,7 @@ export class Mirror {
     }
     this.#evidence.noteWithheld(plan.withheld);
     this.#evidence.reportSteps(plan.folder);
+    this.#evidence.forgetMissing(plan.folder);
     await turns.share();
     await prepareFolders(plan.ring, this.#parts);
     await this.#folderChanges.begin(plan.folder, contents);

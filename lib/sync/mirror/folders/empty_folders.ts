@@ -133,13 +133,14 @@ function receiveAgain(name: string, { state, ring }: MirrorParts): void {
 }
 
 /**
- * Gives the folders of a name the case that they have in the ring, on a disk that ignores case. A folder is renamed
- * only if it has no mirrored files any more: a `.DS_Store` may have kept it. Returns whether one was renamed.
+ * Gives a folder of a name the case that it has in the ring, on a disk that ignores case. A folder is renamed
+ * only if it has no mirrored files any more: a `.DS_Store` may have kept it. Returns whether the name is worth
+ * another look.
  */
-export function respellFolders(name: string, parts: MirrorParts): boolean {
+export function respellFolder(name: string, parts: MirrorParts): boolean {
   const { tree, state, writer } = parts;
   const to = foldersOf(name).find((folder) => tree.look(folder).type === "spelling");
-  if (to === undefined) return false;
+  if (to === undefined) return tree.look(name).type !== "spelling";
   const { name: from } =
     tree.list(parentOf(to)).find((entry) => entry.isDirectory && entry.name.toLowerCase() === to.toLowerCase()) ?? {};
   if (from === undefined || state.findFolder(from)?.stamp || !isEmpty(from, parts)) return false;
@@ -149,7 +150,7 @@ export function respellFolders(name: string, parts: MirrorParts): boolean {
 }
 
 /** Removes the empty local folders that block a file of the ring. Returns whether its name is free. */
-export function makeRoom(name: string, parts: MirrorParts): boolean {
+export function removeBlocking(name: string, parts: MirrorParts): boolean {
   const { state, tree } = parts;
   for (const folder of state.folders(name).toReversed()) removeUpwards(folder, parts);
   return tree.look(name).type === "absent";

@@ -174,18 +174,28 @@ export class Evidence {
   /** Tells the user which of these steps a doubt has decided. Call this before they are carried out. */
   reportSteps(steps: readonly FolderStep[]): void {
     const { report, path } = this.#parts;
-    const fresh = steps.filter(({ name, doubt }) => doubt !== undefined && !this.#books.of(name).failure);
-    for (const [doubt, group] of Map.groupBy(fresh, ({ doubt }) => doubt)) {
+    for (const [doubt, group] of Map.groupBy(this.#findDoubted(steps), ({ doubt }) => doubt)) {
       if (doubt === undefined) continue;
-      const missing = group.filter(({ sha256 }) => sha256 === undefined);
-      // The evidence may be gone after a restart: a folder is no longer empty when its first file is back.
-      for (const { name } of missing) this.#books.forget(name);
-      if (missing.length > 0 && doubt !== "rules") doubtFolders(this.#parts);
       const files = countText(group.length, ["file stays", "files stay"]);
       const names = namesText(group.map(({ name }) => name));
-      const advice = missing.length > 0 ? "; to delete them, use ring delete" : "";
+      const advice = group.some(({ sha256 }) => sha256 === undefined) ? "; to delete them, use ring delete" : "";
       report.warn(`${path} ${sentences[doubt]}, so ${files} as in the ring${names}${advice}`);
     }
+  }
+
+  /**
+   * Lets the missing files that a doubt brings back count as new ones. The evidence may be gone after a restart: a
+   * folder is no longer empty when its first file is back.
+   */
+  forgetMissing(steps: readonly FolderStep[]): void {
+    const missing = this.#findDoubted(steps).filter(({ sha256 }) => sha256 === undefined);
+    for (const { name } of missing) this.#books.forget(name);
+    if (missing.some(({ doubt }) => doubt !== "rules")) doubtFolders(this.#parts);
+  }
+
+  /** The steps that a doubt has decided, and that are tried for the first time. */
+  #findDoubted(steps: readonly FolderStep[]): readonly FolderStep[] {
+    return steps.filter(({ name, doubt }) => doubt !== undefined && !this.#books.of(name).failure);
   }
 
   /** Drops the evidence whose files were dealt with. Call this after the state was saved. */

@@ -1,4 +1,7 @@
-/** Looks at each name that has changed on one side, and reads what `waiting.ts` and the planner need to know of it. */
+/**
+ * Looks at each name that has changed on one side, and reads what `waiting.ts` and the planner need to know of it. The
+ * three trees stay as they are.
+ */
 import { hash } from "node:crypto";
 import { basename } from "node:path";
 import { foldersOf, nameError, parentOf } from "../../../protocol/records/name.ts";
@@ -7,9 +10,9 @@ import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
 import { exclusionLines, exclusionSentence, reasonText } from "../../folder/excluded_files.ts";
 import { hashFile, textBytesMax } from "../../folder/read_file.ts";
 import { isMissing, LocalError } from "../../local_error.ts";
+import type { Blocked } from "../act/obstacles.ts";
 import { TaskQueue } from "../act/task_queue.ts";
 import { batchBytesMax, type Transfers } from "../act/transfers.ts";
-import { makeRoom, respellFolders } from "../folders/empty_folders.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "../note/bookkeeping.ts";
 import { type FileFacts, isSameFile, type SyncedFile } from "../note/state.ts";
 import { type FoundFile, type Obstacle, obstacles } from "../notice/local_tree.ts";
@@ -32,6 +35,7 @@ import {
 /** The names that are due, and the contents of their files. */
 export interface Due extends Choice {
   readonly contents: Contents;
+  readonly blocked: readonly Blocked[];
 }
 
 /** One look at all changed names. */
@@ -52,6 +56,7 @@ interface Turn {
   readonly missed: LeftOut[];
   /** Collects the links and special files of the folder. */
   readonly links: string[];
+  readonly blocked: Blocked[];
 }
 
 /** The changed names of one mirror. */
@@ -80,14 +85,14 @@ export class DueNames {
     const changed = [...folder.changed.keys(), ...ring.changed.keys().filter((name) => !folder.changed.has(name))];
     const turn = await this.#beginTurn(now);
     const names = await this.#observeAll(changed, turn);
-    const { contents, budget: { isCrowded } } = turn;
+    const { contents, blocked, budget: { isCrowded } } = turn;
     notes.reportNotFetched(turn.missed);
     notes.reportLinks(turn.links);
     const goneCount = names.filter(({ type }) => type === "gone").length;
     this.#hasGone = goneCount > 0;
     const isEmpty = goneCount >= emptiedMin && !this.#hasVisibleFile("");
     const observations = { names, isEmpty, isCrowded, fileCount: state.fileCount, mayFindMore: folder.mayFindMore };
-    return { ...chooseDue(observations, now), contents };
+    return { ...chooseDue(observations, now), contents, blocked };
   }
 
   async #beginTurn(now: number): Promise<Turn> {
@@ -101,7 +106,8 @@ export class DueNames {
     const budget = new TurnBudget(now === endOfTime ? undefined : load);
     const { heldFolders } = this.#transfers;
     const erased = await this.#findErased();
-    return { now, budget, leaving, erased, heldFolders, free: new Map(), contents: new Map(), missed: [], links: [] };
+    const found = { free: new Map(), contents: new Map(), missed: [], links: [], blocked: [] };
+    return { now, budget, leaving, erased, heldFolders, ...found };
   }
 
   async #observeAll(names: readonly string[], turn: Turn): Promise<readonly Observation[]> {
@@ -208,7 +214,7 @@ export class DueNames {
     if (entry.remote?.deleted && last === undefined && !folder.changed.has(name)) return void this.#books.settle(name);
     if (last === undefined && this.#isInFreeFolder(name, turn)) return { type: "ready", name, entry };
     const found = tree.look(name);
-    if (found.type === "reserved") return this.#leaveReserved(name);
+    if (found.type === "reserved") return this.#leaveReserved(name, turn);
     const isChanged = synced !== undefined && (found.type !== "file" || !isSameFile(found.facts, synced.facts));
     // The event of this change has not arrived yet, and may show a rename. The name waits until the event resets its
     // time.
@@ -263,19 +269,17 @@ export class DueNames {
     return { type: "ready", name, entry: { name, local, remote, synced: entry.synced }, before: synced?.facts };
   }
 
-  /** Looks at a name that something else than a file has, and clears it if that is possible. */
+  /** Looks at a name that something else than a file has. */
   #observeObstacle(entry: Entry, { obstacle, turn }: { obstacle: Obstacle; turn: Turn }): Observation | undefined {
     const { folder, ring, state } = this.#parts;
     const { name, remote } = entry;
-    const [isKnown, isDryRun] = [entry.synced?.sha256 !== undefined, turn.now === endOfTime];
-    if (obstacle === "spelling" && !isKnown && ring.hasNew(name)) {
-      if (this.#isLeaving(name)) return { type: "ready", name, entry };
-      if (!isDryRun && respellFolders(name, this.#parts)) return unsettled(name, 0);
-    }
+    const isKnown = entry.synced?.sha256 !== undefined;
+    const isRespelt = obstacle === "spelling" && !isKnown && ring.hasNew(name);
+    if (isRespelt && this.#isLeaving(name)) return { type: "ready", name, entry };
     folder.settle(name);
     if (isKnown && remote?.deleted) {
       // The file may still be there when the obstacle has gone, unless a link has taken its place.
-      if (obstacle === "link") this.#books.noteEqual(name, remote);
+      if (obstacle === "link") turn.blocked.push({ name, deletion: remote });
       else this.#books.noteObstacle(name, obstacle);
     } else if (remote === undefined || remote.deleted || (obstacle === "twin" && !ring.changed.has(name))) {
       // The user is told about the twin, and not about each file below it.
@@ -284,9 +288,9 @@ export class DueNames {
     } else if (obstacle === "folder" && state.names(name).some((file) => ring.changed.has(file))) {
       // The files in the folder may be about to be deleted.
       return unsettled(name, restMs.newFile);
-    } else if (obstacle === "folder" && !isDryRun && makeRoom(name, this.#parts)) {
-      this.#books.planAgain(name);
-      return unsettled(name, 0);
+    } else if (obstacle === "folder" || isRespelt) {
+      turn.blocked.push({ name, obstacle });
+      return unsettled(name, untilEvent);
     } else this.#books.noteObstacle(name, obstacle);
     return undefined;
   }
@@ -319,11 +323,11 @@ export class DueNames {
   }
 
   /** Skips a name that this system cannot have. The ring keeps its file, which is stuck, and is not tried again. */
-  #leaveReserved(name: string): undefined {
+  #leaveReserved(name: string, turn: Turn): undefined {
     const { ring } = this.#parts;
     const remote = ring.find(name);
     const isInRing = remote === undefined ? this.#books.is(name, "leftInRing") : !remote.deleted;
-    if (remote?.deleted) this.#books.noteEqual(name, remote);
+    if (remote?.deleted) turn.blocked.push({ name, deletion: remote });
     else this.#books.settle(name);
     if (!isInRing) return;
     const text = `${name} stays only in the ring: ${obstacles.reserved}`;
