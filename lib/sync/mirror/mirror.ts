@@ -27,6 +27,7 @@ import { prepareFolders, receiveFolders, sendFolders } from "./folders/empty_fol
 import { closeLost, notePlacePrivacy } from "./folders/private_folders.ts";
 import { assertPlaceExists } from "./folders/renamed_folders.ts";
 import { reportSplitFolders } from "./folders/renamed_here.ts";
+import { withCarriedFiles } from "./folders/whole_moves.ts";
 import { noteMissingFiles, noteMissingPlaces } from "./no_site_folder/missing_private.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./note/bookkeeping.ts";
 import { Evidence } from "./note/evidence.ts";
@@ -316,12 +317,14 @@ export class Mirror {
     for (const name of databases) await this.#folderChanges.databases.keepConflict(name);
     if (databases.length > 0) return alarm.ring();
     await turns.share();
-    const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(whole.ring) };
+    const carried = await withCarriedFiles(whole.ring, { parts: this.#parts, books: this.#books });
+    const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(carried) };
     await noteMissingFiles({ steps: plan.ring, entries }, this.#parts);
     await tellNewReaders(plan.ring, this.#parts);
     reportSplitFolders(plan, this.#parts);
+    const allowed = await holdBackLasting(plan.ring, { entries, books: this.#books, parts: this.#parts });
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
-    if (await this.#ringChanges.beginRenamed(plan.ring, contents)) return alarm.ring();
+    if (await this.#ringChanges.beginRenamed(allowed, contents)) return alarm.ring();
     await forEachInTurns(plan.notes, ({ name, record }) => {
       const content = contents.get(name);
       const before = state.findFile(name);
@@ -332,7 +335,7 @@ export class Mirror {
       if (isNew) this.#books.shareBlocks(name, content);
     });
     const planned = new Set(
-      [...plan.ring, ...plan.folder, ...plan.notes].map(({ name }) => name).concat(plan.withheld),
+      [...whole.ring, ...plan.folder, ...plan.notes].map(({ name }) => name).concat(plan.withheld),
     );
     const withheld = new Set(plan.withheld);
     for (const { name, past = "had" } of entries) {
@@ -355,7 +358,6 @@ export class Mirror {
     }
     await turns.share();
     if (!folder.isThere || !ring.isReady) return;
-    const allowed = await holdBackLasting(plan.ring, { entries, books: this.#books, parts: this.#parts });
     await this.#ringChanges.begin(allowed, contents);
   }
 

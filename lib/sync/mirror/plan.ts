@@ -85,6 +85,11 @@ export type RingStep =
      * name.
      */
     readonly oldName?: string;
+    /**
+     * Present if the folder does not have this content at `name`, and the step only carries it along with its renamed
+     * folder (`whole_moves.ts`): the name that the file has here.
+     */
+    readonly successor?: string;
     /** The file of the ring that loses a conflict. */
     readonly loser?: FileRecord;
     /** Present, and true, if the file was changed here, and deleted in the ring. For a database, that is a conflict. */
@@ -132,6 +137,7 @@ export interface NoteStep {
 }
 
 export type Put = Extract<RingStep, { type: "put" }>;
+export type Remove = Extract<RingStep, { type: "remove" }>;
 export type Get = Extract<FolderStep, { type: "get" }>;
 export type Erase = Extract<FolderStep, { type: "erase" }>;
 export type Step = RingStep | FolderStep | NoteStep;
@@ -297,11 +303,14 @@ function withDoubt(step: Step | undefined, entry: Entry): Step | undefined {
  * series: otherwise the original would take the copy's writes for its own, and see no conflict.
  */
 function nextSeries({ local, synced, remote }: Entry, copied: Stamp): Series {
-  const after = remote?.stamp ?? "";
-  const isOwn = synced !== undefined && after <= synced.stamp && synced.stamp > copied;
-  if (isOwn && synced.series !== undefined) return synced.series;
+  const isOwn = synced !== undefined && (remote?.stamp ?? "") <= synced.stamp && synced.stamp > copied;
+  return isOwn && synced.series !== undefined ? synced.series : newSeries({ local, remote });
+}
+
+/** The series that begins with the write of `local`. */
+export function newSeries({ local, remote }: Pick<Entry, "local" | "remote">): Series {
   const first = local === undefined ? "" : `${local.modified} ${local.sha256.slice(0, 8)}`;
-  return { after, first };
+  return { after: remote?.stamp ?? "", first };
 }
 
 /** Whether another mirror has replaced or deleted this folder's write without having received it. */

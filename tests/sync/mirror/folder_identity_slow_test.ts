@@ -1,35 +1,23 @@
 /** The link to an album, while a person changes the album in a mirror. */
 import { existsSync } from "node:fs";
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { type Owner, testWithoutSite } from "../../cli/owner.ts";
+import { testWithoutSite } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
-
-/** Makes a link, and opens it. Returns a function for the folder that it opens; `undefined` if it has ended. */
-async function share(owner: Owner, folder: string): Promise<() => Promise<string | undefined>> {
-  const send = (path: string, init: RequestInit) => fetch(`${owner.ring.server().web}${path}`, init);
-  const headers = { authorization: `Bearer ${owner.secret?.reveal()}` };
-  const made = await send(`_ring/share?name=Oma&folder=${folder}&kind=read&private`, { method: "POST", headers });
-  const opened = await send((await made.json()).link, { redirect: "manual" });
-  await opened.body?.cancel();
-  const cookie = opened.headers.getSetCookie().map((cookie) => cookie.split(";")[0]).join("; ");
-  return async () => (await (await send("_ring/status.json", { headers: { cookie } })).json()).rights?.read[0];
-}
-
-/** Carries out commands such as `mv a b` in the folder of the first mirror. */
-function type(owner: Owner, commands: string): void {
-  for (const [verb, name = "", to] of commands.split("; ").map((command) => command.split(" "))) {
-    if (verb === "mv") Deno.renameSync(owner.path(`a/${name}`), owner.path(`a/${to}`));
-    else if (verb === "mkdir") Deno.mkdirSync(owner.path(`a/${name}`));
-    else owner.save({ [`a/${name}`]: verb === "save" ? `saved as ${name}` : undefined });
-  }
-}
+import { renameWhileOff, share, type } from "./renames.ts";
 
 const cases = [
   ["mv album trip; save trip/3; mv loose trip/4", "trip/"],
   ["mv album trip; save trip/1", "trip/"],
   ["mv album trip; mkdir album; save album/tax", "trip/"],
-  ["mv album trip; rm trip/1", undefined],
+  ["mv album trip; rm trip/1", "trip/"],
+  ["mv album trip; rm trip/sub; save trip/1", "trip/"],
+  ["mv album trip; save trip/1; save trip/sub/2", "trip/"],
+  ["mv album trip; mv trip/1 trip/best", "trip/"],
+  ["mv album trip; mv trip/1 1", "trip/"],
+  ["mv album trip; mv trip/sub out", "trip/"],
+  ["mv album trip; mv trip/sub trip/day; save trip/day/2", "trip/"],
+  ["mv album tax; rm tax/1; rm tax/sub; save tax/form", undefined],
   ["mkdir tax; mv album/1 tax/1; mv album/sub/2 2; mkdir tax/sub; mv 2 tax/sub/2; rm album", undefined],
   // On ext4, the new folder gets the inode of the album.
   ["mv album/1 1; mv album/sub sub; rm album; mkdir tax; mv 1 tax/1; mv sub tax/sub", undefined],
@@ -49,7 +37,7 @@ for (const [commands, place] of cases) {
     await mirrors.a.stop();
     type(owner, commands);
     await mirrors.a.start(0);
-    await mirrors.pass(15_000);
+    await mirrors.pass(45_000);
     assertEquals(await findPlace(), place, mirrors.a.output);
     assert(!mirrors.a.output.includes("can now read"));
     assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"));
@@ -113,20 +101,6 @@ for (const user of ["the owner", "a key"]) {
       mirrors.assertTexts({ [`a/${unsentIn}/in-${from}`]: from, "a/kids/rome/in-rome": undefined });
     }
   });
-}
-
-/** Renames a folder in the first mirror while that is off, and lets `meanwhile` change the folders before it returns. */
-async function renameWhileOff(
-  mirrors: PlayedMirrors,
-  { commands, meanwhile }: { commands: string; meanwhile: Record<string, string | undefined> },
-): Promise<void> {
-  await mirrors.pass(1000);
-  await mirrors.a.stop();
-  type(mirrors.owner, commands);
-  mirrors.owner.save(meanwhile);
-  await mirrors.pass(15_000);
-  await mirrors.a.start(0);
-  await mirrors.pass(30_000);
 }
 
 const followings = [

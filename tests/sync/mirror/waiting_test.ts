@@ -31,7 +31,8 @@ const cases: readonly (readonly [rule: string, names: Observation[], now: number
 
 for (const [rule, names, now, due, nextMs] of cases) {
   Deno.test(rule, () => {
-    const choice = chooseDue({ names, fileCount: 100, isEmpty: false, mayFindMore: false, isCrowded: false }, now);
+    const usual = { fileCount: 100, isEmpty: false, mayFindMore: false, isCrowded: false, hasRenamedFolder: false };
+    const choice = chooseDue({ names, ...usual }, now);
     assertEquals([choice.entries.map(({ name }) => name), choice.nextMs], [due, nextMs]);
   });
 }

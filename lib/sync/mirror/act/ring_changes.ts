@@ -10,6 +10,7 @@ import { optional } from "../../../protocol/field.ts";
 import { conflictText } from "../../../protocol/records/command_kind.ts";
 import { withFacts } from "../../../protocol/records/facts.ts";
 import { isFromGuest } from "../../../protocol/records/guest_files.ts";
+import { foldersOf } from "../../../protocol/records/name.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
 import { databaseOf, filesOfDatabase, isLog } from "../../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
@@ -23,8 +24,10 @@ import type { Step } from "../../send/step.ts";
 import { namesText, sizeText } from "../../words.ts";
 import { isOwnLog, rewritesOfDatabases } from "../databases/database_logs.ts";
 import { FolderIdentities } from "../folders/folder_identity.ts";
+import { divideBatch } from "../folders/whole_moves.ts";
 import { placesToClose } from "../no_site_folder/missing_private.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "../note/bookkeeping.ts";
+import { unknownChangeTime } from "../note/state.ts";
 import { askEach, findVersion, listVersions } from "../observe/ring_versions.ts";
 import type { Put, RingStep } from "../plan.ts";
 import { hasSwitchedBranch } from "../report/branch_switch.ts";
@@ -79,13 +82,8 @@ export class RingChanges {
   async begin(steps: readonly RingStep[], known: Contents): Promise<void> {
     if (steps.length === 0) return;
     const turns = new Turns();
-    const { state } = this.#parts;
     const rewrites = rewritesOfDatabases(steps, this.#parts);
-    const contents = new Map(known);
-    for (const { name } of rewrites) {
-      const { sha256, facts, isExecutable = false } = state.findFile(name) ?? {};
-      if (sha256 && facts) contents.set(name, { sha256, facts, isExecutable });
-    }
+    const contents = this.#withSynced(known, [...rewrites, ...steps.filter(isCarried)]);
     const command = this.#commandFor(steps, contents);
     const { databases = [], others = [] } = Object.groupBy(
       groupSteps([...steps, ...rewrites], (step) => bytesOf(step, contents)),
@@ -94,11 +92,7 @@ export class RingChanges {
     const batchOf = (group: Group<RingStep>, mode: SendOptions["mode"]): Batch => ({
       ...group,
       to: "ring",
-      run: async () => {
-        for (const steps of await new FolderIdentities(this.#parts).divide(group.steps)) {
-          await this.#carryOut(steps, { ...command, mode });
-        }
-      },
+      run: () => this.#carryOutDivided(group.steps, { ...command, mode }),
     });
     const batches = [
       ...databases.map((group) => batchOf(group, "whole")),
@@ -106,6 +100,18 @@ export class RingChanges {
     ];
     await turns.share();
     this.#transfers.add(batches);
+  }
+
+  /** Adds the contents of some puts that only the state knows. A carried file has to be read again. */
+  #withSynced(known: Contents, puts: readonly Put[]): Contents {
+    const contents = new Map(known);
+    for (const { name, from = name, successor } of puts) {
+      const synced = this.#parts.state.findFile(from);
+      if (synced === undefined) continue;
+      const facts = successor === undefined ? synced.facts : { ...synced.facts, changed: unknownChangeTime };
+      contents.set(name, { sha256: synced.sha256, facts, isExecutable: synced.isExecutable });
+    }
+    return contents;
   }
 
   #commandFor(steps: readonly RingStep[], contents: Contents): Command {
@@ -184,11 +190,15 @@ export class RingChanges {
     // Moves come first: a renamed private folder becomes private itself only if it has no other files yet.
     const moves = puts.filter(({ from }) => from !== undefined);
     const left = new Set(moves.map(({ from }) => from));
-    const removals = steps.filter(({ type, name }) => type === "remove" && left.has(name));
+    const renamings = await new FolderIdentities(this.#parts).findRenamingsOf(moves);
+    const folders = new Set(renamings.values().map(({ from }) => from));
+    const sources = new Set(renamed.map(({ oldName }) => oldName));
+    const leavesFirst = (name: string) => !sources.has(name) && foldersOf(name).some((folder) => folders.has(folder));
+    const removals = steps.filter(({ type, name }) => type === "remove" && (left.has(name) || leavesFirst(name)));
     const all = [...moves, ...removals, ...dotSteps];
-    const command = this.#commandFor(all, contents);
+    const command = this.#commandFor(all, this.#withSynced(contents, moves.filter(isCarried)));
     const run = async () => {
-      await this.#carryOut([...moves, ...removals], { ...command, mode: "together" });
+      await this.#carryOutDivided([...moves, ...removals], { ...command, mode: "together" });
       await this.#carryOut(dotSteps, { ...command, mode: "alone" });
     };
     const bytes = all.reduce((sum, step) => sum + bytesOf(step, contents), 0);
@@ -196,7 +206,11 @@ export class RingChanges {
     return true;
   }
 
-  /** Carries out one batch. Only renamed files go `alone`. */
+  async #carryOutDivided(batch: readonly RingStep[], options: Command & Pick<SendOptions, "mode">): Promise<void> {
+    for (const steps of await divideBatch(batch, this.#parts)) await this.#carryOut(steps, options);
+  }
+
+  /** Carries out one change. Only renamed files go `alone`. */
   async #carryOut(
     planned: readonly RingStep[],
     { remote, contents, addedCount, replacing, mode }: Command & Pick<SendOptions, "mode">,
@@ -235,12 +249,16 @@ export class RingChanges {
     const done: RingStep[] = [];
     // Closing a database deletes its logs. The summary does not count that as a deletion.
     const isBesideDatabase = ({ name }: RingStep) => isLog(name) && tree.findFacts(databaseOf(name)) !== undefined;
+    const renamings = await new FolderIdentities(this.#parts).findRenamingsOf(steps);
+    const renameLines = new Set<string>();
     const turns = new Turns();
     for await (const result of withRefusals([...sent.keys()], { remote, options })) {
       if (turns.isOver) await turns.share();
       // The next plan has these steps again.
       if (result.type === "left") continue;
-      for (const step of sent.get(result.step) ?? []) {
+      const ofFile = sent.get(result.step) ?? [];
+      const renaming = ofFile[0] && renamings.get(ofFile[0]);
+      for (const step of ofFile) {
         if (result.type === "failed") failed.set(step.name, result.error);
         else if (result.answer.status === 412) {
           // Somebody else has put the same content meanwhile. The record is no write of this folder.
@@ -248,10 +266,14 @@ export class RingChanges {
         } else {
           if (step.type === "put" || !isBesideDatabase(step)) done.push(step);
           this.#handleChanged(step, { answer: result.answer, contents });
+          if (renaming !== undefined) renameLines.add(`renamed ${renaming.from}/ to ${renaming.to}/ in the ring`);
+          else if (step.type === "remove") report.print(`deleted ${step.name} in the ring`);
+          else this.#printPut(step.name, contents.get(step.name)?.facts.size ?? 0);
         }
         if (areRenamed && step.type === "put") this.#finishRenamed(step, failed);
       }
     }
+    for (const line of renameLines) report.print(line);
     reportPrivate(remote, report);
     this.#noteDeletion(steps, remote.commandId);
     if (done.length > 1) {
@@ -317,15 +339,12 @@ export class RingChanges {
     this.#books.planAgain(name);
   }
 
-  /** Notes a step that the ring has carried out, and prints it. */
+  /** Notes a step that the ring has carried out. */
   #handleChanged(step: RingStep, { answer: { stamp = "" }, contents }: { answer: Changed; contents: Contents }): void {
-    const { report, writer, tree, ring, state } = this.#parts;
+    const { writer, tree, ring, state } = this.#parts;
     const { name } = step;
     ring.noteOwnChange();
-    if (step.type === "remove") {
-      this.#books.noteEqual(name, { stamp, isSent: true });
-      return report.print(`deleted ${name} in the ring`);
-    }
+    if (step.type === "remove") return this.#books.noteEqual(name, { stamp, isSent: true });
     const content = contents.get(name);
     if (content === undefined) return;
     const { isExecutable, series, from } = step;
@@ -338,8 +357,7 @@ export class RingChanges {
     const isOwn = from === undefined || !isLog(from) || isOwnLog(from, { facts, synced: state.findFile(from) });
     this.#books.noteEqual(name, { stamp, isSent: true }, { ...content, facts, isExecutable, isOwn, series });
     // The folder of the file may have been renamed meanwhile. That event covers only the files that the state had.
-    if (tree.findFacts(name) === undefined) this.#books.planAgain(name);
-    this.#printPut(name, content.facts.size);
+    if (step.successor !== undefined || tree.findFacts(name) === undefined) this.#books.planAgain(name);
     if (from === undefined) this.#books.shareBlocks(name, content);
   }
 
@@ -382,6 +400,10 @@ export class RingChanges {
     }
     if (hasResolved) this.#books.endWaits();
   }
+}
+
+function isCarried(step: RingStep): step is Put {
+  return step.type === "put" && step.successor !== undefined;
 }
 
 /** Whether a step deletes a file, or replaces a content that no conflict copy keeps. */

@@ -60,8 +60,8 @@ export async function stepsToSend(
       ...(removal &&
         { old: { ...deletionFor(removal, folders.factsOfMove({ from: removal.name, to: put.name })), isMoved: true } }),
     };
-    // The ring accepts only contents that a client with a key has sent.
-    const step: Step = source !== undefined && !hasKey
+    // Older servers accept only contents that a client with a key has sent.
+    const step: Step = source !== undefined && (!hasKey || put.successor !== undefined)
       ? { type: "copy", ...base, content: { ...fields, sha256, size: upload.size } }
       : {
         ...upload,

@@ -119,12 +119,13 @@ function isNew(step: Step): boolean {
   return step.type === "put" ? step.replaces === "" : step.sha256 === undefined;
 }
 
-/** The name of a step, and the old name of its file. */
+/** The name of a step, and the other names of its file. */
 function namesOf(step: Step): readonly string[] {
   const old = step.type === "put"
     ? step.from ?? step.oldName
     : step.type !== "remove" && (step.follows ?? (step.type === "get" && step.from));
-  return old ? [step.name, old] : [step.name];
+  if (!old) return [step.name];
+  return step.type === "put" && step.successor ? [step.name, old, step.successor] : [step.name, old];
 }
 
 /** The transfers of one mirror. */

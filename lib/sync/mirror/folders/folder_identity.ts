@@ -8,11 +8,10 @@
 import { foldersOf, foldersOfAll } from "../../../protocol/records/name.ts";
 import { removalFacts } from "../../../protocol/records/removal.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
-import { type Group, groupSteps } from "../act/transfers.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { unknownChangeTime } from "../note/state.ts";
 import type { RingStep } from "../plan.ts";
-import type { Renaming } from "./renamed_folders.ts";
+import { newName, type Renaming } from "./renamed_folders.ts";
 
 type Parts = Pick<MirrorParts, "tree" | "state" | "ring">;
 
@@ -51,34 +50,14 @@ export class FolderIdentities {
     return facts;
   }
 
-  /**
-   * Divides a batch so that a renamed folder is one change of the ring, which its links can follow:
-   *
-   * 1. Its changed files leave their old names. Their old contents must not get the readers of the new name.
-   * 2. The folder moves.
-   * 3. It gets its changed and its new files.
-   */
-  async divide(steps: readonly RingStep[]): Promise<readonly (readonly RingStep[])[]> {
-    const [moves, newNames] = [new Set<RingStep>(), new Map<string, string>()];
+  /** For each of these steps that moves a file with its folder, the outermost such folder. */
+  async findRenamingsOf(steps: readonly RingStep[]): Promise<ReadonlyMap<RingStep, Renaming>> {
+    const renamings = new Map<RingStep, Renaming>();
     await forEachInTurns(steps, (step) => {
       const renaming = step.type === "put" && step.from && this.#findRenaming({ from: step.from, to: step.name });
-      if (!renaming) return;
-      moves.add(step);
-      newNames.set(renaming.from, renaming.to);
+      if (renaming) renamings.set(step, renaming);
     });
-    if (newNames.size === 0) return [steps];
-    const entered = new Set(newNames.values());
-    const isChanged = ({ type, name }: RingStep) =>
-      type === "remove" &&
-      foldersOf(name).some((from) =>
-        newNames.has(from) && this.#parts.tree.findFacts(newNames.get(from) + name.slice(from.length))
-      );
-    const isAdded = ({ type, name }: RingStep) => type === "put" && foldersOf(name).some((to) => entered.has(to));
-    const isMove = (step: RingStep) => moves.has(step);
-    const stageOf = ({ steps }: Group<RingStep>) =>
-      steps.every(isChanged) ? "before" : !steps.some(isMove) && steps.some(isAdded) ? "after" : "move";
-    const { before, move, after } = Object.groupBy(groupSteps(steps, () => 0), stageOf);
-    return [before, move, after].flatMap((groups) => groups ? [groups.flatMap(({ steps }) => steps)] : []);
+    return renamings;
   }
 
   /** The renames that have led to the folders of these files, at any time. */
@@ -92,21 +71,39 @@ export class FolderIdentities {
     });
   }
 
-  /** The folders of these files that are here under other names now, by their old names. */
-  findNewNames(names: readonly string[]): ReadonlyMap<string, Renaming> {
+  /**
+   * The folders of these files that have got names under which the state has no files, by their old names. Another
+   * folder may have taken an old name.
+   */
+  findUnsentRenamings(names: readonly string[]): ReadonlyMap<string, Renaming> {
     const { state } = this.#parts;
     // Most folders of a first download have no inode yet, and need no look at the disk.
     const missing = foldersOfAll(names).values().flatMap((folder) => {
-      const [inode = ""] = state.inodesOf(folder);
-      return isExact(inode) && this.#look(folder).now === undefined ? [[inode, folder] as const] : [];
+      const [last, earlier] = state.inodesOf(folder);
+      const inode = isExact(last) && this.#look(folder).now === undefined ? last : earlier;
+      return inode !== undefined && isExact(inode) ? [[inode, folder] as const] : [];
     });
     const oldNames = new Map(missing);
     if (oldNames.size === 0) return new Map();
     const found = state.findInodes(new Set(oldNames.keys())).flatMap(({ folder: to, inode }) => {
       const from = oldNames.get(inode);
-      return from !== undefined && this.#look(to).now === inode ? { from, to } : [];
+      return from !== undefined && this.#look(to).now === inode && !state.hasFolder(to) ? { from, to } : [];
     });
     return new Map(found.map((renaming) => [renaming.from, renaming]));
+  }
+
+  /**
+   * Notes the inodes of folders in a renamed one under their new names, so that a later plan finds out what has become
+   * of them. Returns `false`, and notes nothing, if another folder has one of these names.
+   */
+  carryInodes(folders: readonly string[], renaming: Renaming): boolean {
+    const carried = folders.map((folder) => ({ to: newName(folder, renaming), noted: this.#look(folder).noted }));
+    const isTaken = ({ to, noted }: (typeof carried)[number]) => ![undefined, ...noted].includes(this.#look(to).now);
+    if (carried.some(isTaken)) return false;
+    for (const { to, noted: [inode] } of carried) {
+      if (inode !== undefined && this.#look(to).now === undefined) this.#parts.state.noteInode(to, inode);
+    }
+    return true;
   }
 
   /** The outermost folder that has certainly moved with a file. */

@@ -30,14 +30,16 @@ export async function planFollowing(
   entries: readonly Entry[],
   { parts, books }: { parts: MirrorParts; books: Bookkeeping },
 ): Promise<Following> {
-  const { ring, state } = parts;
+  const { tree, ring, state } = parts;
   const changes = entries.filter(({ name, local, doubt }) => !local && !doubt && ring.changed.has(name));
-  const renamings = new FolderIdentities(parts).findNewNames(changes.map(({ name }) => name));
+  const renamings = new FolderIdentities(parts).findUnsentRenamings(changes.map(({ name }) => name));
   if (renamings.size === 0) return { steps: [], renamings: [] };
   const byName = new Map(entries.map((entry) => [entry.name, entry]));
   const [steps, followed]: [FolderStep[], Renaming[]] = [[], []];
   for (const [renaming, inside] of Map.groupBy(changes, ({ name }) => findRenaming(name, renamings))) {
-    if (renaming === undefined || !state.hasFolder(renaming.from) || state.hasFolder(renaming.to)) continue;
+    if (renaming === undefined || !state.hasFolder(renaming.from) || tree.look(renaming.from).type === "folder") {
+      continue;
+    }
     // If the ring has deleted or moved the whole folder, the renamed one stays.
     const isInRing = state.names(renaming.from).some((name) => !ring.find(name)?.deleted);
     const followers = inside.filter(({ remote }) => isInRing || !remote?.deleted).flatMap((entry) => {

@@ -341,6 +341,11 @@ export class Bookkeeping {
     }
   }
 
+  /** Whether a step of a name has failed since the ring answers. */
+  hasFailed(name: string): boolean {
+    return (this.of(name).failure?.at ?? beforeStart) !== beforeStart;
+  }
+
   /** Ends all waits: the ring answers again. */
   endWaits(): void {
     for (const [name, { failure }] of this.#pending) {

@@ -37,6 +37,21 @@ export async function mayGainReaders(renaming: Renaming, parts: MirrorParts, { i
   return after === "everybody";
 }
 
+/** Whether the server confirms that these moves of an unsent rename give no file another reader. */
+export async function keepsReaders(
+  renaming: Renaming,
+  { moves, parts }: { moves: readonly { readonly name: string; readonly from: string }[]; parts: MirrorParts },
+): Promise<boolean> {
+  const { remote, ring } = parts;
+  const status = await remote.status();
+  if (!status.judges || await mayGainReaders(renaming, parts, { isSent: false })) return false;
+  const steps = moves.map(({ name, from }) =>
+    moveOf({ from: ring.nameInRing(from), to: ring.nameInRing(name) }, ring.find(from))
+  );
+  const { refusal, gains, opened, otherPasswords } = await judgeArrivals(remote, steps, { status, assumesWorst: true });
+  return (refusal ?? gains ?? opened ?? otherPasswords) === undefined;
+}
+
 /** Whether a step puts a content whose origin is not known under a new name. */
 export function isAddition(step: RingStep): step is Put {
   return step.type === "put" && step.replaces === "" && (step.from ?? step.oldName) === undefined;
@@ -68,12 +83,12 @@ export async function tellNewReaders(steps: readonly RingStep[], parts: MirrorPa
   notes.noteEvent({ type: "exposure", name: opened.names[0] ?? "", count: opened.count });
 }
 
-/** A move for a verdict, which needs only the names. */
-function moveOf({ from, to }: Renaming): Step {
+/** A move for a verdict. The gains of links and keys need only the names. */
+function moveOf({ from, to }: Renaming, { sha256, size } = { sha256: emptySha256, size: 0 }): Step {
   return {
     type: "copy",
     name: to,
-    content: { sha256: emptySha256, size: 0 },
+    content: { sha256, size },
     old: { type: "delete", name: from, isMoved: true },
   };
 }

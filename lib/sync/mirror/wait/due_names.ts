@@ -13,6 +13,7 @@ import { isMissing, LocalError } from "../../local_error.ts";
 import type { Blocked } from "../act/obstacles.ts";
 import { TaskQueue } from "../act/task_queue.ts";
 import { batchBytesMax, type Transfers } from "../act/transfers.ts";
+import { FolderIdentities } from "../folders/folder_identity.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "../note/bookkeeping.ts";
 import { type FileFacts, isSameFile, type SyncedFile } from "../note/state.ts";
 import { type FoundFile, type Obstacle, obstacles } from "../notice/local_tree.ts";
@@ -88,10 +89,16 @@ export class DueNames {
     const { contents, blocked, budget: { isCrowded } } = turn;
     notes.reportNotFetched(turn.missed);
     notes.reportLinks(turn.links);
-    const goneCount = names.filter(({ type }) => type === "gone").length;
-    this.#hasGone = goneCount > 0;
-    const isEmpty = goneCount >= emptiedMin && !this.#hasVisibleFile("");
-    const observations = { names, isEmpty, isCrowded, fileCount: state.fileCount, mayFindMore: folder.mayFindMore };
+    const gone = names.filter(({ type }) => type === "gone").map(({ name }) => name);
+    this.#hasGone = gone.length > 0;
+    const observations = {
+      names,
+      isEmpty: gone.length >= emptiedMin && !this.#hasVisibleFile(""),
+      isCrowded,
+      fileCount: state.fileCount,
+      mayFindMore: folder.mayFindMore,
+      hasRenamedFolder: new FolderIdentities(this.#parts).findUnsentRenamings(gone).size > 0,
+    };
     return { ...chooseDue(observations, now), contents, blocked };
   }
 

@@ -8,6 +8,7 @@
  * | saved again       | for the file that had this name before, and is renamed                            |
  * | gone              | for the last deletion, and for each new file that is not read yet: it may be this |
  * | moved             | for those files, and for deletions beside it: a renamed folder is one change      |
+ * | new               | as a moved one, while a folder is renamed: it may be an edited file of that       |
  * | in an empty tree  | for the deletions, which are doubted: a download would hide that all was gone     |
  * | of a database     | for its other files (`database_logs.ts`)                                          |
  *
@@ -85,6 +86,8 @@ export interface Observations {
   readonly mayFindMore: boolean;
   /** Whether enough files wait for their transfers: see `turn_budget.ts`. */
   readonly isCrowded: boolean;
+  /** Whether some of the missing files were in a folder that has a new name. */
+  readonly hasRenamedFolder: boolean;
 }
 
 /** The names that are due, and those that wait. */
@@ -97,7 +100,8 @@ export interface Choice {
 }
 
 /** Chooses the names that the planner gets at the time `now`. */
-export function chooseDue({ names, fileCount, isEmpty, mayFindMore, isCrowded }: Observations, now: number): Choice {
+export function chooseDue(observations: Observations, now: number): Choice {
+  const { names, fileCount, isEmpty, mayFindMore, isCrowded, hasRenamedFolder } = observations;
   const byType = Object.groupBy(names, ({ type }) => type) as { [Type in Observation["type"]]?: Observed<Type>[] };
   const { ready = [], gone: missing = [], unsettled = [], unread = [], queued = [] } = byType;
   const { due, gone } = withDatabaseLogs(
@@ -119,9 +123,11 @@ export function chooseDue({ names, fileCount, isEmpty, mayFindMore, isCrowded }:
     const doubted = gone.map((entry): Entry => ({ ...entry, doubt: "emptied" }));
     return { ...rest, entries: (isOver || ripe.length > 0) && !expectsMove ? [...others, ...doubted] : [] };
   }
-  if (expectsMove) return { ...rest, entries: withoutDeletions(others, { gone, waits: "moves" }) };
+  if (expectsMove) return { ...rest, entries: withoutDeletions(others, { gone, waits: "moves", hasRenamedFolder }) };
   if (isOver) return { ...rest, entries: [...others, ...gone] };
-  if (ripe.length === 0) return { ...rest, entries: withoutDeletions(others, { gone, waits: "many" }) };
+  if (ripe.length === 0) {
+    return { ...rest, entries: withoutDeletions(others, { gone, waits: "many", hasRenamedFolder }) };
+  }
   const unripe = [...deleted.difference(new Set(ripe))];
   return { ...rest, entries: [...withoutDeletions(others, { gone: unripe, waits: "none" }), ...ripe] };
 }
@@ -186,7 +192,11 @@ function findRipe(
  */
 function withoutDeletions(
   entries: readonly Entry[],
-  { gone, waits }: { gone: readonly Entry[]; waits: "none" | "many" | "moves" },
+  { gone, waits, hasRenamedFolder }: {
+    gone: readonly Entry[];
+    waits: "none" | "many" | "moves";
+    hasRenamedFolder?: boolean;
+  },
 ): readonly Entry[] {
   const added = new Set(entries.flatMap(({ local, synced }) => local?.sha256 === synced?.sha256 ? [] : local?.sha256));
   const { moved = [], deleted = [] } = Object.groupBy(
@@ -202,11 +212,12 @@ function withoutDeletions(
   const names = new Set(entries.map(({ name }) => name));
   if (!names.isDisjointFrom(folders) || !files.isDisjointFrom(foldersOfAll(names))) return [];
   // A file that was changed in a renamed folder looks like a deleted one.
-  const isSplit = waits === "many" && !folders.isDisjointFrom(foldersOfAll(moved.map(({ name }) => name)));
+  const isSplit = waits === "many" && deleted.length > 0 &&
+    (hasRenamedFolder || !folders.isDisjointFrom(foldersOfAll(moved.map(({ name }) => name))));
   if (waits !== "moves" && !isSplit) return [...entries, ...moved];
   // A new file in a renamed private folder must not be there before the others.
   const contents = new Set(moved.map(({ synced }) => synced?.sha256));
   const isMoved = ({ local, synced }: Entry) =>
     local !== undefined && (synced?.sha256 === undefined || contents.has(local.sha256));
-  return moved.length === 0 ? entries : entries.filter((entry) => !isMoved(entry));
+  return moved.length === 0 && !hasRenamedFolder ? entries : entries.filter((entry) => !isMoved(entry));
 }

@@ -1,0 +1,151 @@
+/**
+ * Sends a folder that was renamed here as one move of all its files. Its links follow only such a move, and only a
+ * moved file keeps its versions. The other changes in the folder are steps of their own:
+ *
+ * 1. Deleted files leave under their old names, and so do those that were moved out.
+ * 2. The folder moves. Files that were edited or renamed in it move as the ring has them: they are carried.
+ * 3. It gets its new files. The next plan finds the edits and renames of the carried ones.
+ *
+ * Nothing is carried to a name with more readers: an edit may have removed what these must not see. There an edited
+ * file is a deleted one and a new one.
+ */
+import { foldersOf, foldersOfAll, isHeadersFile } from "../../../protocol/records/name.ts";
+import { databaseOf, filesOfDatabase } from "../../../protocol/records/sqlite_files.ts";
+import { forEachInTurns } from "../../../runtime/turn.ts";
+import { type Group, groupSteps } from "../act/transfers.ts";
+import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
+import { newSeries, type Put, type Remove, type RingStep, withMoves } from "../plan.ts";
+import { keepsReaders } from "../report/published_files.ts";
+import { FolderIdentities } from "./folder_identity.ts";
+import { newName, type Renaming } from "./renamed_folders.ts";
+
+/** Renamed folders by their old names. */
+type Renamings = ReadonlyMap<string, Renaming>;
+
+/** The moves that carry a file or a database with its logs, and the puts that wait for the next plan instead. */
+interface Carriage {
+  readonly renaming: Renaming;
+  readonly moves: readonly (Put & { readonly from: string })[];
+  readonly deferred: readonly Put[];
+}
+
+/** Replaces the puts of the files that were edited or renamed in a renamed folder by the moves that carry them. */
+export async function withCarriedFiles(
+  planned: readonly RingStep[],
+  { parts, books }: { parts: MirrorParts; books: Bookkeeping },
+): Promise<readonly RingStep[]> {
+  const removals = planned.filter((step) => step.type === "remove");
+  const folders = new FolderIdentities(parts);
+  const renamings = folders.findUnsentRenamings(removals.map(({ name }) => name));
+  if (renamings.size === 0) return planned;
+  const puts = await pairByFolders(planned.filter((step) => step.type === "put"), { removals, renamings });
+  const steps = new Set<RingStep>([...puts, ...removals]);
+  // The server's verdict knows only the present passwords.
+  if (puts.some(({ name, from }) => from === undefined && isHeadersFile(name))) return [...steps];
+  const carriages = await findCarriages(puts, { removals, renamings, parts, books });
+  for (const [renaming, group] of Map.groupBy(carriages, ({ renaming }) => renaming)) {
+    const moves = group.flatMap(({ moves }) => moves);
+    const inner = [...foldersOfAll(moves.map(({ from }) => from))].filter((one) => one.startsWith(`${renaming.from}/`));
+    if (!await keepsReaders(renaming, { moves, parts }) || !folders.carryInodes(inner, renaming)) continue;
+    for (const put of group.flatMap(({ deferred }) => deferred)) steps.delete(put);
+    for (const move of moves) steps.add(move);
+  }
+  return [...steps];
+}
+
+/** The renamed folders above a file, the outermost first. */
+function renamingsOf(name: string, renamings: Renamings): readonly Renaming[] {
+  return foldersOf(name).flatMap((folder) => renamings.get(folder) ?? []);
+}
+
+/** The name that a file has got with its folders. */
+function nameAfter(name: string, renamings: Renamings): string {
+  const innermost = renamingsOf(name, renamings).at(-1);
+  return innermost === undefined ? name : newName(name, innermost);
+}
+
+/** Corrects the planner's guess among equal files, such as the licences of two projects: each stays in its folder. */
+async function pairByFolders(
+  puts: readonly Put[],
+  { removals, renamings }: { removals: readonly Remove[]; renamings: Renamings },
+): Promise<readonly Put[]> {
+  const byNewName = new Map<string, Remove>();
+  await forEachInTurns(removals, (removal) => byNewName.set(nameAfter(removal.name, renamings), removal));
+  const sourceOf = ({ name, sha256 }: Put) => byNewName.get(name)?.sha256 === sha256 ? byNewName.get(name) : undefined;
+  if (puts.every((put) => (sourceOf(put)?.name ?? put.from) === put.from)) return puts;
+  const paired = puts.map((put): Put => {
+    const [{ from, oldName: _, ...upload }, source] = [put, sourceOf(put)];
+    if (source !== undefined) return { ...upload, from: source.name };
+    return from === undefined || from === put.name ? put : { ...upload, oldName: from };
+  });
+  const used = new Set(puts.map(sourceOf));
+  return withMoves(paired, removals.filter((removal) => !used.has(removal)))
+    .map(({ oldName, ...put }) => oldName === undefined || put.from !== undefined ? put : { ...put, oldName });
+}
+
+async function findCarriages(
+  puts: readonly Put[],
+  { removals, renamings, parts: { tree, folder, state, ring, selection }, books }: {
+    removals: readonly Remove[];
+    renamings: Renamings;
+    parts: MirrorParts;
+    books: Bookkeeping;
+  },
+): Promise<readonly Carriage[]> {
+  const bySource = new Map(puts.map((put) => [put.from, put]));
+  const byDatabase = Map.groupBy(puts, ({ name }) => databaseOf(name));
+  const entered = new Set(renamings.values().map(({ to }) => to));
+  const isAwaited = (name: string) => folder.changed.has(name) && tree.findFacts(name) !== undefined;
+  const isFree = (name: string) => !ring.hasNew(name) && !books.is(name, "held") && !books.hasFailed(name);
+  const carriages: Carriage[] = [];
+  await forEachInTurns(Map.groupBy(removals, ({ name }) => databaseOf(name)), ([name, files]) => {
+    const successor = bySource.get(name)?.name ?? nameAfter(name, renamings);
+    const above = renamingsOf(name, renamings);
+    const renaming = above.find(({ to }) => successor.startsWith(`${to}/`)) ?? above[0];
+    if (renaming === undefined || !foldersOf(successor).some((one) => entered.has(one))) return;
+    const deferred = [...new Set([successor, newName(name, renaming)])].flatMap((one) => byDatabase.get(one) ?? []);
+    const isPlain = deferred.length === files.length &&
+      files.every(({ name }) => bySource.get(name)?.name === newName(name, renaming));
+    if (isPlain || !isAwaited(successor) || !isFree(successor)) return;
+    // These steps may be part of other moves, as after `mv 2.jpg 3.jpg; mv 1.jpg 2.jpg`.
+    const sources = deferred.flatMap(({ from, oldName }) => from ?? oldName ?? []);
+    const isApart = sources.every((source) => filesOfDatabase(name).includes(source)) &&
+      files.every((file) => !bySource.has(file.name) || sources.includes(file.name));
+    const moves = files.map(({ name: from, sha256 }) => {
+      const isExecutable = state.findFile(from)?.isExecutable ?? false;
+      const name = newName(from, renaming);
+      const series = newSeries({
+        local: { sha256, modified: tree.findFacts(successor)?.modified ?? 0 },
+        remote: ring.find(name),
+      });
+      return { type: "put", name, from, sha256, replaces: "", series, isExecutable, successor } as const;
+    });
+    const mayMove = moves.every(({ name }) => isFree(name) && selection.reasonForFile(name) === undefined);
+    if (isApart && mayMove) carriages.push({ renaming, moves, deferred });
+  });
+  return carriages;
+}
+
+/** Divides a batch into the changes that the ring gets one after another. */
+export async function divideBatch(
+  steps: readonly RingStep[],
+  parts: MirrorParts,
+): Promise<readonly (readonly RingStep[])[]> {
+  const moves = await new FolderIdentities(parts).findRenamingsOf(steps);
+  if (moves.size === 0) return [steps];
+  const left = new Set(moves.values().map(({ from }) => from));
+  const entered = new Set(moves.values().map(({ to }) => to));
+  const isIn = (folders: ReadonlySet<string>, name: string) => foldersOf(name).some((folder) => folders.has(folder));
+  // Without its `_headers`, the old folder would be open for a moment.
+  const leaves = ({ type, name }: RingStep) => type === "remove" && isIn(left, name) && !isHeadersFile(name);
+  const stageOf = ({ steps }: Group<RingStep>) => {
+    const [renaming] = steps.flatMap((step) => moves.get(step) ?? []);
+    if (renaming) return isIn(entered, renaming.to) ? "arriving" : isIn(left, renaming.from) ? "inner" : "moving";
+    if (steps.some(({ type, name }) => type === "put" && isIn(entered, name))) return "added";
+    return steps.some(leaves) ? "leaving" : "moving";
+  };
+  const { leaving, inner, moving, arriving, added } = Object.groupBy(groupSteps(steps, () => 0), stageOf);
+  return [leaving, inner, moving, arriving, added].flatMap((groups) =>
+    groups ? [groups.flatMap(({ steps }) => steps)] : []
+  );
+}

@@ -1,0 +1,107 @@
+/** A folder that is renamed and changed while its mirror is off. */
+import { assert, assertEquals } from "@std/assert";
+import { hash } from "node:crypto";
+import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
+import { folderTexts } from "./folder_texts.ts";
+import { PlayedMirrors } from "./played_mirrors.ts";
+import { renameWhileOff, share, type } from "./renames.ts";
+
+/** Whether a name has ever had the text that was saved as `source`. */
+async function hasHad(owner: Owner, { name, source }: { name: string; source: string }): Promise<boolean> {
+  const versions = await owner.context().ask((client) => Array.fromAsync(client.versions(name)));
+  return versions.some(({ sha256 }) => sha256 === hash("sha256", `saved as ${source}`));
+}
+
+const edits = [
+  ["mv draft book; save book/1", "book/1", "draft/1"],
+  ["mv draft book; save book/1; save book/in/2", "book/in/2", "draft/in/2"],
+  ["mv draft book; mv book/in book/part; save book/part/2", "book/part/2", "draft/in/2"],
+  ["mv draft book; mv book/in part; save part/2", "part/2", "draft/in/2"],
+  ["mv draft x; mkdir draft; mv x draft/2026; save draft/2026/1", "draft/2026/1", "draft/1"],
+  ["mv draft book; save book/1; mv log log.1; save log", "book/1", "draft/1"],
+] as const;
+
+for (const user of ["the owner", "a key"]) {
+  for (const [commands, name, source] of user === "a key" ? edits.slice(0, 2) : edits) {
+    testAsOwner(`${name} of ${user} keeps its past after: ${commands}`, async (owner) => {
+      if (user === "a key") owner.logIn(await owner.addKey({ name: "ada", read: [], write: ["docs/"] }));
+      await using mirrors = await PlayedMirrors.start(owner, ["--to", "docs/", "--private"]);
+      type(owner, "save draft/1; save draft/in/2; save other");
+      owner.save({ "a/log": "yesterday" });
+      await renameWhileOff(mirrors, { commands });
+      assert(await hasHad(owner, { name: `docs/${name}`, source }), mirrors.a.output);
+      assert(!(await owner.run("list --deleted")).output.includes("draft"));
+      mirrors.assertTexts({ [`b/${name}`]: `saved as ${name}` });
+      assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"));
+    });
+  }
+}
+
+testWithoutSite("an edited file of a private folder keeps its past, and stays private", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save tax/1; save tax/2; save tax/3; save other");
+  await mirrors.pass(1000);
+  await owner.mark("tax/");
+  await renameWhileOff(mirrors, { commands: "mv tax new; save new/1; rm new/2" });
+  assert(await hasHad(owner, { name: "new/1", source: "tax/1" }));
+  await owner.assertFiles({ public: ["other"], private: ["new/1", "new/3"] });
+});
+
+const widerPlaces: Record<string, (owner: Owner) => Promise<unknown>> = {
+  "www/trip": () => Promise.resolve(),
+  "album/trip": (owner) => share(owner, "album/"),
+  "kids": (owner) => owner.addKey({ name: "kid", read: ["kids/"], write: [] }),
+  "club": (owner) => owner.addKey({ name: "club", read: ["club/in/"], write: [] }),
+};
+
+for (const [place, open] of Object.entries(widerPlaces)) {
+  testAsOwner(`${place}/ has more readers, and gets no older or deleted content of a moved folder`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    type(owner, "save trip/beach; save trip/in/blurred; save trip/in/passport; save www/1; save album/1");
+    await mirrors.pass(1000);
+    await open(owner);
+    const commands = `mv trip ${place}; save ${place}/in/blurred; rm ${place}/in/passport`;
+    await renameWhileOff(mirrors, { commands });
+    for (const file of ["beach", "in/blurred", "in/passport"]) {
+      assertEquals(await hasHad(owner, { name: `${place}/${file}`, source: `trip/${file}` }), file === "beach", file);
+    }
+    assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"));
+  });
+}
+
+testAsOwner("the old name of a folder that leaves the site gets no newer content", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save www/trip/1; save www/trip/2; save www/other");
+  await renameWhileOff(mirrors, { commands: "mv www/trip trip; save trip/1" });
+  assert(await hasHad(owner, { name: "trip/1", source: "www/trip/1" }));
+  assert(!await hasHad(owner, { name: "www/trip/1", source: "trip/1" }));
+});
+
+testAsOwner("the link of an inner folder follows that, and not its files", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save all/1; save all/rome/2; save all/oslo/3");
+  await mirrors.pass(1000);
+  const links = [await share(owner, "all/rome/"), await share(owner, "all/oslo/")];
+  const commands = "mv all new; mv new/rome new/italy; mkdir new/tax; mv new/oslo/3 new/tax/3; rm new/oslo";
+  await renameWhileOff(mirrors, { commands });
+  assertEquals(await Promise.all(links.map((findPlace) => findPlace())), ["new/italy/", undefined]);
+});
+
+testAsOwner("a database is carried together with its log", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save old/x.db; save old/x.db-wal; save other");
+  await renameWhileOff(mirrors, { commands: "mv old new; save new/x.db; rm new/x.db-wal" });
+  for (const file of ["x.db", "x.db-wal"]) assert(await hasHad(owner, { name: `new/${file}`, source: `old/${file}` }));
+  assertEquals(folderTexts(owner, "b"), { "new/x.db": "saved as new/x.db", "other": "saved as other" });
+});
+
+testAsOwner("a renamed folder is one line of the output", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save old/1; save old/in/2; save old/3");
+  await renameWhileOff(mirrors, { commands: "mv old new; rm new/3; save new/1" });
+  assertEquals(mirrors.a.output.match(/^(put|deleted|renamed) .*/gm), [
+    "deleted old/3 in the ring",
+    "renamed old/ to new/ in the ring",
+    "put new/1 14 B",
+  ]);
+});
