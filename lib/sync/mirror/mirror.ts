@@ -38,6 +38,7 @@ import { withFormerNames } from "./observe/former_names.ts";
 import { holdBackLasting } from "./older_releases/lasting_deletions.ts";
 import { completePlan, decideSteps, needsClosed, type Plan, planMirror } from "./plan.ts";
 import { BacklogProgress } from "./report/backlog_progress.ts";
+import { reportRepositories } from "./report/left_repositories.ts";
 import { tellNewReaders } from "./report/published_files.ts";
 import { Reporter } from "./report/reporter.ts";
 import { StuckFiles } from "./report/stuck_files.ts";
@@ -322,6 +323,7 @@ export class Mirror {
     await noteMissingFiles({ steps: plan.ring, entries }, this.#parts);
     await tellNewReaders(plan.ring, this.#parts);
     reportSplitFolders(plan, this.#parts);
+    await reportRepositories(entries, { parts: this.#parts });
     const allowed = await holdBackLasting(plan.ring, { entries, books: this.#books, parts: this.#parts });
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
     if (await this.#ringChanges.beginRenamed(allowed, contents)) return alarm.ring();

@@ -114,6 +114,8 @@ export type FolderStep =
     readonly doubt?: Doubt;
     /** The name in the ring and in the state, if the folder of the file was renamed here (`renamed_here.ts`). */
     readonly follows?: string;
+    /** With `follows`: the file of the ring loses a conflict, and becomes only a copy. */
+    readonly loses?: true;
   }
   & ({
     readonly type: "get";

@@ -203,12 +203,13 @@ for (const lines of [["site www/ --yes"], ["private /", "public www/"]]) {
   });
 }
 
-testWithoutSite("a mirror names the files of a renamed folder that both sides have changed", async (owner) => {
+testWithoutSite("a mirror names the databases of a renamed folder that both sides have changed", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save all/tax/1; save all/tax/in/2; save all/tax/in/3; save all/trip/1; save all/other");
-  const meanwhile = { "a/all/new/in/2": "mine", "b/all/tax/in/2": "yours", "b/all/tax/1": "1", "b/all/other": "newer" };
+  const [mine, yours] = ["SQLite format 3\0mine", "SQLite format 3\0yours"];
+  const meanwhile = { "a/all/new/in/2": mine, "b/all/tax/in/2": yours, "b/all/tax/1": "1", "b/all/other": "newer" };
   await renameWhileOff(mirrors, { commands: "mv all/tax all/new; mv all/trip all/rome", meanwhile });
-  mirrors.assertTexts({ "a/all/tax/in/2": "yours", "b/all/new/in/2": "mine", "b/all/new/1": "1" });
+  mirrors.assertTexts({ "a/all/tax/in/2": yours, "b/all/new/in/2": mine, "b/all/new/1": "1" });
   assertEquals(mirrors.a.output.match(/You have renamed.*/g), [
     'You have renamed all/tax/ to all/new/. Newer files from other machines stay in all/tax/: "all/tax/in/2"',
   ]);

@@ -67,7 +67,13 @@ export function machineOf(
   return members.find(({ address }) => address.startsWith(`${by}:`) || address.startsWith(`[${by}]:`))?.name ?? by;
 }
 
-/** Writes the copies of one mirror. Each method returns the name of the copy, and throws if there is none. */
+/** The writer of a file, for a message. */
+export function writerOf(record: FileRecord): string {
+  const { by = "somebody else", computer = by } = originOf(record);
+  return computer;
+}
+
+/** Writes the copies of one mirror. The methods return the name of the copy, and throw if it cannot be made. */
 export class ConflictCopies {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
@@ -90,6 +96,12 @@ export class ConflictCopies {
       record: winner,
       write: (path) => copyChecked(source, { path, sha256, mode: null }),
     });
+  }
+
+  /** Keeps the ring's file that loses against a newer one of the folder, unless it is empty, and tells the user. */
+  async keepLoser(name: string, record: FileRecord): Promise<void> {
+    const kept = record.size === 0 ? "was empty" : `is kept: ${await this.keepRemote(name, record)}`;
+    this.#parts.notes.warn(`Conflict in ${name}: yours is newer. That of ${writerOf(record)} ${kept}`);
   }
 
   /** Keeps the current file of the ring, which loses against the file of the folder. */

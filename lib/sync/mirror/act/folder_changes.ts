@@ -25,9 +25,10 @@ import { RenamedFolders } from "../folders/renamed_folders.ts";
 import { planFollowing } from "../folders/renamed_here.ts";
 import type { Planned } from "../mirror.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "../note/bookkeeping.ts";
-import type { FileFacts, SyncedFile } from "../note/state.ts";
+import { type FileFacts, type SyncedFile, unknownChangeTime } from "../note/state.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "../plan.ts";
-import { ConflictCopies } from "./conflict_copies.ts";
+import { reportRepositories } from "../report/left_repositories.ts";
+import { ConflictCopies, writerOf } from "./conflict_copies.ts";
 import type { Leaving } from "./folder_writer.ts";
 import { findProven } from "./proofs.ts";
 import { uploadOf } from "./ring_steps.ts";
@@ -100,6 +101,7 @@ export class FolderChanges {
     try {
       for await (const { renaming, first } of folders.find()) {
         hasChanged ||= first.length > 0;
+        await reportRepositories(first, { parts: this.#parts, inside: renaming });
         await this.#carryOut(first, planned.contents);
         if (await folders.rename(renaming, first)) hasChanged = true;
       }
@@ -115,7 +117,9 @@ export class FolderChanges {
     const { steps, renamings } = await planFollowing(planned.entries, { parts: this.#parts, books: this.#books });
     if (steps.length === 0) return false;
     const run = async () => {
-      await this.#carryOut(steps, planned.contents);
+      const { losing = [], others = [] } = Object.groupBy(steps, ({ loses }) => loses ? "losing" : "others");
+      await this.#carryOut(others, planned.contents);
+      for (const step of losing) await this.#keepFollower(step);
       // The old names rest again, so that the rename is one change with the files that have just arrived.
       const names = renamings.flatMap(({ from }) => this.#parts.state.names(from).toArray());
       await forEachInTurns(names, (name) => this.#books.planAgain(name));
@@ -124,6 +128,14 @@ export class FolderChanges {
     const heldFolders = renamings.flatMap(({ from, to }) => [from, to]);
     this.#transfers.add([{ to: "folder", steps, bytes, heldFolders, run }]);
     return true;
+  }
+
+  /** Keeps the ring's file as a conflict copy in a renamed folder. The file here then counts as an edit of it. */
+  async #keepFollower(step: FolderStep): Promise<void> {
+    const { name, record, record: { sha256, size, modified = 0 } } = step;
+    await this.#copies.keepLoser(name, record);
+    const facts = { size, modified, changed: unknownChangeTime };
+    this.#books.noteReceived(step, { sha256, facts, isExecutable: isExecutable(record), isOwn: false });
   }
 
   async #carryOut(planned: readonly FolderStep[], contents: Contents): Promise<void> {
@@ -401,6 +413,8 @@ export class FolderChanges {
       sha256: here.sha256,
       modified: here.facts.modified,
     });
+    // The ring has the winner under its old name, which may have more readers.
+    if (step.follows !== undefined) return this.#reportConflict(step, copy);
     const command = remote.another(`mirror ${path}${conflictText}${name}`);
     const upload = { ...uploadOf(name, { tree, ring, content: here }), before: record.stamp };
     await sendAll(command, [upload], { mode: "alone", report }).catch((error) => {
@@ -411,8 +425,7 @@ export class FolderChanges {
   }
 
   #reportConflict({ name, record }: Get, kept: string): void {
-    const { by = "somebody else" } = originOf(record);
-    this.#parts.report.warn(`Conflict in ${name}: that of ${by} is newer. Yours is kept: ${kept}`);
+    this.#parts.report.warn(`Conflict in ${name}: that of ${writerOf(record)} is newer. Yours is kept: ${kept}`);
   }
 
   #erase(

@@ -261,6 +261,16 @@ export class FolderWriter {
     this.#tree.refresh();
   }
 
+  /** Renames a folder to a free name, which may be inside it. Returns whether nothing was in the way. */
+  renameFolder(from: string, to: string): boolean {
+    const isInside = to.startsWith(`${from}/`);
+    // With a temporary name for the whole folder, a crash would send the files under that name.
+    const names = isInside ? this.#tree.list(from).map(({ name }) => name) : [from];
+    if (this.makeFolders(isInside ? `${to}/` : to) !== undefined) return false;
+    for (const name of names) this.rename(name, to + name.slice(from.length));
+    return true;
+  }
+
   /**
    * Renames the complete file at `path` to `name`, which must be the file `replaces`, or else be free. Returns its new
    * facts; `undefined` if somebody has changed the name meanwhile.

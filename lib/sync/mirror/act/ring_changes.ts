@@ -11,7 +11,6 @@ import { conflictText } from "../../../protocol/records/command_kind.ts";
 import { withFacts } from "../../../protocol/records/facts.ts";
 import { isFromGuest } from "../../../protocol/records/guest_files.ts";
 import { foldersOf } from "../../../protocol/records/name.ts";
-import { originOf } from "../../../protocol/records/origin.ts";
 import { databaseOf, filesOfDatabase, isLog } from "../../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { countText, numberText } from "../../../runtime/counts.ts";
@@ -151,16 +150,13 @@ export class RingChanges {
 
   /** Keeps the files of the ring that these steps replace in conflicts. Returns the names that have to wait. */
   async #keepLosers(steps: readonly RingStep[]): Promise<ReadonlySet<string>> {
-    const { notes } = this.#parts;
     const conflicts = steps.flatMap((step) =>
       step.type === "put" && step.loser !== undefined ? [{ ...step, record: step.loser }] : []
     );
     const waiting = new Set<string>();
     const keep = async ({ name, record, from, oldName = from }: Put & { record: FileRecord }) => {
-      const { by = "somebody else" } = originOf(record);
       try {
-        const kept = record.size === 0 ? "was empty" : `is kept: ${await this.#copies.keepRemote(name, record)}`;
-        notes.warn(`Conflict in ${name}: yours is newer. That of ${by} ${kept}`);
+        await this.#copies.keepLoser(name, record);
       } catch (error) {
         // The old name of a renamed file waits, too, so that the next plan still finds it.
         for (const one of new Set([name, oldName ?? name])) {

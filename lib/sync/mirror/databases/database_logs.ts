@@ -114,7 +114,8 @@ export async function isSentByMirror(log: string, { remote, ring }: MirrorParts)
   return record !== undefined && commandKindOf(originOf(record)).type === "mirror";
 }
 
-function isSqlite(name: string, { tree }: MirrorParts): boolean {
+/** Whether a file of the folder begins like a database. */
+export function isSqlite(name: string, { tree }: MirrorParts): boolean {
   return tree.findFacts(name) !== undefined && mayStartWith(tree.pathOf(name), [databaseStart]);
 }
 

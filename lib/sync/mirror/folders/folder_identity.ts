@@ -11,7 +11,7 @@ import { forEachInTurns } from "../../../runtime/turn.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { unknownChangeTime } from "../note/state.ts";
 import type { RingStep } from "../plan.ts";
-import { newName, type Renaming } from "./renamed_folders.ts";
+import { newName, type Renaming } from "./renaming.ts";
 
 type Parts = Pick<MirrorParts, "tree" | "state" | "ring">;
 

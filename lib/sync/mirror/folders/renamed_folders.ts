@@ -11,11 +11,10 @@
  * | unchanged     | another content, or none       | it is deleted, or moved elsewhere, before the rename     |
  * | changed       | another content, or none       | it moves without a state: it is a conflict or a new file |
  */
-import { basename } from "node:path";
 import { effectOf } from "../../../files/place_end.ts";
 import { commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
-import { foldersOf, isWithin, parentOf } from "../../../protocol/records/name.ts";
+import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
 import { depthOf } from "../../../protocol/records/removal.ts";
 import { filesOfDatabase, isLog } from "../../../protocol/records/sqlite_files.ts";
@@ -28,17 +27,14 @@ import type { Planned } from "../mirror.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { unknownChangeTime } from "../note/state.ts";
 import { ownFolder } from "../notice/local_tree.ts";
-import { type Entry, type FolderStep, type Get, isExecutable, type RingStep, withMoves } from "../plan.ts";
+import { type Entry, type FolderStep, isExecutable, type RingStep } from "../plan.ts";
+import { findRepository } from "../report/left_repositories.ts";
 import { undoText } from "../report/notes.ts";
 import { mayGainReaders } from "../report/published_files.ts";
 import { emptiedMin } from "../wait/waiting.ts";
 import { removeEmptied, renameFolders } from "./empty_folders.ts";
-
-/** The old and the new name of a folder or a file. */
-export interface Renaming {
-  readonly from: string;
-  readonly to: string;
-}
+import { newName, type Renaming } from "./renaming.ts";
+import { type Candidate, findCandidates } from "./ring_moves.ts";
 
 /** The renamed folders in one plan. */
 export class RenamedFolders {
@@ -59,11 +55,10 @@ export class RenamedFolders {
 
   /** Yields the folders that can be renamed after the `first` steps; each when those before it have been renamed. */
   async *find(): AsyncGenerator<{ renaming: Renaming; first: readonly FolderStep[] }, void, void> {
-    const moves = await this.#findMoves();
-    await this.#turns.share();
-    for (const { renaming, move } of findCandidates(moves)) {
+    for (const candidate of await findCandidates(this.#planned.plan, this.#parts)) {
+      const { renaming } = candidate;
       await this.#turns.share();
-      if (!isFree(renaming, this.#parts) || !this.#isRenamedInRing(renaming, move)) continue;
+      if (!isFree(renaming, this.#parts) || !this.#isRenamedInRing(candidate)) continue;
       await this.#turns.share();
       const first = await this.#findFirstSteps(renaming);
       if (first !== undefined && await this.#sendsNothingNew(renaming)) yield { renaming, first };
@@ -75,38 +70,21 @@ export class RenamedFolders {
     const { writer, folder, state, ring, report } = this.#parts;
     const { from, to } = renaming;
     if (first.some(({ type, name }) => type === "erase" && state.findFile(name))) return false;
-    if (!folder.isThere || !isFree(renaming, this.#parts) || writer.makeFolders(to) !== undefined) return false;
+    if (!folder.isThere || !isFree(renaming, this.#parts)) return false;
     const names = this.#namesIn(from);
     const added = [...folder.changed.keys()].filter((name) => name.startsWith(`${from}/`) && !state.findFile(name));
     const record = ring.find(names[0] ?? "");
-    writer.rename(from, to);
+    if (!writer.renameFolder(from, to)) return false;
     renameFolders(renaming, this.#parts);
     await forEachInTurns(names, (name) => this.#moveState(name, renaming));
     for (const name of added) this.#books.planAgain(newName(name, renaming));
     if (record !== undefined) removeEmptied({ name: from, record, isAlone: false }, this.#parts);
-    for (const name of [from, to]) await writer.syncFolder(parentOf(name));
+    for (const name of [parentOf(from), parentOf(to), to]) await writer.syncFolder(name);
     report.print(`renamed ${from}/ to ${to}/`);
     return true;
   }
 
-  /** Pairs the new files of the ring with its deleted ones, whatever has happened to these here. */
-  async #findMoves(): Promise<readonly Renaming[]> {
-    const { ring, state } = this.#parts;
-    const gets = this.#planned.plan.folder.flatMap(({ type, name, sha256, record }): Get | [] =>
-      type === "get" && sha256 === undefined ? { type, name, record } : []
-    );
-    if (gets.length === 0) return [];
-    const deletions: { name: string; sha256: string }[] = [];
-    const names: string[] = [];
-    ring.changed.forEach(({ deleted }, name) => deleted && names.push(name));
-    await forEachInTurns(names, (name) => {
-      const synced = state.findFile(name);
-      if (synced) deletions.push({ name, sha256: synced.sha256 });
-    });
-    return withMoves(gets, deletions).flatMap(({ from, name }) => from === undefined ? [] : { from, to: name });
-  }
-
-  #isRenamedInRing(renaming: Renaming, move: Renaming): boolean {
+  #isRenamedInRing({ renaming, move, isRecorded }: Candidate): boolean {
     const { ring, state } = this.#parts;
     const deletion = ring.changed.get(move.from);
     if (deletion === undefined) return false;
@@ -118,6 +96,7 @@ export class RenamedFolders {
     if (!isGone) return false;
     const names = this.#namesIn(renaming.from);
     if (!names.every((name) => ring.changed.get(name)?.deleted)) return false;
+    if (isRecorded) return true;
     // A deleted folder and a new one may have an equal file, such as a licence. A move is one change.
     const isMove = removes !== undefined && deletion.stamp === ring.changed.get(move.to)?.stamp;
     return isMove || 2 * names.filter((name) => this.#findMoved(name, renaming)).length >= names.length;
@@ -147,7 +126,7 @@ export class RenamedFolders {
       ({ name }) => name.startsWith(`${renaming.to}/`) ? "within" : "first",
     );
     // Files that have moved within the folder would be downloaded again. A move onto another file may be a conflict.
-    const isCostly = 2 * within.length > names.length;
+    const isCostly = 2 * within.length > names.length && findRepository(renaming.from, this.#parts) === undefined;
     return isCostly || first.some(({ type, sha256 }) => type === "get" && sha256) ? undefined : first;
   }
 
@@ -208,36 +187,10 @@ export class RenamedFolders {
   }
 }
 
-/**
- * For each folder that files leave, the new name that most of them get, with one of these moves. Outer folders come
- * first.
- */
-function findCandidates(moves: readonly Renaming[]): readonly { renaming: Renaming; move: Renaming }[] {
-  // The moves between two folders that keep the names of their files all have the same renamings.
-  const kept = moves.filter(({ from, to }) => basename(from) === basename(to));
-  const groups = Map.groupBy(kept, ({ from, to }) => `${parentOf(from)}\n${parentOf(to)}`).values();
-  const samples = groups.flatMap((group) => group.slice(0, 1).map((move) => ({ move, count: group.length })));
-  const all = samples.flatMap(({ move, count }) =>
-    foldersOf(move.from).flatMap((from) => {
-      const rest = move.from.slice(from.length);
-      return move.to.endsWith(rest) ? { renaming: { from, to: move.to.slice(0, -rest.length) }, move, count } : [];
-    })
-  );
-  const countOf = (group: readonly { count: number }[]) => group.reduce((sum, { count }) => sum + count, 0);
-  return [...Map.groupBy(all, ({ renaming }) => renaming.from).values()].flatMap((ofFolder) => {
-    const groups = Map.groupBy(ofFolder, ({ renaming }) => renaming.to).values();
-    return groups.reduce((most, group) => countOf(group) > countOf(most) ? group : most).slice(0, 1);
-  }).sort((a, b) => a.renaming.from.length - b.renaming.from.length);
-}
-
-/** The name that a file or a folder gets with the renamed folder above it. */
-export function newName(name: string, { from, to }: Renaming): string {
-  return to + name.slice(from.length);
-}
-
 function isFree({ from, to }: Renaming, { tree }: MirrorParts): boolean {
-  if (isWithin(`${to}/`, `${from}/`) || tree.look(from).type !== "folder") return false;
-  const { type } = tree.look(to);
+  if (tree.look(from).type !== "folder") return false;
+  // `a/` may become `a/2026/`, if it has no `2026` yet.
+  const { type } = tree.look(foldersOf(to).find((folder) => parentOf(folder) === from) ?? to);
   const isOtherCase = parentOf(to) === parentOf(from) && to.toLowerCase() === from.toLowerCase();
   return type === "absent" || (type === "spelling" && isOtherCase);
 }

@@ -5,19 +5,19 @@
  * 2. Their steps change the files under the new name, and the state under the old one.
  * 3. The next plan finds a plain rename, and sends it as one change.
  *
- * A file stays under the old name if both sides have changed it, if it is a database in use, or if the new name has more
- * readers. The mirror tells the user.
+ * A file stays under the old name if it is a database that is in use or that both sides have changed, or if the new
+ * name has more readers. The mirror tells the user.
  */
 import { foldersOf } from "../../../protocol/records/name.ts";
 import { filesOfDatabase, isLog } from "../../../protocol/records/sqlite_files.ts";
 import { namesText } from "../../words.ts";
-import { findOpenSign } from "../databases/database_logs.ts";
+import { findOpenSign, isConflict, isSqlite } from "../databases/database_logs.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { withAncestry } from "../observe/ancestry.ts";
 import { type Entry, type FolderStep, type Get, type Plan, planMirror } from "../plan.ts";
 import { mayGainReaders } from "../report/published_files.ts";
 import { FolderIdentities } from "./folder_identity.ts";
-import { newName, type Renaming } from "./renamed_folders.ts";
+import { newName, type Renaming } from "./renaming.ts";
 
 /** The steps that follow renamed folders, and these folders. */
 export interface Following {
@@ -47,7 +47,9 @@ export async function planFollowing(
       const there = byName.get(to);
       return canFollow({ from: entry.name, to }, { there, parts, books }) ? { ...entry, local: there?.local } : [];
     });
-    const found = await planSteps(followers, parts);
+    const found = (await planSteps(followers, parts)).filter((step) =>
+      !((step.loses ?? isConflict(step)) && isSqlite(newName(step.name, renaming), parts))
+    );
     if (found.length === 0 || await mayGainReaders(renaming, parts, { isSent: false })) continue;
     for (const step of found) steps.push({ ...step, name: newName(step.name, renaming), follows: step.name });
     followed.push(renaming);
@@ -76,19 +78,24 @@ function canFollow(
   return tree.look(to).type === "absent" && books.is(to, "changed") && !books.isPostponed(to, clock.now());
 }
 
-/** The steps that bring the changes of the ring without a conflict. */
+/** The steps that bring the changes of the ring. */
 async function planSteps(entries: readonly Entry[], parts: MirrorParts): Promise<readonly FolderStep[]> {
-  const { folder, notes } = planMirror(await withAncestry(entries, parts), { copied: parts.state.fact("copied") });
+  const { ring, folder, notes } = planMirror(await withAncestry(entries, parts), {
+    copied: parts.state.fact("copied"),
+  });
   // These files have the content of the ring already, as after a crash in step 2.
   const equal = notes.flatMap(({ name, record }): Get | [] =>
     record.deleted ? [] : { type: "get", name, sha256: record.sha256, record }
   );
-  const plain = folder.flatMap((step): FolderStep | [] => {
+  const plain = folder.map((step): FolderStep => {
     if (step.type === "erase") return step;
     const { from: _, ...download } = step;
-    return step.keep ? [] : download;
+    return download;
   });
-  return [...plain, ...equal];
+  const losers = ring.flatMap((step): Get | [] =>
+    step.type === "put" && step.loser ? { type: "get", name: step.name, record: step.loser, loses: true } : []
+  );
+  return [...plain, ...equal, ...losers];
 }
 
 /** Names the files that stay under the old name. Call this while the state still has the old names. */

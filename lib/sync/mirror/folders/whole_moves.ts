@@ -17,7 +17,7 @@ import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { newSeries, type Put, type Remove, type RingStep, withMoves } from "../plan.ts";
 import { keepsReaders } from "../report/published_files.ts";
 import { FolderIdentities } from "./folder_identity.ts";
-import { newName, type Renaming } from "./renamed_folders.ts";
+import { newName, type Renaming } from "./renaming.ts";
 
 /** Renamed folders by their old names. */
 type Renamings = ReadonlyMap<string, Renaming>;

@@ -13,7 +13,7 @@ import {
 import { judgeArrivals, reportGains } from "../../send/judge.ts";
 import type { Step } from "../../send/step.ts";
 import { namesText } from "../../words.ts";
-import type { Renaming } from "../folders/renamed_folders.ts";
+import type { Renaming } from "../folders/renaming.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import type { Put, RingStep } from "../plan.ts";
 

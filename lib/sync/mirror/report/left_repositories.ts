@@ -1,0 +1,59 @@
+/** Names a `.git` that stays behind when the files around it go. Its folder looks empty, and people delete those. */
+import { basename } from "node:path";
+import { effectOf } from "../../../files/place_end.ts";
+import { exclusionReason } from "../../../protocol/records/excluded_names.ts";
+import { foldersOf } from "../../../protocol/records/name.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
+import { forEachInTurns } from "../../../runtime/turn.ts";
+import { LocalError } from "../../local_error.ts";
+import { newName, type Renaming } from "../folders/renaming.ts";
+import { findNewName } from "../folders/ring_moves.ts";
+import type { MirrorParts } from "../note/bookkeeping.ts";
+
+/** The entry of a version control in a folder, unless it is mirrored. */
+export function findRepository(folder: string, { tree, state }: MirrorParts): string | undefined {
+  try {
+    return tree.list(folder).find(({ name }) =>
+      exclusionReason(basename(name)) === "versionControl" && !state.hasFolder(name) && !state.findFile(name)
+    )?.name;
+  } catch (error) {
+    // The search for files has reported it.
+    if (error instanceof LocalError) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Names the repositories whose folders the ring has moved or deleted with these files. Call this before the files go.
+ * With `inside`, only the folders in that one count, which is about to be renamed.
+ */
+export async function reportRepositories(
+  files: readonly { readonly name: string }[],
+  { parts, inside }: { parts: MirrorParts; inside?: Renaming },
+): Promise<void> {
+  const { ring, state, notes } = parts;
+  /** The last deletion in each folder. */
+  const deletions = new Map<string, FileRecord>();
+  await forEachInTurns(files, ({ name }) => {
+    const record = ring.changed.get(name);
+    for (const folder of record?.deleted && state.findFile(name) ? foldersOf(name) : []) {
+      if (record && record.stamp > (deletions.get(folder)?.stamp ?? "")) deletions.set(folder, record);
+    }
+  });
+  const leaving = new Set(inside && files.map(({ name }) => name));
+  const leaves = (name: string) =>
+    inside ? leaving.has(name) && !ring.hasNew(newName(name, inside)) : ring.changed.get(name)?.deleted;
+  await forEachInTurns(deletions, ([folder, deletion]) => {
+    if (inside && !folder.startsWith(`${inside.from}/`)) return;
+    const effect = effectOf(deletion, { place: ring.nameInRing(`${folder}/`) });
+    if ((inside || effect !== "ends") && !state.names(folder).every(leaves)) return;
+    const [moved, rest] = [findNewName(deletion, parts), `/${ring.localName(deletion).slice(folder.length + 1)}`];
+    const to = !inside && `/${moved}`.endsWith(rest) ? moved?.slice(0, 1 - rest.length) || "./" : undefined;
+    const repository = findRepository(folder, parts);
+    if (repository === undefined) return;
+    const isRefilled = () => ring.changed.keys().some((name) => name.startsWith(`${folder}/`) && ring.hasNew(name));
+    if (to === undefined && effect !== "ends" && isRefilled()) return;
+    const fate = to === undefined ? "were moved or deleted in the ring" : `have moved to ${to}: move it there, too`;
+    notes.warn(`${inside ? newName(repository, inside) : repository} stays behind, while the files beside it ${fate}`);
+  });
+}

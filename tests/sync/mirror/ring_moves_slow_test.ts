@@ -1,0 +1,99 @@
+/** A `.git` follows its folder, or the mirror says that it stays behind. */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { folderTexts } from "./folder_texts.ts";
+import { PlayedMirrors } from "./played_mirrors.ts";
+import { renameWhileOff, type } from "./renames.ts";
+
+/** Mirrors the project `code/`, whose `.git` is in the second folder. */
+async function mirrorProject(owner: Owner): Promise<PlayedMirrors> {
+  const mirrors = await PlayedMirrors.start(owner, ["--to", "docs/", "--private"]);
+  type(owner, "save code/1; save code/2; save code/in/3; save other/4; save 5; save 6; save 7");
+  await mirrors.pass(1000);
+  owner.save({ "b/code/.git/HEAD": "main" });
+  return mirrors;
+}
+
+/** Lets the first mirror send each part of the commands, while the second is off or running. */
+async function play(mirrors: PlayedMirrors, { commands, isOff }: { commands: string; isOff: boolean }): Promise<void> {
+  if (isOff) await mirrors.b.stop();
+  for (const part of commands.split(" | ")) await renameWhileOff(mirrors, { commands: part });
+  if (isOff) await mirrors.b.start(0);
+  await mirrors.pass(30_000);
+}
+
+function assertRepositoryIn({ owner, b }: PlayedMirrors, folder: string): void {
+  assertEquals(folderTexts(owner, "b"), { ...folderTexts(owner, "a"), [`${folder}/.git/HEAD`]: "main" }, b.output);
+}
+
+const followed = [
+  ["mv code new; save new/1; save new/2; save new/in/3", "new"],
+  ["mv code x | mv x new | save new/1; save new/2; save new/in/3", "new"],
+  ["mv code x | mv x new | save x/1; save x/2; save x/in/3", "new"],
+  ["mv code x; mkdir code; mv x code/2026", "code/2026"],
+  ["mv code/1 other/1; mv code/2 other/2 | mv code new", "new"],
+  ["mv code new; mv new/1 new/in/1; mv new/2 new/in/2", "new"],
+  ["mv code new; mv other more; mv new/1 more/1", "new"],
+  ["mv code new; rm new/1; mv 5 5.old; save 5; mv 6 7; save 6", "new"],
+  // These only look like a folder that goes.
+  ["rm code/1; rm code/2; rm code/in; save code/4", "code"],
+  ["rm code/in | mv code/1 code/one; mv code/2 code/two", "code"],
+  ["mv code/in other/in; mv code/1 1", "code"],
+] as const;
+
+for (const [commands, folder] of followed) {
+  testAsOwner(`.git is in ${folder}/, without a warning, after: ${commands}`, async (owner) => {
+    await using mirrors = await mirrorProject(owner);
+    await play(mirrors, { commands, isOff: true });
+    assertRepositoryIn(mirrors, folder);
+    assert(!mirrors.b.output.includes("stays behind"), mirrors.b.output);
+  });
+}
+
+const left = [
+  ["mv code/1 other/1; mv code/2 other/2; mv code/in other/in; rm code", /have moved to other\/: move it there/],
+  ["mv code ../outside", /were moved or deleted in the ring/],
+] as const;
+
+for (const [commands, fate] of left) {
+  testAsOwner(`a mirror says that .git stays behind after: ${commands}`, async (owner) => {
+    await using mirrors = await mirrorProject(owner);
+    await play(mirrors, { commands, isOff: false });
+    assertRepositoryIn(mirrors, "code");
+    assertMatch(/code\/\.git stays behind.*/.exec(mirrors.b.output)?.[0] ?? "", fate);
+  });
+}
+
+testAsOwner("a mirror names the .git of a deleted folder in a renamed one", async (owner) => {
+  await using mirrors = await mirrorProject(owner);
+  owner.save({ "b/code/in/.git/HEAD": "inner" });
+  await play(mirrors, { commands: "mv code new; rm new/in", isOff: true });
+  assertEquals(mirrors.b.output.match(/\S+ stays behind/g), ["new/in/.git stays behind"]);
+});
+
+for (const winner of ["a/new/1", "b/code/1"]) {
+  testAsOwner(`.git follows an offline rename with a conflict, in which ${winner} is newer`, async (owner) => {
+    await using mirrors = await mirrorProject(owner);
+    await mirrors.a.stop();
+    type(owner, "mv code new");
+    for (const path of ["a/new/1", "b/code/1"]) {
+      owner.save({ [path]: path === winner ? "newer" : "older" });
+      if (path !== winner) Deno.utimeSync(owner.path(path), 1e9, 1e9);
+    }
+    await mirrors.pass(1000);
+    await mirrors.a.start(0);
+    await mirrors.pass(45_000);
+    assertRepositoryIn(mirrors, "new");
+    const texts = folderTexts(owner, "b");
+    assertEquals([texts["new/1"], texts["new/1 (conflict)"], texts["code/1"]], ["newer", "older", undefined]);
+  });
+}
+
+testAsOwner("each .git follows its own folder among many with equal files", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const numbers = [1, 2, 3, 4, 5, 6];
+  for (const number of numbers) owner.save({ [`b/${number}/LICENSE`]: "MIT", [`b/${number}/.git/HEAD`]: `${number}` });
+  await mirrors.pass(1000);
+  await renameWhileOff(mirrors, { commands: numbers.map((number) => `mv ${number} new${number * 3 % 7}`).join("; ") });
+  for (const number of numbers) mirrors.assertTexts({ [`b/new${number * 3 % 7}/.git/HEAD`]: `${number}` });
+});
