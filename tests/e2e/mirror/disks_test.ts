@@ -43,6 +43,15 @@ testOnRing("on a full disk small files go on, and a disk that is taken away dele
   assertEquals(await listNames(first), ["here.txt", "large.txt", "meanwhile.txt", "small.txt"]);
 }, await needsMounts(disks.small));
 
+testOnRing("of two films that do not fit together, one arrives", async ({ machine, first }) => {
+  await using mounts = await OwnMounts.open(machine, disks.small.replace("3m", "8m"));
+  for (const name of ["1", "2"]) await putText(first, `${name}.mp4`, name.repeat(5_000_000));
+  await using a = await MirroredFolder.start(machine, "a", { server: first, wrapper: mounts.wrapper });
+  await a.says(/got \d\.mp4/);
+  await a.says(/Cannot get \d\.mp4: .* MB are missing/);
+  assert(!a.output.includes("Cannot mirror"), a.output);
+}, await needsMounts(disks.small));
+
 testOnRing("purged files stay until a download needs their room", async (ring) => {
   const { machine, first } = ring;
   await using mounts = await OwnMounts.open(machine, disks.small);

@@ -35,7 +35,7 @@ const sweepMs = 10_000;
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** The size of a disk, and its free room, in bytes. */
+/** The size of a disk, and its free room, in bytes. Some file systems in user space report neither: then both are 0. */
 export interface DiskRoom {
   readonly total: number;
   readonly free: number;
@@ -78,6 +78,12 @@ export class AsideFiles {
     this.databases = new AsideDatabases(root);
     this.#clock = clock;
     this.#roomOf = roomOf;
+  }
+
+  /** The free room of the disk; `Infinity` if it is unknown. */
+  get freeBytes(): number {
+    const { total, free } = this.#roomOf(dirname(this.#path));
+    return total === 0 ? Infinity : free;
   }
 
   /** Adds a copy of a name, and returns its path. `move` has to bring the file to that path. */
@@ -142,7 +148,6 @@ export class AsideFiles {
     if (this.#listFolders().length === 0 && this.databases.isEmpty) return;
     const { total, free } = this.#roomOf(dirname(this.#path));
     const spareBytes = Math.min(total * spare.share, spare.bytesMax);
-    // Some file systems in user space report no size at all.
     if (total === 0 || free >= bytes + spareBytes) return;
     // With twice the spare room, the disk is not short again at once.
     const copies = this.#findOldest(bytes + 2 * spareBytes - free) ?? this.#findOldest(bytes - free) ?? [];
@@ -237,7 +242,11 @@ function listCopies(folder: DayFolder, prefix: string): readonly Copy[] {
 }
 
 function measureDisk(path: string): DiskRoom {
-  // An import of `node:fs` would make every client start 20 ms later.
-  const { blocks, bavail, bsize } = process.getBuiltinModule("node:fs").statfsSync(path);
-  return { total: blocks * bsize, free: bavail * bsize };
+  try {
+    // An import of `node:fs` would make every client start 20 ms later.
+    const { blocks, bavail, bsize } = process.getBuiltinModule("node:fs").statfsSync(path);
+    return { total: blocks * bsize, free: bavail * bsize };
+  } catch {
+    return { total: 0, free: 0 }; // the next write reports a disk that has failed
+  }
 }

@@ -10,7 +10,6 @@ import { filesOfDatabase } from "../../../protocol/records/sqlite_files.ts";
 import { type FileRecord, inlineBytesMax } from "../../../ring/file_record.ts";
 import { numberText } from "../../../runtime/counts.ts";
 import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
-import { ifFound } from "../../../storage/disk/data_directory.ts";
 import { hashFile } from "../../folder/read_file.ts";
 import { exists } from "../../folder/write_file.ts";
 import { LocalError, localFailure } from "../../local_error.ts";
@@ -29,6 +28,7 @@ import { type FileFacts, type SyncedFile, unknownChangeTime } from "../note/stat
 import { type Erase, type FolderStep, type Get, isExecutable } from "../plan.ts";
 import { reportRepositories } from "../report/left_repositories.ts";
 import { ConflictCopies, writerOf } from "./conflict_copies.ts";
+import { DownloadRoom } from "./download_room.ts";
 import type { Leaving } from "./folder_writer.ts";
 import { findProven } from "./proofs.ts";
 import { uploadOf } from "./ring_steps.ts";
@@ -68,11 +68,13 @@ export class FolderChanges {
   readonly #books: Bookkeeping;
   readonly #copies: ConflictCopies;
   readonly #transfers: Transfers;
+  readonly #room: DownloadRoom;
 
   constructor(parts: MirrorParts, { books, transfers }: { books: Bookkeeping; transfers: Transfers }) {
     this.#parts = parts;
     this.#books = books;
     this.#transfers = transfers;
+    this.#room = new DownloadRoom(parts, books);
     this.databases = new DatabaseChanges(parts, books);
     this.#copies = new ConflictCopies(parts, books);
   }
@@ -140,7 +142,9 @@ export class FolderChanges {
 
   async #carryOut(planned: readonly FolderStep[], contents: Contents): Promise<void> {
     const { remote, report, path, tree } = this.#parts;
-    const steps = await this.databases.prepare(planned, contents);
+    if (planned.length === 0) return;
+    using admitted = await this.#room.admit(planned);
+    const steps = await this.databases.prepare(admitted.steps, contents);
     const gets = steps.filter((step) => step.type === "get");
     const erasures = steps.filter((step) => step.type === "erase");
     const sources = new Set(gets.map(({ from }) => from));
@@ -195,8 +199,6 @@ export class FolderChanges {
     // Each file replaces nothing, so it does no harm if the ring has a newer version by now.
     const added = wanted.filter(({ name }) => !contents.has(name)).map((step) => ({ ...step.record, step }));
     const rest = new Set(wanted);
-    const bytes = added.reduce((sum, { size }) => sum + (size <= inlineBytesMax ? size : 0), 0);
-    if (bytes > 0) this.#parts.writer.aside.makeRoom(bytes);
     for await (const [folder, files] of byFolder(receiveSmall(remote, added))) {
       for (const { step } of files) rest.delete(step);
       if (turns.isOver) await turns.share();
@@ -312,10 +314,6 @@ export class FolderChanges {
       const older = tree.pathOf(copies.get(step.record.sha256) ?? step.name);
       return { older, kept: writer.keptPathOf(step.name) };
     };
-    // An interrupted download has left a part, which takes its room already.
-    const partBytes = (step: Get) => ifFound(() => Deno.statSync(writer.keptPathOf(step.name)))?.size ?? 0;
-    const bytes = steps.reduce((sum, step) => sum + step.record.size - (isPieced(step) ? partBytes(step) : 0), 0);
-    if (bytes > 0) writer.aside.makeRoom(bytes);
     let largeCount = 0;
     const lanes = Map.groupBy(steps, ({ record }) => record.size <= inlineBytesMax ? "small" : largeCount++ % lanesMax);
     const results = await Promise.allSettled(

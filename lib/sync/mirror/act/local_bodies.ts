@@ -49,6 +49,11 @@ export class LocalBodies {
     return this.#sharing.length > 0;
   }
 
+  /** Whether a copy of this body needs no room. */
+  canShare(body: Body): boolean {
+    return findBodies(this.#sharing, body).length > 0;
+  }
+
   /** Copies a body to `path`. Returns whether that was possible. */
   async copyBody(body: Body, path: string): Promise<boolean> {
     const [source] = findBodies(this.#folders, body);

@@ -85,13 +85,16 @@ export type Progress =
   /** A rule leaves out the file of the ring, although the user has not chosen that. */
   | { readonly type: "leftInRing"; readonly reason: string };
 
+/** Why a file waits: a sentence, or the room that it needs. */
+export type WaitReason = string | { readonly neededBytes: number };
+
 /** The record of such a name. The optional fields outlast its states, until the name is settled. */
 export interface Pending {
   readonly progress: Progress;
   /** The last hash: a file is not read again while it waits. */
   readonly hashed?: Pick<Content, "sha256" | "facts"> | undefined;
   /** The last failure: its time, how long the name waits after it, and why. */
-  readonly failure?: { readonly at: number; readonly ms: number; readonly reason: string };
+  readonly failure?: { readonly at: number; readonly ms: number; readonly reason: WaitReason };
   readonly doubt?: Doubt | undefined;
   /** The old name in a move that the ring has not made yet. Another mirror may have moved that name first. */
   readonly movedFrom?: string | undefined;
@@ -326,15 +329,20 @@ export class Bookkeeping {
     this.#wait(name, `${name} ${verb} only in the ring: ${obstacles[obstacle]}`);
   }
 
-  #wait(name: string, reason: string): void {
+  /** Lets a file wait that does not fit on the disk. `stuck_files.ts` tells the user about all of them at once. */
+  waitForRoom(name: string, neededBytes: number): void {
+    this.#wait(name, { neededBytes });
+  }
+
+  #wait(name: string, reason: WaitReason): void {
     const before = this.of(name).failure?.ms;
     const ms = before === undefined ? postponedMsMin : Math.min(2 * before, postponedMsMax);
     this.note(name, { failure: { at: this.#parts.clock.now(), ms, reason } });
-    this.#parts.notes.warn(reason);
+    if (typeof reason === "string") this.#parts.notes.warn(reason);
   }
 
   /** The files that wait after a failure or are left in the ring, and the reasons. */
-  *reasons(): Generator<[string, string], void, void> {
+  *reasons(): Generator<[string, WaitReason], void, void> {
     for (const [name, { progress, failure }] of this.#pending) {
       const reason = progress.type === "leftInRing" ? progress.reason : failure?.reason;
       if (reason !== undefined) yield [name, reason];

@@ -3,14 +3,19 @@
  * not equal with the ring. Files that the rules leave in the folder, such as `.git/`, are not among them.
  */
 import { nameError, parentOf } from "../../../protocol/records/name.ts";
+import { countText } from "../../../runtime/counts.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { exclusionSentence, ignoreFileName } from "../../folder/excluded_files.ts";
+import { sizeText } from "../../words.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { obstacles, ownFolder } from "../notice/local_tree.ts";
 import { choiceFor } from "./notes.ts";
 
 /** After this time, a file that keeps changing is stuck, and so is a download that has stopped, in milliseconds. */
 const stuckMs = 10_000;
+
+/** The missing room is told again when it has changed by this share: the free room changes all the time. */
+const newsShare = 1 / 4;
 
 /** The verdict about a name that was passed over: a reason, or that it is not stuck, or not yet. */
 type Verdict = { readonly reason: string } | "free" | "undecided";
@@ -25,6 +30,8 @@ export class StuckFiles {
   readonly #books: Bookkeeping;
   /** The files of the folder that wait for their rest, and since when. */
   #waitingSince = new Map<string, number>();
+  /** The missing room that the user was told last. */
+  #missingBytes = 0;
 
   constructor(parts: MirrorParts, books: Bookkeeping) {
     this.#parts = parts;
@@ -52,8 +59,34 @@ export class StuckFiles {
       else found.set(name, verdict.reason);
     }
     for (const reason of found.values()) notes.warn(reason);
-    // The user was told about the others when they were found.
-    this.reasons = new Map([...found, ...this.#books.reasons()]);
+    const needs = new Map<string, number>();
+    for (const [name, reason] of this.#books.reasons()) {
+      // The user was told these sentences when their files failed.
+      if (typeof reason === "string") found.set(name, reason);
+      else needs.set(name, reason.neededBytes);
+    }
+    const shortage = this.#tellShortage(needs);
+    for (const name of needs.keys()) found.set(name, `Cannot get ${name}: ${shortage}`);
+    this.reasons = found;
+  }
+
+  /** Says how much room is missing for files that need these bytes, if that is news. Returns the reason for each. */
+  #tellShortage(needs: ReadonlyMap<string, number>): string {
+    const { writer, notes } = this.#parts;
+    const [first] = needs.keys();
+    if (first === undefined) this.#missingBytes = 0;
+    const needed = needs.values().reduce((sum, bytes) => sum + bytes, 0);
+    const missing = needed && needed - writer.aside.freeBytes;
+    const isNews = missing > 0 && Math.abs(missing - this.#missingBytes) > this.#missingBytes * newsShare;
+    if (isNews) this.#missingBytes = missing;
+    const reason =
+      `no space left on device; about ${
+        sizeText(Number((this.#missingBytes || needed).toPrecision(2)))
+      } are missing. ` +
+      `Make room, or list in ${ignoreFileName} what this machine does not need`;
+    const others = needs.size > 1 ? ` and ${countText(needs.size - 1, ["other file", "other files"])}` : "";
+    if (isNews) notes.warn(`Cannot get ${first}${others}: ${reason}`);
+    return reason;
   }
 
   #judge(name: string): Verdict {
