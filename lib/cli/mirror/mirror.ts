@@ -463,7 +463,7 @@ async function openMirror(
   const place = await choose(state);
   if (!dryRun) {
     notePlace(state, place);
-    state.noteFact("root", root);
+    if (state.fact("root") === "") state.noteFact("root", root);
   }
   const traits = dryRun ? guessDisk(root) : prepareDisk(root);
   const tree = new LocalTree(root, traits);

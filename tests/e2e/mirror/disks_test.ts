@@ -126,6 +126,23 @@ testOnRing("on exFAT, a folder gets another case, and a name with a colon is exp
   await a.until(async () => await a.run("find * -type f | LC_ALL=C sort") === listed, listed);
 }, await needsMounts(disks.exfat));
 
+testOnRing("a copy that the disk cannot tell from its original is doubted once", async ({ machine, first }) => {
+  await using mounts = await OwnMounts.open(machine, disks.exfat);
+  const options = { server: first, wrapper: mounts.wrapper };
+  for (const name of ["1", "2", "3"]) await putText(first, name, name);
+  await using original = await MirroredFolder.start(machine, "a/original", options);
+  await original.isEqual();
+  await original.stop();
+  await original.run("cp -r . ../copy; rm ../copy/1");
+  await using copy = await MirroredFolder.start(machine, "a/copy", options);
+  await copy.isEqual();
+  await copy.stop();
+  await copy.run("rm 2");
+  await copy.start(first);
+  await copy.isEqual();
+  assertEquals(await listNames(first), ["1", "3"]);
+}, await needsMounts(disks.exfat));
+
 testOnRing("files keep their group, and get that of a folder with the setgid bit", async (ring) => {
   const { machine, first } = ring;
   await using a = await MirroredFolder.start(machine, "a", { server: first });

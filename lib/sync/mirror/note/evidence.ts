@@ -5,7 +5,7 @@
  * | doubt     | evidence                                              | names                                |
  * | --------- | ----------------------------------------------------- | ------------------------------------ |
  * | `noState` | the state is new, or a line has hidden a file from it | the files that the state lacks       |
- * | `copy`    | the file of the state is not the one of the last run  | files that differ from the state     |
+ * | `copy`    | the file of the state may not be that of the last run | files that differ from the state     |
  * | `rules`   | `.ringignore` has changed                             | missing files that a line covers     |
  * | `emptied` | no visible file is left (`waiting.ts`)                | missing files                        |
  * | `cut`     | a copy or a power failure has left a part of a file   | that file                            |
@@ -64,7 +64,11 @@ export class Evidence {
     const isFirst = state.fact("trusted") === "" && state.fact("restored") === firstMerge.done && state.fileCount === 0;
     if (isFirst) state.noteFact("restored", firstMerge.undecided);
     if (state.fact("trusted") === "") state.noteFact("trusted", JSON.stringify(this.#guess()));
-    this.#seen = JSON.parse(state.fact("trusted"));
+    const trusted: Circumstances = JSON.parse(state.fact("trusted"));
+    // On ntfs-3g, all copies have the same identity. Only another path hints at one.
+    const isAmbiguous = !tree.traits.keepsModes && !birthtime?.getTime();
+    const hasMoved = ![tree.root, ""].includes(state.fact("root"));
+    this.#seen = isAmbiguous && hasMoved ? { ...trusted, stateFile: "" } : trusted;
   }
 
   /**
@@ -200,7 +204,7 @@ export class Evidence {
 
   /** Drops the evidence whose files were dealt with. Call this after the state was saved. */
   settle(): void {
-    const { folder, state } = this.#parts;
+    const { tree, folder, state } = this.#parts;
     const left = new Set<Doubt>();
     for (const [name, { doubt }] of this.#books.pending) {
       if (doubt === undefined) continue;
@@ -208,6 +212,8 @@ export class Evidence {
       else this.#books.note(name, { doubt: undefined });
     }
     if (!left.delete("noState")) state.noteFact("restored", firstMerge.done);
-    if (left.size === 0) state.noteFact("trusted", JSON.stringify(this.#seen));
+    if (left.size > 0) return;
+    state.noteFact("trusted", JSON.stringify(this.#seen));
+    state.noteFact("root", tree.root);
   }
 }

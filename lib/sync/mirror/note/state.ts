@@ -72,7 +72,7 @@ type FactName =
   | "hasPrivate"
   /** Whether the servers have lost files, and perhaps permissions. */
   | "ringRestored"
-  /** The path of the folder at the last start. */
+  /** The path of the folder. A new one is noted when its doubts are over: see `evidence.ts`. */
   | "root"
   /** The version of `.ringignore`. */
   | "rules"
