@@ -322,6 +322,7 @@ export class Mirror {
     const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(carried) };
     await noteMissingFiles({ steps: plan.ring, entries }, this.#parts);
     await tellNewReaders(plan.ring, this.#parts);
+    await this.#unsent.findHidden(plan.ring);
     reportSplitFolders(plan, this.#parts);
     await reportRepositories(entries, { parts: this.#parts });
     const allowed = await holdBackLasting(plan.ring, { entries, books: this.#books, parts: this.#parts });

@@ -92,3 +92,29 @@ testWithoutSite("one line ends the report of a stuck file", async (owner) => {
   await mirrors.pass(3000);
   assert(mirrors.a.isCurrent);
 });
+
+for (const to of ["tax.old", "local/2026/tax"]) {
+  testWithoutSite(
+    `a folder that is renamed to the ignored ${to} is reported, and a deleted one is not`,
+    async (owner) => {
+      const lines = "*.old\n/local/\n";
+      await using mirrors = await PlayedMirrors.start(owner);
+      const { a } = mirrors;
+      owner.save({ "a/.ringignore": lines, "a/tax/form": "1", "a/trash/2": "2", "a/3": "3" });
+      await mirrors.pass(1000);
+      owner.save({ "a/local/2026/4": "4" });
+      owner.save({ "a/trash": undefined });
+      Deno.renameSync(owner.path("a/tax"), owner.path(`a/${to}`));
+      for (const _ of ["running", "restarted"]) {
+        await mirrors.pass(30_000);
+        assertEquals(a.unsentNames, [`${to}/form`]);
+        assert(a.output.includes(`${to}/ is now only on this machine`), a.output);
+        await a.stop();
+        await a.start(0);
+      }
+      owner.save({ "a/.ringignore": `${lines}# only here: /${to.split("/")[0]}/\n` });
+      await mirrors.pass(3000);
+      assertEquals([a.unsentNames, a.isCurrent], [[], true]);
+    },
+  );
+}

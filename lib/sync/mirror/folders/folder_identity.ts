@@ -77,19 +77,25 @@ export class FolderIdentities {
    */
   findUnsentRenamings(names: readonly string[]): ReadonlyMap<string, Renaming> {
     const { state } = this.#parts;
-    // Most folders of a first download have no inode yet, and need no look at the disk.
-    const missing = foldersOfAll(names).values().flatMap((folder) => {
-      const [last, earlier] = state.inodesOf(folder);
-      const inode = isExact(last) && this.#look(folder).now === undefined ? last : earlier;
-      return inode !== undefined && isExact(inode) ? [[inode, folder] as const] : [];
-    });
-    const oldNames = new Map(missing);
+    const oldNames = this.findMissing(names);
     if (oldNames.size === 0) return new Map();
     const found = state.findInodes(new Set(oldNames.keys())).flatMap(({ folder: to, inode }) => {
       const from = oldNames.get(inode);
       return from !== undefined && this.#look(to).now === inode && !state.hasFolder(to) ? { from, to } : [];
     });
     return new Map(found.map((renaming) => [renaming.from, renaming]));
+  }
+
+  /** The folders of these files that have left their names, by their inodes. */
+  findMissing(names: readonly string[]): ReadonlyMap<string, string> {
+    const { state } = this.#parts;
+    // Most folders of a first download have no inode yet, and need no look at the disk.
+    const missing = foldersOfAll(names).values().flatMap((folder) => {
+      const [last, earlier] = state.inodesOf(folder);
+      const inode = isExact(last) && this.#look(folder).now === undefined ? last : earlier;
+      return inode !== undefined && isExact(inode) ? [[inode, folder] as const] : [];
+    });
+    return new Map(missing);
   }
 
   /**

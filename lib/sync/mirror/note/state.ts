@@ -80,6 +80,8 @@ type FactName =
   | "ignored"
   /** The lines of `.ringignore` that have left out no unsent file: see `unsent_files.ts`. */
   | "checked"
+  /** The folders that were renamed to ignored names: see `unsent_files.ts`. */
+  | "hidden"
   /** The ring: see `known_servers.ts`. */
   | "servers"
   /** When a missing file counts as deleted: see `evidence.ts`. */

@@ -92,6 +92,7 @@ export class MirroredFolder implements Disposable {
   readonly #changedFolders = new Map<string, number>();
   readonly #rewritten = new Set<string>();
   readonly #passedOver = new Set<string>();
+  readonly #ignoredFolders = new Set<string>();
   /** The names that may differ from the state, and when that was noticed, by the monotonic clock. */
   readonly changed: ReadonlyMap<string, number> = this.#changed;
   /** The folders that may be empty, filled or gone, and when that was noticed: see `empty_folders.ts`. */
@@ -100,6 +101,8 @@ export class MirroredFolder implements Disposable {
   readonly rewritten: ReadonlySet<string> = this.#rewritten;
   /** The names that were skipped, and may be stuck (`stuck_files.ts`). Those of folders end in a slash. */
   readonly passedOver: ReadonlySet<string> = this.#passedOver;
+  /** The outermost ignored folders that were seen since the start of the last scan. */
+  readonly ignoredFolders: ReadonlySet<string> = this.#ignoredFolders;
   readonly #options: MirroredFolderOptions;
   /** The names that the system has reported. */
   #touched = new Map<string, Touch>();
@@ -288,6 +291,7 @@ export class MirroredFolder implements Disposable {
 
   *#scanSteps(search: Search): Steps {
     const now = this.#options.clock.now();
+    this.#ignoredFolders.clear();
     // The first scan finds the changes from before the start.
     yield* this.#walk("", { at: this.#scanned === "never" ? beforeStart : now, search });
     yield* this.#findMissing("", { at: now, search });
@@ -450,6 +454,7 @@ export class MirroredFolder implements Disposable {
     const parent = parentOf(name.replace(/\/$/, ""));
     const isOutermost = parent === "" || selection.reasonForFolder(parent) === undefined;
     if (isOutermost && (reason === "unfinished" || reason === "mirror")) this.#passedOver.add(name);
+    if (isOutermost && reason === "ignored" && name.endsWith("/")) this.#ignoredFolders.add(name.slice(0, -1));
     if (isOutermost && told.includes(reason)) leftOut.push(name);
     if (isOutermost && reason !== "ignored" && isForNewFiles(reason)) unknown.push(name);
     return false;

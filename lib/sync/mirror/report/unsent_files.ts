@@ -1,6 +1,7 @@
 /**
  * Finds the files that new lines of `.ringignore` leave out before the ring has them. People ignore a folder in order
  * to delete it, so the mirror and the status name them. They are no problem: people also ignore what is to stay here.
+ * The same goes for a folder that is renamed to an ignored name, and so is deleted on all other machines.
  *
  * The state has the checked lines: those that left out no such file. The report ends when the files are gone, when
  * their line is gone, or when a comment in `.ringignore` says that they belong only here.
@@ -16,9 +17,11 @@ import { hashFile } from "../../folder/read_file.ts";
 import type { Selection } from "../../folder/selection.ts";
 import { LocalError, localFailure } from "../../local_error.ts";
 import { namesText } from "../../words.ts";
+import { FolderIdentities } from "../folders/folder_identity.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { isSameFile } from "../note/state.ts";
 import { ownFolder } from "../notice/local_tree.ts";
+import type { RingStep } from "../plan.ts";
 import { isMirror } from "../start/nested_mirrors.ts";
 
 /** The start of the comment. A pattern follows, as in any other line. */
@@ -26,6 +29,9 @@ const onlyHere = "# only here: ";
 
 /** How many of the files are named. When one of them is gone or sent, all are searched again. */
 const namedMax = 3;
+
+/** How many ignored folders are read in search of a missing one. They may be those of a whole build. */
+const searchedFoldersMax = 1000;
 
 /** The ignored files of one mirror that the ring lacks. */
 export class UnsentFiles {
@@ -47,29 +53,76 @@ export class UnsentFiles {
    * rules.
    */
   async refresh(): Promise<void> {
-    const { selection: { ignored: lines }, folder, state, notes } = this.#parts;
+    const { selection, selection: { ignored: lines }, folder, state, notes } = this.#parts;
     if (folder.isWriting(ignoreFileName)) return;
     const last = this.#searched;
     if (last?.lines === lines && last.status === this.#statusOf(last.named)) return;
     const [checked, now] = [this.#readChecked(), lines.split("\n")];
     const accepted = now.filter((line) => line.startsWith(onlyHere)).map((line) => line.slice(onlyHere.length));
-    const before = this.#parts.selection.withLines([...checked, ...accepted]);
-    const names = checked.join("\n") === lines
-      ? []
-      : await Array.fromAsync(this.#search("", { before, turns: new Turns() }));
+    const before = selection.withLines([...checked, ...accepted]);
+    const turns = new Turns();
+    const covered = checked.join("\n") === lines ? [] : await Array.fromAsync(this.#search("", { before, turns }));
+    const hidden = new Map<string, readonly string[]>();
+    for (const place of this.#readHidden()) {
+      const files = await Array.fromAsync(this.#search(place, { before: selection.withLines(accepted), turns }));
+      if (files.length > 0 && selection.reasonForFolder(place) === "ignored") hidden.set(place, files);
+    }
     // The disk may have been taken away meanwhile.
     if (!folder.isThere) return;
+    this.#noteHidden([...hidden.keys()]);
+    const names = [...new Set([...hidden.values(), covered].flat())];
     // A line that is taken out, and comes back later, is a new one.
     const stillChecked = checked.filter((line) => line.startsWith("!") || now.includes(line));
-    state.noteFact("checked", JSON.stringify(names.length === 0 ? now : stillChecked));
+    state.noteFact("checked", JSON.stringify(covered.length === 0 ? now : stillChecked));
     const named = names.slice(0, namedMax);
     this.#searched = { lines, named, status: this.#statusOf(named) };
     this.report = names.length === 0 ? undefined : { count: names.length, names: named.map(fitText) };
-    if (names.length === 0) return;
+    for (const place of hidden.keys()) {
+      notes.warn(
+        `${place}/ is now only on this machine, as ${ignoreFileName} leaves out its new name. ` +
+          `To mirror it again, change the name or that line`,
+      );
+    }
+    if (covered.length === 0) return;
     notes.warn(
-      `${ignoreFileName} leaves out ${countText(names.length, "file")} whose content is not in the ring yet` +
-        `${namesText(named, names.length)}. Before you delete them to make room, take the line out until they are sent`,
+      `${ignoreFileName} leaves out ${countText(covered.length, "file")} whose content is not in the ring yet` +
+        `${
+          namesText(covered.slice(0, namedMax), covered.length)
+        }. Before you delete them to make room, take the line out until they are sent`,
     );
+  }
+
+  /** Looks among the ignored folders for those whose files these steps delete in the ring. */
+  async findHidden(steps: readonly RingStep[]): Promise<void> {
+    const { tree, folder } = this.#parts;
+    const places = [...folder.ignoredFolders].filter((name) => name !== ownFolder);
+    if (places.length === 0) return;
+    const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
+    const deleted = steps.flatMap(({ type, name }) => type === "remove" && !moved.has(name) ? name : []);
+    const missing = new FolderIdentities(this.#parts).findMissing(deleted);
+    const turns = new Turns();
+    // The loop also visits the folders that it adds.
+    for (const [index, place] of missing.size === 0 ? [] : places.entries()) {
+      if (turns.isOver) await turns.share();
+      const found = await unlessClosed(() => tree.look(place));
+      if (found?.type !== "folder") continue;
+      if (missing.has(found.inode)) {
+        this.#noteHidden([...new Set([...this.#readHidden(), place])]);
+        this.#searched = undefined;
+      } else if (index < searchedFoldersMax) {
+        for (const entry of await unlessClosed(() => tree.list(place)) ?? []) {
+          if (entry.isDirectory) places.push(entry.name);
+        }
+      }
+    }
+  }
+
+  #readHidden(): readonly string[] {
+    return JSON.parse(this.#parts.state.fact("hidden") || "[]");
+  }
+
+  #noteHidden(places: readonly string[]): void {
+    this.#parts.state.noteFact("hidden", places.length === 0 ? "" : JSON.stringify(places));
   }
 
   /** The checked lines. Those of a first start are not new, nor are those that an older release has applied. */
