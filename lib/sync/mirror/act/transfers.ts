@@ -173,7 +173,12 @@ export class Transfers {
   /** The contents that are being sent, and whose files have changed meanwhile. They may have been renamed. */
   findLeaving(): ReadonlySet<string> {
     const puts = this.#running.values().flatMap(({ steps }) => steps).filter((step) => step.type === "put");
-    return new Set(puts.filter(({ name }) => this.#books.isTouched(name, "folder")).map(({ sha256 }) => sha256));
+    // The event of a renamed folder covers only the files that the state has.
+    const gone = new Map<string, boolean>();
+    const hasLeft = (name: string) =>
+      this.#books.isTouched(name, "folder") ||
+      gone.getOrInsertComputed(parentOf(name), (folder) => folder !== "" && this.#parts.tree.isFree(folder));
+    return new Set(puts.filter(({ name }) => hasLeft(name)).map(({ sha256 }) => sha256));
   }
 
   /** Adds the batches of one plan. They begin in this order, and before those of earlier plans. */
