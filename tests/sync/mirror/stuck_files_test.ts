@@ -1,5 +1,6 @@
 /** Nothing stays behind in silence. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import { DatabaseSync } from "node:sqlite";
 import { systemClock } from "../../../lib/runtime/clock.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -58,4 +59,19 @@ testWithoutSite("a file that a program keeps writing is stuck until it is closed
     });
   }
   await mirror.says(/not sent yet[^]*put app.log[^]*equal with the ring$/m);
+});
+
+testWithoutSite("a database that a program keeps writing is not stuck as soon as another file", async (owner) => {
+  let skipped = 0;
+  await using mirror = await owner.mirror("~/a", { clock: { ...systemClock, now: () => performance.now() + skipped } });
+  using database = new DatabaseSync(owner.path("a/x.db"));
+  database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF; CREATE TABLE rows (x)");
+  using log = Deno.createSync(owner.path("a/app.log"));
+  await eventually(() => {
+    database.exec("INSERT INTO rows VALUES (1)");
+    log.writeSync(new Uint8Array(1));
+    skipped += 500;
+    return /app.log is not sent yet/.test(mirror.output) && skipped > 20_000;
+  });
+  assert(!/x\.db\S* is not sent yet/.test(mirror.output), mirror.output);
 });

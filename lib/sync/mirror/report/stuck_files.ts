@@ -3,16 +3,21 @@
  * not equal with the ring. Files that the rules leave in the folder, such as `.git/`, are not among them.
  */
 import { nameError, parentOf } from "../../../protocol/records/name.ts";
+import { databaseOf } from "../../../protocol/records/sqlite_files.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { exclusionSentence, ignoreFileName } from "../../folder/excluded_files.ts";
 import { sizeText } from "../../words.ts";
+import { isSqlite } from "../databases/database_logs.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { obstacles, ownFolder } from "../notice/local_tree.ts";
 import { choiceFor } from "./notes.ts";
 
 /** After this time, a file that keeps changing is stuck, and so is a download that has stopped, in milliseconds. */
 const stuckMs = 10_000;
+
+/** The same for a database: a person who works with one commits every few seconds. */
+const busyDatabaseMs = 3_600_000;
 
 /** The missing room is told again when it has changed by this share: the free room changes all the time. */
 const newsShare = 1 / 4;
@@ -49,6 +54,7 @@ export class StuckFiles {
     this.#waitingSince = new Map(waiting.map((name) => [name, before.get(name) ?? now]));
     for (const [name, since] of this.#waitingSince) {
       if (folder.changedAt(name) - since < stuckMs) continue;
+      if (folder.changedAt(name) - since < busyDatabaseMs && isSqlite(databaseOf(name), this.#parts)) continue;
       found.set(name, `${name} is not sent yet, as a program keeps writing it: it goes at the next pause`);
     }
     this.hasUndecided = false;
