@@ -540,13 +540,12 @@ async function showPlan(context: CommandContext, flags: MirrorFlags, opening: Op
   await context.ask((client) => session.ring.compare(client, { dryRun: true }));
   const plan = await new Mirror(session).compare();
   const steps = [...plan.ring, ...plan.folder];
+  const sizeOf = (name: string) => session.tree.findFacts(name)?.size ?? 0;
   const describe = (step: RingStep | FolderStep) => {
     const { name } = step;
     switch (step.type) {
-      case "put": {
-        const found = session.tree.look(name);
-        return `would put ${name} ${sizeText(found.type === "file" ? found.facts.size : 0)}`;
-      }
+      case "put":
+        return `would put ${name} ${sizeText(sizeOf(name))}`;
       case "remove":
         return `would delete ${name} in the ring`;
       case "get":
@@ -559,6 +558,17 @@ async function showPlan(context: CommandContext, flags: MirrorFlags, opening: Op
   for (const name of plan.open) context.print(`would wait for ${name}, which a program has open`);
   const namesOf = (type: string) => steps.filter((step) => step.type === type).map(({ name }) => name);
   const [put, deletedInRing, got, deleted] = ["put", "remove", "get", "erase"].map(namesOf);
+  const uploadBytes = plan.ring.reduce(
+    (sum, step) => sum + (step.type === "put" && !step.from ? sizeOf(step.name) : 0),
+    0,
+  );
+  const downloadBytes = plan.folder.reduce(
+    (sum, step) => sum + (step.type === "get" && !step.from ? step.record.size : 0),
+    0,
+  );
+  if (uploadBytes + downloadBytes > 0) {
+    context.print(`would upload ${sizeText(uploadBytes)} and download ${sizeText(downloadBytes)} in all`);
+  }
   const count = (names: readonly string[] = []) => numberText(names.length);
   context.print(
     `${flags.folder}: ${count(put)} to put and ${count(deletedInRing)} to delete in the ring, ` +
@@ -567,6 +577,15 @@ async function showPlan(context: CommandContext, flags: MirrorFlags, opening: Op
   const status = await context.status();
   const verdict = await judge(context, stepsToJudge(plan.ring, session), { mode: "together", status });
   const opensNew = status.site !== undefined && session.place.prefix === "";
-  const json = { dryRun: true, put, deletedInRing, got, deleted, ...reportVerdict(context, { ...verdict, opensNew }) };
+  const json = {
+    dryRun: true,
+    put,
+    deletedInRing,
+    got,
+    deleted,
+    uploadBytes,
+    downloadBytes,
+    ...reportVerdict(context, { ...verdict, opensNew }),
+  };
   return { json };
 }

@@ -133,3 +133,27 @@ for (const first of ["a", "b"]) {
     }
   });
 }
+
+testWithoutSite("a file whose folder is renamed during its upload is sent once", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const { a } = mirrors;
+  const uploaded: string[] = [];
+  a.handleAnswer = (request) => request.type === "PUT" && request.size === 100_000 && uploaded.push(request.item);
+  a.slowLine = { ms: 10_000, bytesMin: 100_000 };
+  owner.save({ "a/old/film": "x".repeat(100_000) });
+  while (uploaded.length === 0) await mirrors.pass(500);
+  a.slowLine = undefined;
+  Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
+  for (const ms of [1000, 45_000]) await mirrors.pass(ms);
+  assertEquals([uploaded, await owner.names()], [["old/film"], ["new/film"]]);
+});
+
+testWithoutSite("a dry run adds up the bytes that would travel", async (owner) => {
+  owner.save({ "a/old": "moved" });
+  await owner.mirrorOnce("~/a");
+  owner.save({ "a/old": undefined, "a/new": "moved", "a/1": "1".repeat(1000), "a/2": "2".repeat(500) });
+  await owner.send({ method: "PUT", target: "/3", body: "333" });
+  const { output, json } = await owner.run("mirror ~/a --dry-run");
+  assertMatch(output, /would upload 1.5 kB and download 3 B in all/);
+  assertEquals([json.uploadBytes, json.downloadBytes], [1500, 3]);
+});
