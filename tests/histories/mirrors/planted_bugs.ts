@@ -133,9 +133,9 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror leaves an open database behind when its folder is renamed",
     rule: "equal",
-    file: "lib/sync/mirror/folders/renamed_folders.ts",
-    find: "if (synced) deletions",
-    replace: "if (synced && this.#steps.has(name)) deletions",
+    file: "lib/sync/mirror/folders/ring_moves.ts",
+    find: "if (synced) deleted",
+    replace: "if (synced && plan.folder.some((step) => step.name === name)) deleted",
   },
   {
     name: "a mirror is silent about unsent files that a new line ignores",
@@ -326,5 +326,40 @@ export const mirrorBugs: readonly PlantedBug[] = [
     file: "lib/sync/mirror/plan.ts",
     find: "doubt && !moved.has(name)",
     replace: "false",
+  },
+  {
+    name: "a mirror sends an edited file of a renamed folder as a new one",
+    rule: "equal",
+    file: "lib/sync/mirror/folders/whole_moves.ts",
+    find: "if (renamings.size === 0) return planned;",
+    replace: "return planned;",
+  },
+  {
+    name: "a mirror guesses renamed folders only from equal contents",
+    rule: "equal",
+    file: "lib/sync/mirror/folders/ring_moves.ts",
+    find: "await findLastName(deletion, parts)",
+    replace: "undefined",
+  },
+  {
+    name: "a mirror carries an older content to a place with more readers",
+    rule: "equal",
+    file: "lib/sync/mirror/folders/whole_moves.ts",
+    find: "!await keepsReaders(renaming, { moves, parts }) || ",
+    replace: "",
+  },
+  {
+    name: "a mirror is silent about a folder that is renamed to an ignored name",
+    rule: "equal",
+    file: "lib/sync/mirror/report/unsent_files.ts",
+    find: "missing.has(found.inode)",
+    replace: "false",
+  },
+  {
+    name: "a mirror downloads a file that does not fit",
+    rule: "equal",
+    file: "lib/sync/mirror/act/download_room.ts",
+    find: "taken + bytes <= freeBytes",
+    replace: "true",
   },
 ];

@@ -12,6 +12,7 @@ import type { Server } from "../servers.ts";
 import { NoChoice } from "../steps/step.ts";
 import { type MachineName, machineNames } from "./machines.ts";
 import { inTurns, type MachineKind, type MachineScene, type OnMachine, restAll, singleKinds } from "./single_steps.ts";
+import { useSmallDisk } from "./small_disk.ts";
 import type { Fate } from "./watched_disk.ts";
 
 /** Lets all mirrors rest. Returns whether they are equal with the ring then. */
@@ -389,6 +390,109 @@ const renameWhileOff: MachineKind<{ readonly contents: readonly Content[]; reado
 };
 
 /**
+ * Renames a folder, deletes one of its files, and edits all others, while two mirrors are off. The edited files keep
+ * their past, the new name never has the deleted one, and the other machine renames its folder. With `isShared`,
+ * a key reads the new name, which must then get no older content.
+ */
+const renameEdited: MachineKind<{ readonly contents: readonly Content[]; readonly isShared?: true }> = {
+  weight: 3,
+  choose: (dice) => ({
+    contents: Array.from({ length: 3 }, () => dice.content()),
+    ...(dice.chance(0.3) && { isShared: true }),
+  }),
+  plan({ id, on, contents: [first = "", deleted = "", edited], isShared }, scene) {
+    const { actor, machines, ring } = scene;
+    const [from, to] = [`sketch${id}/`, `work${id}/`];
+    const other = machines.get(otherThan(on));
+    const hasHad = (name: string, content: Content) =>
+      ring.at(0).store.versions({ name: machines.prefix + name, limit: 10 }).some((one) =>
+        one.sha256 === hashOf(content)
+      );
+    async function* turns() {
+      await act({ id, on, do: "save", name: `${from}edited`, content: first }, scene);
+      await act({ id, on, do: "save", name: `${from}deleted`, content: deleted }, scene);
+      if (!(yield* comeToRest(scene)) || other.folder.typeOf(from) !== "folder") return;
+      for (const off of [on, otherThan(on)]) await act({ id, on: off, do: "stop" }, scene);
+      actor.say(`touch ${other.name}/${from}.DS_Store`);
+      Deno.writeTextFileSync(`${other.folder.root}/${from}.DS_Store`, "");
+      await act({ id, on, do: "rename", place: from, to }, scene);
+      await act({ id, on, do: "save", name: `${to}edited`, content: edited }, scene);
+      await act({ id, on, do: "unlink", place: `${to}deleted` }, scene);
+      // With a site folder, a key gains nothing from a public file.
+      const hasKey = isShared === true && scene.setup.mirrors === "private" &&
+        (await actor.ring("key", "add", `key${id}`, "--read", machines.prefix + to)).isOk;
+      await act({ id, on, do: "start" }, scene);
+      if (hasKey) {
+        await pass(scene, { on, ms: 45_000 });
+        await actor.ring("key", "remove", `key${id}`);
+        yield;
+      }
+      yield* machines.rest();
+      if (yield* comeToRest(scene)) {
+        expectInRing(scene, { [`${to}edited`]: edited, [`${to}deleted`]: undefined });
+        if (hasHad(`${to}edited`, first) === hasKey) {
+          machines.noteUnequal(`${to}edited has ${hasKey ? "shown" : "lost"} its past`);
+        }
+        if (hasHad(`${to}deleted`, deleted)) machines.noteUnequal(`${to} has had a deleted file`);
+        if (!hasKey && other.folder.typeOf(from)) machines.noteUnequal(`${other.name} has not renamed ${from}`);
+      }
+      // Later steps know no files that stay behind.
+      for (const folder of [from, to]) other.folder.remove(`${folder}.DS_Store`);
+      machines.destroyed.accept(other);
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Renames a folder to an ignored name, which the mirror has to report. */
+const hideFolder: MachineKind<{ readonly content: Content }> = {
+  weight: 1,
+  choose: (dice) => ({ content: dice.content() }),
+  plan({ id, on, content }, scene) {
+    const { machines, machine } = scene;
+    const [from, to] = [`bills${id}/`, `attic${id}/`];
+    async function* turns() {
+      const { ignored } = machine.folder;
+      await act({ id, on, do: "save", name: `${from}1`, content }, scene);
+      await act({ id, on, do: "ignore", places: [...ignored, to] }, scene);
+      if (!(yield* comeToRest(scene))) return;
+      await act({ id, on, do: "rename", place: from, to }, scene);
+      yield* restAll(scene);
+      if (machine.isWorking && !machine.unsentNames.includes(`${to}1`)) machines.noteUnequal(`${on} hides ${to}`);
+      await act({ id, on, do: "ignore", places: ignored }, scene);
+      yield* restAll(scene);
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Puts a film that does not fit on a machine. It is stuck until there is room, and a small file goes on. */
+const smallDisk: MachineKind<{ readonly content: Content }> = {
+  weight: 1,
+  choose: (dice) => ({ content: dice.shortContent() }),
+  plan({ id, on, content }, scene) {
+    const { actor, machines, machine, machine: { folder } } = scene;
+    const [film, note] = [`film${id}.mp4`, `note${id}.txt`];
+    async function* turns() {
+      // The copies in `.ring/replaced` would make room.
+      if (!(yield* comeToRest(scene)) || folder.replaced.length > 0) return;
+      await putInRing(scene, { name: film, content: `large${9000 + id}` });
+      await putInRing(scene, { name: note, content });
+      yield;
+      {
+        actor.say(`# ${on} has 20 kB of room for a while`);
+        using _ = useSmallDisk(folder.root, 20_000);
+        await pass(scene, { on, ms: 130_000 });
+      }
+      if (folder.files.has(film) || !machine.reportsStuck(film)) machines.noteUnequal(`${film} does not wait on ${on}`);
+      if (!folder.files.has(note)) machines.noteUnequal(`${note} waits for ${film} on ${on}`);
+      yield* restAll(scene);
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/**
  * Renames a folder with an ignored file, and deletes a file beside a new line of `.ringignore` that does not cover it.
  */
 const renameIgnored: MachineKind<{ readonly contents: readonly Content[] }> = {
@@ -713,6 +817,9 @@ export const situations: Readonly<Record<string, MachineKind>> = {
   renamePrivate,
   renameFolder,
   renameWhileOff,
+  renameEdited,
+  hideFolder,
+  smallDisk,
   renameIgnored,
   packAll,
   database,
