@@ -34,7 +34,10 @@ const followed = [
   ["mv code/1 other/1; mv code/2 other/2 | mv code new", "new"],
   ["mv code new; mv new/1 new/in/1; mv new/2 new/in/2", "new"],
   ["mv code new; mv other more; mv new/1 more/1", "new"],
-  ["mv code new; rm new/1; mv 5 5.old; save 5; mv 6 7; save 6", "new"],
+  ["mv code new; rm new/1; mv other/4 4.old; mv 5 other/4", "new"],
+  ["mv other another; mv code new; mv another/4 new/4; mv new/1 another/1", "new"],
+  ["mv other more; mv code new; mv more new/more", "new"],
+  ["mv code/in code/src | mv code new", "new"],
   // These only look like a folder that goes.
   ["rm code/1; rm code/2; rm code/in; save code/4", "code"],
   ["rm code/in | mv code/1 code/one; mv code/2 code/two", "code"],
@@ -71,6 +74,13 @@ testAsOwner("a mirror names the .git of a deleted folder in a renamed one", asyn
   assertEquals(mirrors.b.output.match(/\S+ stays behind/g), ["new/in/.git stays behind"]);
 });
 
+testAsOwner("a .git follows its folder out of a renamed one", async (owner) => {
+  await using mirrors = await mirrorProject(owner);
+  owner.save({ "b/code/in/.git/HEAD": "inner" });
+  await play(mirrors, { commands: "mv code new; mv new/in out", isOff: true });
+  mirrors.assertTexts({ "b/new/.git/HEAD": "main", "b/out/.git/HEAD": "inner" });
+});
+
 for (const winner of ["a/new/1", "b/code/1"]) {
   testAsOwner(`.git follows an offline rename with a conflict, in which ${winner} is newer`, async (owner) => {
     await using mirrors = await mirrorProject(owner);
@@ -92,8 +102,15 @@ for (const winner of ["a/new/1", "b/code/1"]) {
 testAsOwner("each .git follows its own folder among many with equal files", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   const numbers = [1, 2, 3, 4, 5, 6];
-  for (const number of numbers) owner.save({ [`b/${number}/LICENSE`]: "MIT", [`b/${number}/.git/HEAD`]: `${number}` });
+  for (const number of numbers) {
+    owner.save({
+      [`b/${number}/LICENSE`]: "MIT",
+      [`b/${number}/__init__.py`]: "",
+      [`b/${number}/.git/HEAD`]: `${number}`,
+    });
+  }
   await mirrors.pass(1000);
-  await renameWhileOff(mirrors, { commands: numbers.map((number) => `mv ${number} new${number * 3 % 7}`).join("; ") });
+  const renames = numbers.map((number) => `mv ${number} new${number * 3 % 7}`).join("; ");
+  await play(mirrors, { commands: `rm 2/__init__.py; rm 4/__init__.py; ${renames}`, isOff: true });
   for (const number of numbers) mirrors.assertTexts({ [`b/new${number * 3 % 7}/.git/HEAD`]: `${number}` });
 });

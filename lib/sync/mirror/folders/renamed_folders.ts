@@ -34,7 +34,7 @@ import { mayGainReaders } from "../report/published_files.ts";
 import { emptiedMin } from "../wait/waiting.ts";
 import { removeEmptied, renameFolders } from "./empty_folders.ts";
 import { newName, type Renaming } from "./renaming.ts";
-import { type Candidate, findCandidates } from "./ring_moves.ts";
+import { type Candidate, findCandidates, recordedNames } from "./ring_moves.ts";
 
 /** The renamed folders in one plan. */
 export class RenamedFolders {
@@ -55,12 +55,14 @@ export class RenamedFolders {
 
   /** Yields the folders that can be renamed after the `first` steps; each when those before it have been renamed. */
   async *find(): AsyncGenerator<{ renaming: Renaming; first: readonly FolderStep[] }, void, void> {
-    for (const candidate of await findCandidates(this.#planned.plan, this.#parts)) {
+    const candidates = await findCandidates(this.#planned.plan, this.#parts);
+    const entered = recordedNames(candidates);
+    for (const candidate of candidates) {
       const { renaming } = candidate;
       await this.#turns.share();
       if (!isFree(renaming, this.#parts) || !this.#isRenamedInRing(candidate)) continue;
       await this.#turns.share();
-      const first = await this.#findFirstSteps(renaming);
+      const first = await this.#findFirstSteps(renaming, entered);
       if (first !== undefined && await this.#sendsNothingNew(renaming)) yield { renaming, first };
     }
   }
@@ -103,7 +105,7 @@ export class RenamedFolders {
   }
 
   /** The steps that take the files out of a folder which do not move with it; `undefined` if one can do neither. */
-  async #findFirstSteps(renaming: Renaming): Promise<readonly FolderStep[] | undefined> {
+  async #findFirstSteps(renaming: Renaming, entered: ReadonlySet<string>): Promise<readonly FolderStep[] | undefined> {
     const { tree, folder, ring, place } = this.#parts;
     const names = this.#namesIn(renaming.from);
     if (names.some((name) => [name, newName(name, renaming)].some((one) => this.#books.is(one, "held")))) {
@@ -121,9 +123,15 @@ export class RenamedFolders {
       ring.hasNew(newName(name, renaming)) ? folder.changed.has(name) : place.isPrivate && typeOf(name) === "put";
     if (!others.every((name) => canLeave(name) || canFollow(name))) return undefined;
     const leaving = new Set(others.filter(canLeave));
+    // A move must not create the new name of another renamed folder, nor meet a file that has come with one.
+    const entersRenamed = ({ type, name }: FolderStep) =>
+      type === "get" &&
+      foldersOf(name).some((to) =>
+        to === renaming.to || (entered.has(to) && (tree.isFree(to) || tree.findFacts(name)))
+      );
     const { first = [], within = [] } = Object.groupBy(
       this.#planned.plan.folder.filter((step) => leaving.has(step.type === "get" ? step.from ?? "" : step.name)),
-      ({ name }) => name.startsWith(`${renaming.to}/`) ? "within" : "first",
+      (step) => entersRenamed(step) ? "within" : "first",
     );
     // Files that have moved within the folder would be downloaded again. A move onto another file may be a conflict.
     const isCostly = 2 * within.length > names.length && findRepository(renaming.from, this.#parts) === undefined;

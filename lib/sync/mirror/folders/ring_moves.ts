@@ -34,7 +34,7 @@ interface Sample {
   readonly deletion?: FileRecord;
 }
 
-/** The new name of each folder whose files the ring has moved, whatever has happened here. Outer folders come first. */
+/** The new name of each folder whose files the ring has moved, whatever has happened here. */
 export async function findCandidates(plan: Plan, parts: MirrorParts): Promise<readonly Candidate[]> {
   const { ring, state } = parts;
   const gets = plan.folder.flatMap(({ type, name, sha256, record }): Get | [] =>
@@ -57,7 +57,20 @@ export async function findCandidates(plan: Plan, parts: MirrorParts): Promise<re
       else samples.push({ move: { from, to }, count: group.length, deletion });
     }
   }
-  return chooseRenamings([...samples, ...guessMoves(gets, unrecorded.flat())], parts);
+  return inOrder(chooseRenamings([...samples, ...guessMoves(gets, unrecorded.flat())], parts));
+}
+
+/** The new names of the folders whose moves are recorded. */
+export function recordedNames(candidates: readonly Candidate[]): ReadonlySet<string> {
+  return new Set(candidates.flatMap(({ renaming, isRecorded }) => isRecorded ? renaming.to : []));
+}
+
+/** Outer folders come first, but a folder that has left a renamed one comes before that, and one that has entered after. */
+function inOrder(candidates: readonly Candidate[]): readonly Candidate[] {
+  const entered = recordedNames(candidates);
+  const rankOf = ({ renaming: { from, to }, isRecorded }: Candidate) =>
+    isRecorded && !foldersOf(to).some((folder) => entered.has(folder)) ? -from.length : from.length;
+  return candidates.toSorted((a, b) => rankOf(a) - rankOf(b));
 }
 
 /** The name in the mirrored folder to which a tombstone says that its file has moved. */
@@ -106,5 +119,5 @@ function chooseRenamings(samples: readonly Sample[], { ring }: MirrorParts): rea
     const recorded = ofFolder.filter(({ isRecorded }) => isRecorded);
     const groups = Map.groupBy(recorded.length > 0 ? recorded : ofFolder, ({ renaming }) => renaming.to).values();
     return groups.reduce((most, group) => countOf(group) > countOf(most) ? group : most).slice(0, 1);
-  }).sort((a, b) => a.renaming.from.length - b.renaming.from.length);
+  });
 }

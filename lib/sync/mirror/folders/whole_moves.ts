@@ -101,8 +101,8 @@ async function findCarriages(
   await forEachInTurns(Map.groupBy(removals, ({ name }) => databaseOf(name)), ([name, files]) => {
     const successor = bySource.get(name)?.name ?? nameAfter(name, renamings);
     const above = renamingsOf(name, renamings);
-    const renaming = above.find(({ to }) => successor.startsWith(`${to}/`)) ?? above[0];
-    if (renaming === undefined || !foldersOf(successor).some((one) => entered.has(one))) return;
+    const renaming = above.find(({ to }) => successor.startsWith(`${to}/`) && !isIn(entered, to)) ?? above[0];
+    if (renaming === undefined || !isIn(entered, successor)) return;
     const deferred = [...new Set([successor, newName(name, renaming)])].flatMap((one) => byDatabase.get(one) ?? []);
     const isPlain = deferred.length === files.length &&
       files.every(({ name }) => bySource.get(name)?.name === newName(name, renaming));
@@ -135,7 +135,6 @@ export async function divideBatch(
   if (moves.size === 0) return [steps];
   const left = new Set(moves.values().map(({ from }) => from));
   const entered = new Set(moves.values().map(({ to }) => to));
-  const isIn = (folders: ReadonlySet<string>, name: string) => foldersOf(name).some((folder) => folders.has(folder));
   // Without its `_headers`, the old folder would be open for a moment.
   const leaves = ({ type, name }: RingStep) => type === "remove" && isIn(left, name) && !isHeadersFile(name);
   const stageOf = ({ steps }: Group<RingStep>) => {
@@ -148,4 +147,8 @@ export async function divideBatch(
   return [leaving, inner, moving, arriving, added].flatMap((groups) =>
     groups ? [groups.flatMap(({ steps }) => steps)] : []
   );
+}
+
+function isIn(folders: ReadonlySet<string>, name: string): boolean {
+  return foldersOf(name).some((folder) => folders.has(folder));
 }
