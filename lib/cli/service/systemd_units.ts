@@ -214,13 +214,18 @@ export function mirrorUserUnit({ state, command, folder }: { state: string; comm
 
 /**
  * The unit `ring-mirror@FOLDER` for folders in a user's home. systemd reads a hyphen in that name as a slash (`%I`),
- * and people mean a hyphen (`%i`): the unit uses whichever of the two folders is a mirror.
+ * and people mean a hyphen. `%i` keeps the hyphens, but also the escapes that `systemctl` writes for spaces and letters
+ * such as "ü". The unit uses the first that is a mirror: `%I`, `%i`, or `%i` with its escapes decoded.
  */
 export function mirrorTemplateUnit(program: string): string {
-  const isMirror = (folder: string) => `[ -e "${folder}/.ring/mirror.db" ]`;
-  const script = `${waitScript(`${isMirror("$0")} || ${isMirror("$1")}`, "a mirror in $1")}; ` +
-    `${isMirror("$0")} && exec "$2" mirror "$0"; exec "$2" mirror "$1"`;
-  return mirrorUnitOf(`${quoteWord(script)} "%h/%I" "%h/%i" ${quoteWord(program)}`, "%h");
+  const script = [
+    // The shell's own printf does not know \x.
+    'typed=$(env printf %b "$2")',
+    'pick() { for name in "$1" "$2" "$typed"; do [ -e "$0/$name/.ring/mirror.db" ] && return; done; }',
+    waitScript('pick "$@"', "a mirror in $0/$typed (for another folder, type 'ring service mirror FOLDER')"),
+    'exec "$3" mirror "$0/$name"',
+  ].join("; ");
+  return mirrorUnitOf(`${quoteWord(script)} "%h" "%I" "%i" ${quoteWord(program)}`, "%h");
 }
 
 /** `script` is a script for the shell with its arguments. */

@@ -1,6 +1,7 @@
 import { assertEquals, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import { UsageError } from "../../../lib/cli/errors.ts";
 import { mirrorUnit } from "../../../lib/cli/service/mirror_service.ts";
+import { mirrorTemplateUnit } from "../../../lib/cli/service/systemd_units.ts";
 import { needs } from "../../support/permission.ts";
 
 const place = { program: "/usr/bin/ring", folder: "/home/ada", os: "linux" } as const;
@@ -35,4 +36,30 @@ Deno.test("the service of each folder has a name of its own", needs("env"), () =
     assertEquals([names[0], new Set(names).size], ["ring-mirror-Documents", names.length]);
     for (const name of names) assertMatch(name, /^ring-mirror(-\w+)+$/);
   }
+});
+
+Deno.test({
+  name: "the unit ring-mirror@ finds the folder that its name means",
+  ignore: needs("read", "write", "run").ignore || Deno.build.os !== "linux",
+  fn: async () => {
+    const [, quoted = ""] = /^ExecStart=\/bin\/sh -c (".*") "%h" "%I" "%i" echo$/m.exec(mirrorTemplateUnit("echo")) ??
+      [];
+    const script = String(JSON.parse(quoted)).replace(/([$%])\1/g, "$1").replace("sleep 2", "exit 1");
+    const home = await Deno.makeTempDir();
+    await using _ = { [Symbol.asyncDispose]: () => Deno.remove(home, { recursive: true }) };
+    for (const folder of ["Büro-Akten", "a/b", "a-b", "My-Docs"]) {
+      await Deno.mkdir(`${home}/${folder}/.ring/mirror.db`, { recursive: true });
+    }
+    const cases = [
+      ["B\\xc3\\xbcro-Akten", "Büro/Akten", "Büro-Akten"],
+      ["a-b", "a/b", "a/b"],
+      ["a\\x2db", "a-b", "a-b"],
+      ["My-Docs", "My/Docs", "My-Docs"],
+    ] as const;
+    for (const [instance, unescaped, folder] of cases) {
+      const args = ["-c", script, home, unescaped, instance, "echo"];
+      const { stdout } = await new Deno.Command("/bin/sh", { args }).output();
+      assertEquals(new TextDecoder().decode(stdout), `mirror ${home}/${folder}\n`);
+    }
+  },
 });
