@@ -3,6 +3,7 @@ import type { Hash } from "node:crypto";
 import type { PreviewFacts } from "../protocol/change_list.ts";
 import type { Credentials } from "../protocol/wire/credentials.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
+import type { Route } from "../protocol/wire/stall.ts";
 import type { Address } from "../ring/address.ts";
 import type {
   FileAnswer,
@@ -30,6 +31,8 @@ export interface ConnectOptions {
   readonly isStrict?: boolean;
   /** The timeout for opening the connection, in milliseconds; `timeoutMs` by default. */
   readonly connectMs?: number;
+  /** Shared by the connections to one server: while one transfers a file, the others time out later. */
+  readonly route?: Route;
   /** Cancels the attempt to connect. */
   readonly signal?: AbortSignal;
   /** The ring's secret, if it has one. */

@@ -144,7 +144,7 @@ export class Pipeline {
    */
   #send(request: ClientRequest, upload: Uint8Array | SentBody | undefined): Promise<void> {
     logClient(() => `to ${this.#address}: ${JSON.stringify(request)}`);
-    const head = encodeRequest(request);
+    const head = encodeRequest(upload === undefined ? request : { ...request, ...this.#connection.askForProgress() });
     // `receive()` reports failures.
     if (upload instanceof SentBody) {
       void this.#connection.send(head);

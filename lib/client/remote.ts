@@ -6,6 +6,7 @@ import { optional } from "../protocol/field.ts";
 import { commandId } from "../protocol/records/command_id.ts";
 import { printable } from "../protocol/records/name.ts";
 import { shortenWhat } from "../protocol/records/origin.ts";
+import { Route } from "../protocol/wire/stall.ts";
 import { standInsOf } from "../protocol/wire/stand_ins.ts";
 import { type Address, isHidden } from "../ring/address.ts";
 import type { InCommand, StatusAnswer } from "../ring/request.ts";
@@ -63,6 +64,7 @@ export class Remote {
   #connectOptions: Promise<ConnectOptions> | undefined;
   #command: Required<InCommand> | undefined;
   #answering: Address | undefined;
+  #routes = new Map<Address, Route>();
   #hasAskedForServers = false;
   /** How many calls of {@linkcode keepConnection} are in force. */
   #keepers = 0;
@@ -107,6 +109,7 @@ export class Remote {
   another(what: string): Remote {
     const remote = new Remote({ ...this.#options, answering: this.#answering });
     remote.#connectOptions = this.connectOptions();
+    remote.#routes = this.#routes;
     remote.#hasAskedForServers = true;
     remote.#openedAt = this.#openedAt;
     remote.remark = (text) => this.remark(text);
@@ -227,6 +230,7 @@ export class Remote {
           RingClient.connect(address, {
             ...options,
             ...optional("command", this.#command),
+            route: this.#routes.getOrInsert(address, new Route()),
             madePrivate: this.madePrivate,
             onLinkNews: (sentence) => this.warn(printable(sentence)),
             signal,

@@ -56,6 +56,7 @@ export const quickFiles = {
   "client/put_test.ts": () => import("../client/put_test.ts"),
   "client/rate_limit_test.ts": () => import("../client/rate_limit_test.ts"),
   "client/remote_test.ts": () => import("../client/remote_test.ts"),
+  "client/slow_line_test.ts": () => import("../client/slow_line_test.ts"),
   "client/upload_limit_test.ts": () => import("../client/upload_limit_test.ts"),
   "files/access/chosen_fields_test.ts": () => import("../files/access/chosen_fields_test.ts"),
   "files/access/previewed_files_test.ts": () => import("../files/access/previewed_files_test.ts"),

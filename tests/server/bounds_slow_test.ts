@@ -267,6 +267,22 @@ for (const { what, ms, begin, ...options } of silences) {
 }
 
 Deno.test({
+  name: "a handshake may take longer beside that of a client on the same host, but not for ever",
+  ...needs("net"),
+  fn: async () => {
+    using clock = new TestClock();
+    await using ring = await Ring.start({ server: { ...webPort, secret } });
+    using slow = await Wire.connect(ring.server().address);
+    using proven = await ring.connect();
+    await proven.ask({ type: "STATUS" });
+    for (const ms of [handshakeMs, 1000, 1000]) clock.advance(ms);
+    assertEquals(await refused(ring, "silence"), 0);
+    for (const ms of [1000, 30_000, 1000]) clock.advance(ms);
+    await slow.untilClosed();
+  },
+});
+
+Deno.test({
   name: "a handshake goes on after the server itself has stood still",
   ...needs("net"),
   fn: async () => {

@@ -3,6 +3,11 @@ import { Duplex } from "node:stream";
 
 /** A stream of bytes in both directions, such as a `Deno.Conn`. */
 export interface ByteStream {
+  /**
+   * How many bytes have arrived, if `read` returns them only later. TLS holds back a record of up to 16 KiB until it is
+   * complete, which can take longer than a timeout.
+   */
+  readonly bytesArrived?: number | undefined;
   /** Reads some bytes into `buffer`, and returns how many, or `null` at the end. */
   read(buffer: Uint8Array): Promise<number | null>;
   /** The same as {@linkcode readChunk}, for a stream that can do this without a copy. */
@@ -139,6 +144,8 @@ const lingerMs = 1000;
  * the stream, and passes them on.
  */
 export class ByteDuplex extends Duplex {
+  /** How many bytes were read from the stream. */
+  bytesArrived = 0;
   readonly #stream: ByteStream;
   /** Bytes that were read from the stream before this object was made, until they are read here. */
   #begun: Uint8Array | undefined;
@@ -237,6 +244,7 @@ export class ByteDuplex extends Duplex {
     const buffer = (this.readableLength === 0 && this.#buffer) || Buffer.alloc(readBytesMax);
     const count = await this.#stream.read(buffer);
     if (count === null) return null;
+    this.bytesArrived += count;
     return buffer.subarray(0, count);
   }
 

@@ -15,8 +15,9 @@ export type { ByteStream } from "./byte_stream.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { type ByteStream, ConnectionError, readChunk, StalledError } from "./byte_stream.ts";
 import { frameBytesMax, FrameDecoder, type FrameEvent, type JsonObject, sendQueueBytesMax } from "./frame.ts";
+import { ProgressReporter, reportsPerTimeout } from "./progress.ts";
 import { ProtocolError } from "./protocol_error.ts";
-import { type StallOptions, StallTimer } from "./stall.ts";
+import { type Route, type StallOptions, StallTimer } from "./stall.ts";
 
 /** Encodes a message. The returned bytes may not be changed afterwards. */
 export type Encode = () => readonly Uint8Array[];
@@ -35,6 +36,8 @@ export class FrameConnection {
   readonly #stream: ByteStream;
   readonly #queue: SendQueue;
   readonly #stallTimer: StallTimer;
+  readonly #reporter = new ProgressReporter(this);
+  #expectsProgress = false;
   readonly #decoder = new FrameDecoder();
   /** The memory for received bytes. Reused once the decoder has consumed them. */
   readonly #buffer = new Uint8Array(readBytesMax);
@@ -82,9 +85,9 @@ export class FrameConnection {
     return Math.min(now - this.#receivedAt, this.#queue.idleMs(now));
   }
 
-  /** Bytes received so far, bodies included. */
+  /** Bytes received so far, bodies and incomplete TLS records included. */
   get bytesReceived(): number {
-    return this.#bytesReceived;
+    return this.#stream.bytesArrived ?? this.#bytesReceived;
   }
 
   /** How many bytes the stream has accepted so far, bodies included. */
@@ -99,12 +102,26 @@ export class FrameConnection {
     this.#stallTimer.stallMs = milliseconds;
   }
 
+  /** The route that this connection shares with others. It stalls later while they make progress. */
+  set route(route: Route | undefined) {
+    this.#stallTimer.route = route;
+  }
+
   /**
    * Starts a timeout for an answer. The next frame ends it. The connection is closed if no data arrives for `answerMs`,
    * or by default for `stallMs`.
    */
   expectAnswer(answerMs?: number): void {
     if (!this.#closed) this.#stallTimer.expectAnswer(answerMs);
+  }
+
+  /**
+   * Returns the field with which a frame asks for progress reports on its body (`progress.ts`). From now on,
+   * {@linkcode receive} handles the reports, and does not return them.
+   */
+  askForProgress(): { readonly progressMs: number } {
+    this.#expectsProgress = true;
+    return { progressMs: Math.ceil(this.#stallTimer.stallMs / reportsPerTimeout) };
   }
 
   /** Ends the timeout for an answer. */
@@ -123,11 +140,17 @@ export class FrameConnection {
   async receive(bytesMax = frameBytesMax): Promise<Received | undefined> {
     if (this.#closed && this.#failure === undefined) return undefined;
     assert(this.#bodySize === undefined, "receive() was called before the last body was received");
-    const event = await this.#nextEvent(bytesMax);
+    let event = await this.#nextEvent(bytesMax);
+    while (this.#expectsProgress && event?.type === "frame" && event.value.type === "PROGRESS") {
+      if (event.size !== undefined) throw new ProtocolError(400, "PROGRESS has no body");
+      this.#stallTimer.noteProgress({ isReceiving: event.value.receiving === true });
+      event = await this.#nextEvent(bytesMax);
+    }
     if (event === undefined) return undefined;
     assert(event.type === "frame", `expected a frame, but the decoder returned "${event.type}"`);
     const { value, size } = event;
     this.#bodySize = size;
+    if (size !== undefined) this.#reporter.beginBody(value);
     this.noteAnswer();
     if (size === 0) await this.skipBody();
     return { value, size };
@@ -247,6 +270,7 @@ export class FrameConnection {
     if (this.#closed) return;
     this.#closed = true;
     this.#stallTimer.stop();
+    this.#reporter.stop();
     this.#queue.fail(new ConnectionError("Cannot send: the connection is closed"));
     this.#stream.close();
   }
@@ -260,6 +284,7 @@ export class FrameConnection {
     if (event.type === "data") return event.bytes;
     assert(event.type === "end", `expected a body, but the decoder returned "${event.type}"`);
     this.#bodySize = undefined;
+    this.#reporter.endBody();
     return undefined;
   }
 
@@ -283,6 +308,7 @@ export class FrameConnection {
   async #read(): Promise<void> {
     let bytes: Uint8Array | null;
     this.#isReading = true;
+    this.#reporter.noteRead();
     this.#stallTimer.start();
     try {
       bytes = await readChunk(this.#stream, this.#buffer);

@@ -6,6 +6,9 @@
  * old connection can stay silent for many seconds after the network works again, while a new one would work at once. A
  * connection that transfers only a byte now and then also counts as stalled. Otherwise it could stay open for ever, and
  * use up one of the connections that a server accepts.
+ *
+ * On a slow line, two more things count as signs of life: the reports of the receiver (`progress.ts`), and transfers on
+ * other connections to the same side ({@linkcode Route}).
  */
 import { every } from "../../runtime/shared_timer.ts";
 
@@ -44,6 +47,31 @@ export class StallDetector {
   }
 }
 
+/** How much later a connection may time out while others keep its route busy, in milliseconds. */
+export const crowdedMsMax = 60_000;
+
+/**
+ * The network path that all connections between a client and a server share. On a slow line, some connections fill the
+ * router's queue, and the packets of the others are delayed or dropped. Their silence then says nothing about the other
+ * side, and a new connection would not be faster.
+ */
+export class Route {
+  #busyAt = -Infinity;
+
+  /** Notes that a transfer makes progress. */
+  noteBusy(): void {
+    this.#busyAt = performance.now();
+  }
+
+  /**
+   * How many more milliseconds a connection gets whose timeout has ended `overdueMs` ago: until all transfers have been
+   * still for `quietMs`.
+   */
+  graceMs({ overdueMs, quietMs }: { overdueMs: number; quietMs: number }): number {
+    return Math.max(0, Math.min(crowdedMsMax - overdueMs, this.#busyAt + quietMs - performance.now()));
+  }
+}
+
 /** The state of a connection that shows whether data is expected, and whether any is transferred. */
 export interface Watched {
   readonly bytesReceived: number;
@@ -64,12 +92,21 @@ export interface StallOptions {
 
 /** Checks one connection at regular intervals while data is expected on it. */
 export class StallTimer {
+  /** The route that the connection shares with others, if it is known. */
+  route: Route | undefined;
   readonly #connection: Watched;
   readonly #onStall: (stallMs: number) => void;
   readonly #detector = new StallDetector();
   #stallMs = Infinity;
   /** The timeout for the expected answer, in milliseconds; `undefined` if no answer is expected. */
   #answerMs: number | undefined;
+  /**
+   * The deadline for late reports, as behind a deep queue, in milliseconds of `performance.now()`. It leaves enough of
+   * the answer's timeout to try one new connection.
+   */
+  #patientUntil = 0;
+  /** Whether the other side has reported that it is receiving a body. Its next report is due before the answer. */
+  #isReportDue = false;
   /** Ends the regular checks. Absent while no data is expected. */
   #stop: (() => void) | undefined;
   #lookMs = lookMsMax;
@@ -89,6 +126,10 @@ export class StallTimer {
    * How long no data may be transferred while some is expected, in milliseconds. With a shorter timeout, fewer bytes
    * count as progress.
    */
+  get stallMs(): number {
+    return this.#stallMs;
+  }
+
   set stallMs(milliseconds: number) {
     this.#stallMs = milliseconds;
     this.#detector.bytesMin = Math.min(stepBytes, stepBytes * milliseconds / stallMs);
@@ -98,6 +139,7 @@ export class StallTimer {
   expectAnswer(answerMs = this.#stallMs): void {
     if (this.#answerMs === undefined) this.#detector.look({ bytes: 0, isDue: false });
     this.#answerMs = answerMs;
+    this.#patientUntil = performance.now() + answerMs - this.#stallMs;
     this.start();
   }
 
@@ -105,6 +147,15 @@ export class StallTimer {
   noteAnswer(): void {
     if (this.#answerMs !== undefined) this.#detector.look({ bytes: 0, isDue: false });
     this.#answerMs = undefined;
+    this.#patientUntil = 0;
+    this.#isReportDue = false;
+  }
+
+  /** Restarts the timeout after a progress report (`progress.ts`). */
+  noteProgress({ isReceiving }: { isReceiving: boolean }): void {
+    this.#detector.look({ bytes: 0, isDue: false });
+    this.#isReportDue = isReceiving;
+    this.route?.noteBusy();
   }
 
   /** Checks the connection from now on, until no data is expected. */
@@ -131,10 +182,11 @@ export class StallTimer {
     const state = stateOf(this.#connection);
     const isDue = state.isWriting || state.isMidway || this.#answerMs !== undefined;
     // Written bytes count only while the system's send buffer is full. Otherwise they may only have filled the buffer,
-    // and do not prove that the other side receives anything.
+    // and do not prove that the other side receives anything. Older releases send no reports, so this is still needed.
     const written = last.isWriting && state.isWriting ? state.bytesWritten - last.bytesWritten : 0;
     const bytes = state.bytesReceived - last.bytesReceived + written;
     const stillMs = this.#detector.look({ bytes, isDue }, now);
+    if (state.isMidway && stillMs === 0) this.route?.noteBusy();
     // A late check means that this process itself was suspended. It first has to read the data that has arrived
     // meanwhile.
     const isLate = !this.#wasLate && now - this.#lookedAt > looksMin * this.#lookMs;
@@ -142,9 +194,12 @@ export class StallTimer {
     this.#lookedAt = now;
     this.#wasLate = isLate;
     if (!isDue) return this.stop();
-    const limitMs = this.#answerMs ?? this.#stallMs;
+    const limitMs = this.#isReportDue ? this.#stallMs : this.#answerMs ?? this.#stallMs;
     // The check that is nearest to the limit decides, even if it comes a little before the limit.
     if (isLate || stillMs < limitMs - this.#lookMs / 2) return;
+    if (this.#isReportDue && now < this.#patientUntil - this.#lookMs / 2) return;
+    const graceMs = this.route?.graceMs({ overdueMs: stillMs - limitMs, quietMs: this.#stallMs }) ?? 0;
+    if (graceMs > this.#lookMs / 2) return;
     this.stop();
     this.#onStall(limitMs);
   }

@@ -32,6 +32,10 @@ class TlsStream extends SocketStream {
     below.reuseBuffer();
   }
 
+  get bytesArrived(): number {
+    return this.#below.bytesArrived;
+  }
+
   override async write(bytes: Uint8Array): Promise<number> {
     const count = await super.write(bytes);
     await this.#below.drained();

@@ -90,8 +90,9 @@ export class AnswerQueue {
   }
 
   async #send({ answer, start = 0 }: Omit<QueuedAnswer, "body">, body: BodyReader | undefined): Promise<void> {
-    const head = encodeAnswer(answer);
-    if (body === undefined) return await this.#connection.send(head);
+    if (body === undefined) return await this.#connection.send(encodeAnswer(answer));
+    // Only clients report: a server whose FETCH breaks asks for the rest.
+    const head = encodeAnswer(answer.type === "FETCH" ? answer : { ...answer, ...this.#connection.askForProgress() });
     const { bytes, size } = body;
     if (bytes !== undefined) return await this.#connection.send(head, bytes.subarray(start));
     this.#connection.send(head).catch(() => {});

@@ -13,7 +13,8 @@ import { logger } from "../../runtime/log.ts";
 import { FrameConnection } from "../../protocol/wire/connection.ts";
 import type { Ticket } from "../../protocol/wire/line_messages.ts";
 import { encodeAnswer } from "../../protocol/wire/messages.ts";
-import { stallMs } from "../../protocol/wire/stall.ts";
+import { BoundedMap } from "../../runtime/bounded_map.ts";
+import { Route, stallMs } from "../../protocol/wire/stall.ts";
 import { formatAddress, parseAddress, portDefault } from "../../ring/address.ts";
 import { every } from "../../runtime/shared_timer.ts";
 import type { BegunConnection } from "../../web/http/stream_socket.ts";
@@ -53,7 +54,7 @@ export interface RingPortOptions {
   /** Offers a connection that begins with HTTP to the web front. Returns whether that has taken it over. */
   readonly offerHttp?: (connection: BegunConnection) => boolean;
   /** The settings of the sessions that begin now. */
-  readonly session: () => Omit<SessionOptions, "connection" | "remote" | "tlsAcceptor">;
+  readonly session: () => Omit<SessionOptions, "connection" | "remote" | "route" | "tlsAcceptor">;
   /** Called when a connection cannot be accepted, as the process may have too many open files. */
   readonly onShortage: () => void;
 }
@@ -62,6 +63,8 @@ export interface RingPortOptions {
 export class RingPort {
   readonly #options: RingPortOptions;
   readonly #sessions = new Map<Session, Promise<void>>();
+  /** The routes to the hosts that have connected last. */
+  readonly #routes = new BoundedMap<string, Route>(hostsMax);
   #accepting: Promise<void> = Promise.resolve();
   #stopLooking: (() => void) | undefined;
   /** The last look for silent connections. */
@@ -137,7 +140,9 @@ export class RingPort {
       onStall: () => common.refusals.note("silence"),
     });
     const remote = formatAddress({ host, port });
-    const session = new Session({ ...common, connection, remote, tlsAcceptor });
+    const route = this.#routes.get(host) ?? new Route();
+    this.#routes.set(host, route);
+    const session = new Session({ ...common, connection, remote, route, tlsAcceptor });
     const run = session.run().finally(() => {
       this.#sessions.delete(session);
       admission.leave(host);

@@ -39,6 +39,7 @@ import { decodeIncoming, encodeAnswer, type Incoming, withBody } from "../../pro
 import { IncompleteError, ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { computerIn, type Secret } from "../../protocol/wire/secret.ts";
 import { expandCheck } from "../../protocol/wire/short_checks.ts";
+import { type Route, stallMs } from "../../protocol/wire/stall.ts";
 import { parseAddress } from "../../ring/address.ts";
 import { inlineBytesMax, isPack, unpackBodies } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
@@ -100,6 +101,8 @@ export interface SessionOptions {
   readonly connection: FrameConnection;
   /** The address of the other side, for the log. */
   readonly remote: string;
+  /** Shared by all connections from the same host. */
+  readonly route: Route;
   /** The other side must prove that it knows this secret. If absent, anybody may connect. */
   readonly secret: Secret | undefined;
   /** The keys that clients can have instead of the secret. */
@@ -175,10 +178,11 @@ export class Session {
 
   /** Whether the handshake has taken too long, or the connection has been idle for too long. */
   get isSilent(): boolean {
-    if (this.#provenBy > 0) return performance.now() > this.#provenBy;
-    const { backend, connection } = this.#options;
+    if (this.isBusy) return false;
+    const { backend, connection, route } = this.#options;
     const idleMsMax = backend.mirrors.has(this) ? mirrorIdleMs : sessionIdleMs;
-    return !this.isBusy && connection.idleMs > idleMsMax;
+    const overdueMs = this.#provenBy > 0 ? performance.now() - this.#provenBy : connection.idleMs - idleMsMax;
+    return overdueMs > 0 && route.graceMs({ overdueMs, quietMs: stallMs }) === 0;
   }
 
   get isComputer(): boolean {
@@ -254,6 +258,8 @@ export class Session {
     if (key !== undefined) this.#access = accessWith(key, backend);
     this.#provenBy = 0;
     refusedHosts.reportAccepted(remote);
+    // The handshakes of parallel transfers are enough to fill a slow line.
+    if (admitted !== "member") this.#options.route.noteBusy();
     if (admitted === "key" && computer !== undefined) this.#access = accessOfComputer(computer, backend);
     if (admitted === "client") backend.computerKeeper?.secretUses.noteCommand(this.#client);
     if (admitted !== "guest" && admitted !== "applicant") return undefined;
@@ -276,6 +282,8 @@ export class Session {
       const message = decodeIncoming(value, received.size);
       this.#isMute = false;
       const from = "from" in message ? message.from : undefined;
+      // Servers keep their short timeouts: they can ask another server.
+      connection.route = from === undefined && message.type !== "FETCH" ? this.#options.route : undefined;
       log.debug(() => `received ${describeMessage(message)} from ${this.#addressOf(from)}`);
       await this.#handleMessage(message, received);
     }

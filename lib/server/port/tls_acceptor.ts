@@ -82,6 +82,10 @@ export class TlsAcceptor implements ByteStream {
     );
   }
 
+  get bytesArrived(): number | undefined {
+    return this.#stream.bytesArrived;
+  }
+
   read(buffer: Uint8Array): Promise<number | null> {
     const begun = this.#begun;
     if (begun === undefined) return this.#stream.read(buffer);

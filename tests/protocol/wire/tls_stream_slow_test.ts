@@ -3,10 +3,12 @@ import { randomBytes } from "node:crypto";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import { ByteDuplex, type ByteStream, ConnectionError } from "../../../lib/protocol/wire/byte_stream.ts";
+import { FrameConnection } from "../../../lib/protocol/wire/connection.ts";
 import { Credentials } from "../../../lib/protocol/wire/credentials.ts";
 import { HandshakeError } from "../../../lib/protocol/wire/handshake.ts";
 import { type Accepted, acceptTls, type Connected, secure } from "../../../lib/protocol/wire/tls_stream.ts";
 import { Authority, needsOpenssl, unchecked } from "../../support/certificate_authority.ts";
+import { eventually } from "../../support/eventually.ts";
 
 const hostname = "127.0.0.1";
 
@@ -294,5 +296,24 @@ Deno.test({
     await assertRejects(() => accepted, ConnectionError);
     assertEquals(await conn.read(new Uint8Array(1)), null);
     conn.close();
+  },
+});
+
+Deno.test({
+  name: "the bytes of an incomplete TLS record count as received",
+  ...needsOpenssl,
+  fn: async () => {
+    await using authority = await Authority.create();
+    let sockets: readonly Deno.Conn[] = [];
+    const [far, near] = await openPair(await authority.credentials("a"), (both) => sockets = both);
+    const connection = new FrameConnection(far.stream);
+    const before = connection.bytesReceived;
+    const received = connection.receive();
+    // The header of a record of 16 KiB, and its first bytes.
+    await sockets[1]?.write(new Uint8Array([0x17, 3, 3, 0x40, 0, ...new Uint8Array(1000)]));
+    await eventually(() => connection.bytesReceived > before + 1000, { what: "the bytes" });
+    connection.close();
+    near.stream.close();
+    await received;
   },
 });
