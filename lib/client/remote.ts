@@ -72,6 +72,8 @@ export class Remote {
   #kept: { readonly client: RingClient; readonly since: number } | undefined;
   /** When the last connection was opened, in milliseconds of `performance.now()`. */
   #openedAt = -Infinity;
+  /** The shortest time that a connection took to open, in milliseconds. */
+  #openMsMin = Infinity;
   /** The files and folders that were made private, as not everybody could read the sources of their content. */
   readonly madePrivate = new Set<string>();
 
@@ -112,6 +114,7 @@ export class Remote {
     remote.#routes = this.#routes;
     remote.#hasAskedForServers = true;
     remote.#openedAt = this.#openedAt;
+    remote.#openMsMin = this.#openMsMin;
     remote.remark = (text) => this.remark(text);
     remote.noteConnection = (client) => this.noteConnection(client);
     remote.warn = (text) => this.warn(text);
@@ -223,6 +226,7 @@ export class Remote {
     const order = preferred === undefined
       ? addresses
       : [preferred, ...addresses.filter((address) => address !== preferred)];
+    const begunAt = performance.now();
     const failed = new Set<Address | undefined>();
     try {
       const client = await connectToFirst(order, {
@@ -252,6 +256,7 @@ export class Remote {
       }
       this.#answering = address;
       this.#openedAt = performance.now();
+      this.#openMsMin = Math.min(this.#openMsMin, this.#openedAt - begunAt);
       this.#askForServers(client);
       return client;
     } catch (error) {
@@ -334,31 +339,32 @@ export class Remote {
   ): AsyncGenerator<Result, void, void> {
     const results: Result[] = [];
     const errors: unknown[] = [];
-    let [begun, wake] = [0, () => {}];
-    /** Waits for a turn, which the caller has to end. */
-    const take = async () => {
-      await limit.begin();
-      if (begun < items.length && errors.length === 0) return { item: items[begun++] as Item };
-      limit.end();
-      return undefined;
+    let [begun, isStopped, wake] = [0, false, () => {}];
+    /** Items that have given up their turn, as the line is full. */
+    const deferred: { item: Item }[] = [];
+    const take = () => {
+      if (isStopped || errors.length > 0) return undefined;
+      return deferred.shift() ?? (begun < items.length ? { item: items[begun++] as Item } : undefined);
     };
+    // A connection never waits for a turn: on a slow line, the server would close it as idle.
     const work = async () => {
-      let next = await take();
-      const useConnection = async (client: RingClient) => {
-        do {
-          if (next === undefined) return;
-          const begunAt = performance.now();
-          results.push(await act(client, next.item));
-          wake();
-          limit.end({ size: sizeOf(next.item), ms: performance.now() - begunAt });
-          next = await take();
-          // A rejected upload or an interrupted download closes its connection.
-        } while (!client.closed);
-      };
-      try {
-        while (next !== undefined) await this.ask(useConnection);
-      } catch (error) {
-        errors.push(error);
+      for (;;) {
+        await limit.begin();
+        let next = take();
+        if (next === undefined) return limit.end();
+        const askedAt = performance.now();
+        await this.ask(async (client) => {
+          limit.noteConnection(performance.now() - askedAt - this.#openMsMin);
+          while (next !== undefined && !limit.isExceeded) {
+            const begunAt = performance.now();
+            results.push(await act(client, next.item));
+            wake();
+            limit.noteUpload({ size: sizeOf(next.item), ms: performance.now() - begunAt });
+            // A rejected upload or an interrupted download closes its connection.
+            next = client.closed ? undefined : take();
+          }
+          if (next !== undefined) deferred.push(next);
+        }).catch((error) => errors.push(error));
         limit.end();
       }
     };
@@ -374,7 +380,7 @@ export class Remote {
       }
     } finally {
       // The caller may have stopped early.
-      begun = items.length;
+      isStopped = true;
       await working;
     }
     if (errors.length > 0) throw errors[0];

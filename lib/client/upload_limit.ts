@@ -7,6 +7,8 @@ export const uploadsMax = 32;
 /** An upload that takes less time allows one more, and one that takes more time halves the number; in milliseconds. */
 const quickMs = 3000;
 const slowMs = 6000;
+/** A connection that opens this much slower than the quickest one halves the number, too; in milliseconds. */
+const queuedMs = 250;
 /** The rate at which a large file may take longer, in bytes per millisecond (1 Mbit/s). */
 const expectedRate = 125;
 
@@ -26,6 +28,11 @@ export class UploadLimit {
     return this.#max;
   }
 
+  /** Whether more uploads run than may. */
+  get isExceeded(): boolean {
+    return this.#running > this.#max;
+  }
+
   /** Resolves when another upload may begin. */
   async begin(): Promise<void> {
     if (this.#running < this.#max) this.#running++;
@@ -36,6 +43,25 @@ export class UploadLimit {
   end(uploaded?: { readonly size: number; readonly ms: number }): void {
     this.#running--;
     if (uploaded !== undefined) this.#adjust(uploaded);
+    this.#admit();
+  }
+
+  /** Like {@linkcode end}, but the caller keeps its turn for another upload. */
+  noteUpload(uploaded: { readonly size: number; readonly ms: number }): void {
+    this.#adjust(uploaded);
+    this.#admit();
+  }
+
+  /** Notes how much longer than the quickest one a connection took to open. This shows a full line early. */
+  noteConnection(delayMs: number): void {
+    if (delayMs > queuedMs) this.#halve();
+  }
+
+  #halve(): void {
+    this.#max = Math.max(1, Math.floor(this.#max / 2));
+  }
+
+  #admit(): void {
     while (this.#running < this.#max) {
       const next = this.#waiting.shift();
       if (next === undefined) return;
@@ -47,6 +73,6 @@ export class UploadLimit {
   #adjust({ size, ms }: { readonly size: number; readonly ms: number }): void {
     const delayMs = ms - size / expectedRate;
     if (delayMs <= quickMs) this.#max = Math.min(uploadsMax, this.#max + 1);
-    else if (delayMs > slowMs) this.#max = Math.max(1, Math.floor(this.#max / 2));
+    else if (delayMs > slowMs) this.#halve();
   }
 }

@@ -1,11 +1,13 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
+import { setImmediate } from "node:timers/promises";
 import { Remote } from "../../lib/client/remote.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import { uploadsMax } from "../../lib/client/upload_limit.ts";
+import { uploadsAtFirst, uploadsMax } from "../../lib/client/upload_limit.ts";
 import { testWithoutSite } from "../cli/owner.ts";
 import { replaceMethod } from "../server/double.ts";
 import { Ring } from "../server/ring.ts";
 import { testWithNet } from "../support/permission.ts";
+import { TestClock } from "../support/test_clock.ts";
 import { Wire } from "../sync/wire.ts";
 
 function remoteOf(ring: Ring): Remote {
@@ -108,4 +110,28 @@ testWithNet("Remote: a waiting command learns the server that replaces its own",
   await learned.promise;
   await ring.server(0).stop();
   assertEquals((await remote.status()).address, ring.server(1).address);
+});
+
+testWithNet("Remote: if connections open slowly, each() handles one item at a time", async () => {
+  await using ring = await Ring.start();
+  const remote = remoteOf(ring);
+  const now = performance.now();
+  using _ = replaceMethod(performance, "now", () => () => now);
+  using clock = new TestClock();
+  const items = Array.from({ length: uploadsAtFirst }, (_, index) => index);
+  const clients = await Promise.all(items.map(() => remote.connect()));
+  const unused = [...clients];
+  const connect = remote.connect.bind(remote);
+  remote.connect = async () => {
+    await setImmediate();
+    clock.advance(1000);
+    return unused.pop() ?? await connect();
+  };
+  let openAtFirst: number | undefined;
+  const act = (_: unknown, item: number) => {
+    openAtFirst ??= clients.filter(({ closed }) => !closed).length;
+    return Promise.resolve(item);
+  };
+  assertEquals((await Array.fromAsync(remote.each(items, { act }))).toSorted(), items);
+  assertEquals(openAtFirst, 1);
 });
