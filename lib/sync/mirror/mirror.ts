@@ -39,7 +39,6 @@ import { holdBackLasting } from "./older_releases/lasting_deletions.ts";
 import { completePlan, decideSteps, needsClosed, type Plan, planMirror } from "./plan.ts";
 import { BacklogProgress } from "./report/backlog_progress.ts";
 import { reportRepositories } from "./report/left_repositories.ts";
-import { tellNewReaders } from "./report/published_files.ts";
 import { Reporter } from "./report/reporter.ts";
 import { StuckFiles } from "./report/stuck_files.ts";
 import { UnsentFiles } from "./report/unsent_files.ts";
@@ -321,7 +320,6 @@ export class Mirror {
     const carried = await withCarriedFiles(whole.ring, { parts: this.#parts, books: this.#books });
     const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(carried) };
     await noteMissingFiles({ steps: plan.ring, entries }, this.#parts);
-    await tellNewReaders(plan.ring, this.#parts);
     await this.#unsent.findHidden(plan.ring);
     reportSplitFolders(plan, this.#parts);
     await reportRepositories(entries, { parts: this.#parts });

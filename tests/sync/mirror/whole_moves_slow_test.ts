@@ -1,5 +1,5 @@
 /** A folder that is renamed and changed while its mirror is off. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { hash } from "node:crypto";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
@@ -104,4 +104,15 @@ testAsOwner("a renamed folder is one line of the output", async (owner) => {
     "renamed old/ to new/ in the ring",
     "put new/1 14 B",
   ]);
+});
+
+testAsOwner("an album that is renamed, too, gets no older content of a folder that is moved into it", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save album/1; save trip/beach; save trip/blurred");
+  await mirrors.pass(1000);
+  const findPlace = await share(owner, "album/");
+  await renameWhileOff(mirrors, { commands: "mv album all; mv trip all/trip; save all/trip/blurred" });
+  assertEquals(await findPlace(), "all/");
+  assert(!await hasHad(owner, { name: "all/trip/blurred", source: "trip/blurred" }));
+  assertMatch(mirrors.a.output, /link "Oma" can now read .*all\/trip\/beach/);
 });

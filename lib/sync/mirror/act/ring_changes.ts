@@ -31,7 +31,7 @@ import { askEach, findVersion, listVersions } from "../observe/ring_versions.ts"
 import type { Put, RingStep } from "../plan.ts";
 import { hasSwitchedBranch } from "../report/branch_switch.ts";
 import { undoText } from "../report/notes.ts";
-import { isAddition, prepareLocks, tellAdded, tellLocks } from "../report/published_files.ts";
+import { isAddition, prepareLocks, tellAdded, tellLocks, tellNewReaders } from "../report/published_files.ts";
 import { keepPrivate, publicText } from "../start/mirrored_place.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { resolveClash } from "./name_clashes.ts";
@@ -227,6 +227,7 @@ export class RingChanges {
         this.#books.note(step.name, { movedFrom: step.from });
       }
     }
+    await tellNewReaders(steps, this.#parts);
     const listed = await this.#parts.selection.findListed(puts);
     const names = steps.filter(isAddition).map(({ name }) => name);
     const moved = steps.filter((step) => step.type === "put" && step.from !== undefined).map(({ name }) => name);

@@ -13,7 +13,8 @@ import {
 import { judgeArrivals, reportGains } from "../../send/judge.ts";
 import type { Step } from "../../send/step.ts";
 import { namesText } from "../../words.ts";
-import type { Renaming } from "../folders/renaming.ts";
+import { FolderIdentities } from "../folders/folder_identity.ts";
+import { newName, type Renaming } from "../folders/renaming.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import type { Put, RingStep } from "../plan.ts";
 
@@ -22,6 +23,21 @@ import type { Put, RingStep } from "../plan.ts";
  * ring has renamed the folder already.
  */
 export async function mayGainReaders(renaming: Renaming, parts: MirrorParts, { isSent = true } = {}): Promise<boolean> {
+  // A folder around the new name may be about to arrive, with the links and passwords of its own old name.
+  const around = isSent ? [] : new FolderIdentities(parts).findRenamings([renaming.to]);
+  const oldNames = around.filter(({ from }) => parts.state.hasFolder(from)).map(({ from, to }) =>
+    newName(renaming.to, { from: to, to: from })
+  );
+  for (const to of [renaming.to, ...oldNames]) {
+    if (await hasMoreReaders({ ...renaming, to }, { parts, isSent })) return true;
+  }
+  return false;
+}
+
+async function hasMoreReaders(
+  renaming: Renaming,
+  { parts, isSent }: { parts: MirrorParts; isSent: boolean },
+): Promise<boolean> {
   const { remote, ring, place } = parts;
   const inRing = (folder: string) => ring.nameInRing(`${folder}/`).normalize();
   const [from, to, readers] = [inRing(renaming.from), inRing(renaming.to), new ReaderMap()];
