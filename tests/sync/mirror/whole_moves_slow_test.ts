@@ -116,3 +116,24 @@ testAsOwner("an album that is renamed, too, gets no older content of a folder th
   assert(!await hasHad(owner, { name: "all/trip/blurred", source: "trip/blurred" }));
   assertMatch(mirrors.a.output, /link "Oma" can now read .*all\/trip\/beach/);
 });
+
+/** Mirrors the whole ring, whose site has two folders with passwords. */
+async function mirrorClubs(owner: Owner): Promise<PlayedMirrors> {
+  const mirrors = await PlayedMirrors.start(owner);
+  for (const name of ["club", "team"]) {
+    owner.save({ [`a/www/${name}/_headers`]: `/*\n  Basic-Auth: ${name}:wonder\n` });
+    type(owner, `save www/${name}/1; save www/${name}/2`);
+  }
+  await mirrors.pass(3000);
+  return mirrors;
+}
+
+testAsOwner("a renamed folder gets no new file before its password", async (owner) => {
+  await using mirrors = await mirrorClubs(owner);
+  // The ring refuses the last move, and with it the whole change.
+  await renameWhileOff(mirrors, { commands: "mv www/club www/new; save www/new/3; mv www/team/1 www/1" });
+  assertEquals((await owner.names()).filter((name) => name.startsWith("www/new/")), []);
+  type(owner, "mv www/1 www/team/1");
+  await mirrors.pass(300_000);
+  assert((await owner.names()).includes("www/new/3") && mirrors.a.isCurrent, mirrors.a.output);
+});

@@ -10,7 +10,7 @@ import { optional } from "../../../protocol/field.ts";
 import { conflictText } from "../../../protocol/records/command_kind.ts";
 import { withFacts } from "../../../protocol/records/facts.ts";
 import { isFromGuest } from "../../../protocol/records/guest_files.ts";
-import { foldersOf } from "../../../protocol/records/name.ts";
+import { foldersOf, isHeadersFile } from "../../../protocol/records/name.ts";
 import { databaseOf, filesOfDatabase, isLog } from "../../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { countText, numberText } from "../../../runtime/counts.ts";
@@ -202,6 +202,20 @@ export class RingChanges {
     return true;
   }
 
+  /** Postpones a new file of a folder whose `_headers` has failed to move along. Returns whether it has. */
+  #waitsForPasswords(step: RingStep): boolean {
+    if (this.#parts.place.isPrivate || !isAddition(step) || isHeadersFile(step.name)) return false;
+    const rules = foldersOf(step.name).map((folder) => `${folder}/_headers`).find((name) =>
+      this.#books.of(name).movedFrom
+    );
+    if (rules === undefined) return false;
+    this.#books.postpone(
+      step.name,
+      new LocalError(`New files wait until the ring has ${rules}, which may protect them`),
+    );
+    return true;
+  }
+
   async #carryOutDivided(batch: readonly RingStep[], options: Command & Pick<SendOptions, "mode">): Promise<void> {
     for (const steps of await divideBatch(batch, this.#parts)) await this.#carryOut(steps, options);
   }
@@ -213,7 +227,7 @@ export class RingChanges {
   ): Promise<void> {
     const { path, report, tree, place: { prefix, isPrivate } } = this.#parts;
     const unkept = await this.#keepLosers(planned);
-    const steps = planned.filter(({ name }) => !unkept.has(name));
+    const steps = planned.filter((step) => !unkept.has(step.name) && !this.#waitsForPasswords(step));
     if (steps.length === 0) return;
     const areRenamed = mode === "alone";
     using _ = remote.keepConnection();
