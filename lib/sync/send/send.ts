@@ -55,6 +55,8 @@ export interface SendOptions {
   readonly privateParts?: PrivateParts;
   /** Whether the user has saved a file of this name since the plan was made: then it is not deleted. */
   readonly isBack?: (name: string) => boolean;
+  /** Whether the user has taken a new file away during its upload: then it stays in the staging area. */
+  readonly hasLeft?: (name: string) => boolean;
   /** Present if the files go to a bucket: gets their entity tags. */
   readonly tags?: BucketTags | undefined;
   readonly showsProgress?: boolean;
@@ -186,10 +188,10 @@ class Sender {
 
   /** Whether there is nothing to do, or only an upload that a PUT can express. So a save in a mirror is one message. */
   #isQuickAlone([first, second]: readonly Step[]): boolean {
-    return first === undefined ||
-      (second === undefined && isUpload(first) && first.fields === undefined &&
-        !hasOldName(first) &&
-        this.#private === noPrivateParts);
+    if (first === undefined) return true;
+    if (second !== undefined || !isUpload(first)) return false;
+    const mayLeave = this.#options.hasLeft !== undefined && first.replaces === "" && !isSmall(first);
+    return first.fields === undefined && !hasOldName(first) && !mayLeave && this.#private === noPrivateParts;
   }
 
   /** Uploads contents to the staging area. Returns the steps for the list; `undefined` if a whole change has failed. */
@@ -214,7 +216,7 @@ class Sender {
     } finally {
       progress.clear();
     }
-    if (!isWhole || !hasRingFailed) return this.#withoutBack(others());
+    if (!isWhole || !hasRingFailed) return this.#stillWanted(others());
     yield* others().map(leave);
     return undefined;
   }
@@ -360,7 +362,7 @@ class Sender {
     const turns = [...orderChanges(steps, isDeletion)];
     try {
       for (let hasRingFailed = false; !hasRingFailed && turns.length > 0;) {
-        for await (const result of this.#changeTurn(this.#withoutBack(turns.shift() ?? []))) {
+        for await (const result of this.#changeTurn(this.#stillWanted(turns.shift() ?? []))) {
           hasRingFailed ||= stopsLaterTurns(result);
           yield result;
         }
@@ -455,9 +457,10 @@ class Sender {
     );
   }
 
-  #withoutBack(steps: readonly Step[]): readonly Step[] {
-    const { isBack } = this.#options;
-    return only(steps, (step) => !(isDeletion(step) && isBack?.(step.name)));
+  #stillWanted(steps: readonly Step[]): readonly Step[] {
+    const { isBack, hasLeft } = this.#options;
+    const isNew = (step: Step) => isUpload(step) && step.replaces === "";
+    return only(steps, (step) => !(isDeletion(step) ? isBack?.(step.name) : isNew(step) && hasLeft?.(step.name)));
   }
 
   #beginProgress(uploads: readonly Upload[]): Progress {

@@ -135,7 +135,7 @@ for (const first of ["a", "b"]) {
 }
 
 testWithoutSite("a file whose folder is renamed during its upload is sent once", async (owner) => {
-  await using mirrors = await PlayedMirrors.start(owner);
+  await using mirrors = await PlayedMirrors.start(owner, ["--to", "docs/", "--private"]);
   const { a } = mirrors;
   const uploaded: string[] = [];
   a.handleAnswer = (request) => request.type === "PUT" && request.size === 100_000 && uploaded.push(request.item);
@@ -145,7 +145,7 @@ testWithoutSite("a file whose folder is renamed during its upload is sent once",
   a.slowLine = undefined;
   Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
   for (const ms of [1000, 45_000]) await mirrors.pass(ms);
-  assertEquals([uploaded, await owner.names()], [["old/film"], ["new/film"]]);
+  assertEquals([uploaded, await owner.names()], [["docs/old/film"], ["docs/new/film"]]);
 });
 
 testWithoutSite("a dry run adds up the bytes that would travel", async (owner) => {

@@ -137,3 +137,15 @@ testAsOwner("a renamed folder gets no new file before its password", async (owne
   await mirrors.pass(300_000);
   assert((await owner.names()).includes("www/new/3") && mirrors.a.isCurrent, mirrors.a.output);
 });
+
+testAsOwner("an upload does not arrive under the old name of a folder with a password", async (owner) => {
+  await using mirrors = await mirrorClubs(owner);
+  let uploadCount = 0;
+  mirrors.a.handleAnswer = (request) => {
+    if (request.type === "PUT" && request.size === 2_000_000 && ++uploadCount === 1) type(owner, "mv www/club www/new");
+  };
+  owner.save({ "a/www/club/film": "x".repeat(2_000_000) });
+  await mirrors.pass(45_000);
+  assertEquals(await owner.context().ask((client) => Array.fromAsync(client.versions("www/club/film"))), []);
+  assertEquals([uploadCount, (await owner.names()).includes("www/new/film")], [1, true]);
+});

@@ -10,11 +10,12 @@ import { optional } from "../../../protocol/field.ts";
 import { conflictText } from "../../../protocol/records/command_kind.ts";
 import { withFacts } from "../../../protocol/records/facts.ts";
 import { isFromGuest } from "../../../protocol/records/guest_files.ts";
-import { foldersOf, isHeadersFile } from "../../../protocol/records/name.ts";
+import { foldersOf, isHeadersFile, parentOf } from "../../../protocol/records/name.ts";
 import { databaseOf, filesOfDatabase, isLog } from "../../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { countText, numberText } from "../../../runtime/counts.ts";
 import { Turns } from "../../../runtime/turn.ts";
+import { exists } from "../../folder/write_file.ts";
 import { LocalError } from "../../local_error.ts";
 import { reportPrivate } from "../../report.ts";
 import { closeFolders, planPrivate } from "../../send/private_places.ts";
@@ -255,7 +256,9 @@ export class RingChanges {
     }
     const question = await prepareLocks(steps, this.#parts);
     const sent = await stepsToSend(steps, { ...this.#parts, remote, contents, kept: this.#books.contents });
-    const options: SendOptions = areRenamed ? { mode, report } : { mode, report, privateParts };
+    // A renamed folder has taken its password away from the old name.
+    const hasLeft = (name: string) => !exists(tree.pathOf(parentOf(this.#parts.ring.localName({ name }))));
+    const options: SendOptions = { mode, report, ...(!areRenamed && { privateParts }), ...(!isPrivate && { hasLeft }) };
     const failed = new Map<string, unknown>();
     const done: RingStep[] = [];
     // Closing a database deletes its logs. The summary does not count that as a deletion.
