@@ -149,3 +149,9 @@ testAsOwner("an upload does not arrive under the old name of a folder with a pas
   assertEquals(await owner.context().ask((client) => Array.fromAsync(client.versions("www/club/film"))), []);
   assertEquals([uploadCount, (await owner.names()).includes("www/new/film")], [1, true]);
 });
+
+testAsOwner("the rename of a folder with its password raises no alarm", async (owner) => {
+  await using mirrors = await mirrorClubs(owner);
+  await renameWhileOff(mirrors, { commands: "mv www/club www/new; save www/new/1" });
+  assert(!/Everybody can (now|read what)/.test(mirrors.a.output) && mirrors.a.isCurrent, mirrors.a.output);
+});

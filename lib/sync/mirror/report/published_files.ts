@@ -1,7 +1,7 @@
 /** Finds out which changes of a mirror publish or share files, or lock a domain, and tells the user. */
 import { ReaderMap } from "../../../client/reader_map.ts";
 import { isPublished } from "../../../protocol/own_files/privacy.ts";
-import { folderAbove, parentOf } from "../../../protocol/records/name.ts";
+import { folderAbove, isHeadersFile, parentOf } from "../../../protocol/records/name.ts";
 import { emptySha256 } from "../../../ring/file_record.ts";
 import {
   askBeforeRules,
@@ -80,10 +80,13 @@ export function isAddition(step: RingStep): step is Put {
 export async function tellNewReaders(steps: readonly RingStep[], parts: MirrorParts): Promise<void> {
   const { remote, ring, place, report, notes } = parts;
   // A list names each file once, but a file may have several copies. Its folder decides about its readers.
-  const moves = steps.filter((step) => step.type === "put").flatMap(({ name, oldName = name, from = oldName }, index) =>
-    parentOf(from) === parentOf(name)
-      ? []
-      : moveOf({ from: `${folderAbove(ring.nameInRing(from))}source-${index}`, to: ring.nameInRing(name) })
+  const moves = steps.filter((step) => step.type === "put").flatMap(
+    ({ name, oldName = name, from = oldName }, index) => {
+      if (parentOf(from) === parentOf(name)) return [];
+      const source = `${folderAbove(ring.nameInRing(from))}source-${index}`;
+      const rules = isHeadersFile(name) ? ring.find(from) : undefined;
+      return moveOf({ from: source, to: ring.nameInRing(name) }, rules?.deleted ? undefined : rules);
+    },
   );
   if (moves.length === 0) return;
   const status = await remote.status();
