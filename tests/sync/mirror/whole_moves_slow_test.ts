@@ -155,3 +155,15 @@ testAsOwner("the rename of a folder with its password raises no alarm", async (o
   await renameWhileOff(mirrors, { commands: "mv www/club www/new; save www/new/1" });
   assert(!/Everybody can (now|read what)/.test(mirrors.a.output) && mirrors.a.isCurrent, mirrors.a.output);
 });
+
+testAsOwner("the printed undo takes back a rename together with its edits", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save old/1; save old/2; save old/3; save old/4");
+  owner.save({ "b/old/.git/HEAD": "main" });
+  await mirrors.pass(1000);
+  const before = folderTexts(owner, "b");
+  await renameWhileOff(mirrors, { commands: "mv old new; save new/1; rm new/2; mv new/3 new/three" });
+  await owner.run(`${/undo \w+/.exec(mirrors.a.output)} --yes`);
+  await mirrors.pass(30_000);
+  assertEquals(folderTexts(owner, "b"), before, mirrors.a.output + mirrors.b.output);
+});

@@ -122,7 +122,13 @@ export class RingChanges {
       steps.filter((step) => step.type === "put" && step.replaces === "" && step.from === undefined).length;
     const replacing = steps.filter((step) => step.type === "put").filter((step) => isWorthUndo(step));
     const what = `mirror ${path}${names && conflictText}${names}`;
-    return { remote: remote.another(what), contents, addedCount, replacing };
+    const [carrier, ...others] = new Set(steps.map(({ name }) => this.#books.of(name).carriedBy));
+    return {
+      remote: carrier && others.length + conflicts.length === 0 ? carrier : remote.another(what),
+      contents,
+      addedCount,
+      replacing,
+    };
   }
 
   /**
@@ -279,7 +285,7 @@ export class RingChanges {
           failed.set(step.name, new RingError("conflict", `${step.name} was changed in the ring`));
         } else {
           if (step.type === "put" || !isBesideDatabase(step)) done.push(step);
-          this.#handleChanged(step, { answer: result.answer, contents });
+          this.#handleChanged(step, { answer: result.answer, contents, remote });
           if (renaming !== undefined) renameLines.add(`renamed ${renaming.from}/ to ${renaming.to}/ in the ring`);
           else if (step.type === "remove") report.print(`deleted ${step.name} in the ring`);
           else this.#printPut(step.name, contents.get(step.name)?.facts.size ?? 0);
@@ -354,7 +360,10 @@ export class RingChanges {
   }
 
   /** Notes a step that the ring has carried out. */
-  #handleChanged(step: RingStep, { answer: { stamp = "" }, contents }: { answer: Changed; contents: Contents }): void {
+  #handleChanged(
+    step: RingStep,
+    { answer: { stamp = "" }, contents, remote }: { answer: Changed } & Pick<Command, "contents" | "remote">,
+  ): void {
     const { writer, tree, ring, state } = this.#parts;
     const { name } = step;
     ring.noteOwnChange();
@@ -372,6 +381,7 @@ export class RingChanges {
     this.#books.noteEqual(name, { stamp, isSent: true }, { ...content, facts, isExecutable, isOwn, series });
     // The folder of the file may have been renamed meanwhile. That event covers only the files that the state had.
     if (step.successor !== undefined || tree.findFacts(name) === undefined) this.#books.planAgain(name);
+    for (const one of step.successor ? [name, step.successor] : []) this.#books.note(one, { carriedBy: remote });
     if (from === undefined) this.#books.shareBlocks(name, content);
   }
 

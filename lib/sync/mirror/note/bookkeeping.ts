@@ -98,6 +98,8 @@ export interface Pending {
   readonly doubt?: Doubt | undefined;
   /** The old name in a move that the ring has not made yet. Another mirror may have moved that name first. */
   readonly movedFrom?: string | undefined;
+  /** The command that has carried the file with its folder. Its edit belongs to that, so one undo takes back both. */
+  readonly carriedBy?: Remote;
 }
 
 const changed = { type: "changed" } as const;
@@ -145,8 +147,8 @@ export class Bookkeeping {
   /** Changes some fields of a record. */
   note(name: string, fields: Partial<Pending>): void {
     const next = { ...this.of(name), ...fields };
-    const { progress, hashed, failure, doubt, movedFrom } = next;
-    const isBare = !(hashed ?? failure ?? doubt ?? movedFrom);
+    const { progress, hashed, failure, doubt, movedFrom, carriedBy } = next;
+    const isBare = !(hashed ?? failure ?? doubt ?? movedFrom ?? carriedBy);
     if (progress.type === "changed" && isBare) this.#pending.delete(name);
     else this.#pending.set(name, progress.type === "queued" && isBare ? queued : next);
   }
