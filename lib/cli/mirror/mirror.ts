@@ -566,14 +566,14 @@ async function showPlan(context: CommandContext, flags: MirrorFlags, opening: Op
     (sum, step) => sum + (step.type === "get" && !step.from ? step.record.size : 0),
     0,
   );
-  if (uploadBytes + downloadBytes > 0) {
-    context.print(`would upload ${sizeText(uploadBytes)} and download ${sizeText(downloadBytes)} in all`);
-  }
   const count = (names: readonly string[] = []) => numberText(names.length);
   context.print(
     `${flags.folder}: ${count(put)} to put and ${count(deletedInRing)} to delete in the ring, ` +
       `${count(got)} to get and ${count(deleted)} to delete here`,
   );
+  if (uploadBytes + downloadBytes > 0) {
+    context.print(`would upload ${sizeText(uploadBytes)} and download ${sizeText(downloadBytes)} in all`);
+  }
   const status = await context.status();
   const verdict = await judge(context, stepsToJudge(plan.ring, session), { mode: "together", status });
   const opensNew = status.site !== undefined && session.place.prefix === "";

@@ -54,7 +54,7 @@ for (const [commands, folder] of followed) {
 }
 
 const left = [
-  ["mv code/1 other/1; mv code/2 other/2; mv code/in other/in; rm code", /have moved to other\/: move it there/],
+  ["mv code/1 other/1; mv code/2 other/2; mv code/in other/in; rm code", /have moved to other\/$/],
   ["mv code ../outside", /were moved or deleted in the ring/],
 ] as const;
 

@@ -53,7 +53,7 @@ export async function reportRepositories(
     if (repository === undefined) return;
     const isRefilled = () => ring.changed.keys().some((name) => name.startsWith(`${folder}/`) && ring.hasNew(name));
     if (to === undefined && effect !== "ends" && isRefilled()) return;
-    const fate = to === undefined ? "were moved or deleted in the ring" : `have moved to ${to}: move it there, too`;
+    const fate = to === undefined ? "were moved or deleted in the ring" : `have moved to ${to}`;
     notes.warn(`${inside ? newName(repository, inside) : repository} stays behind, while the files beside it ${fate}`);
   });
 }
