@@ -102,7 +102,6 @@ testOnMachine("a private file stays private when it is saved, moved or made exec
   await a.run("echo more >> single.txt; chmod +x single.txt; mv closed renamed");
   await a.says(/put single\.txt 11 B/);
   await a.says(/renamed closed\/ to renamed\//);
-  await a.says(/deleted closed\/a\.txt/);
   const names = ["open.txt", "renamed/a.txt", "renamed/large.txt", "single.txt"];
   const { stdout } = await machine.run(["list", ...server.clientFlags, ...flags]);
   assertEquals(stdout.trim().split("\n"), names);

@@ -1,6 +1,6 @@
 /** The link to an album, while a person changes the album in a mirror. */
 import { existsSync } from "node:fs";
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { testWithoutSite } from "../../cli/owner.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
@@ -39,7 +39,7 @@ for (const [commands, place] of cases) {
     await mirrors.a.start(0);
     await mirrors.pass(45_000);
     assertEquals(await findPlace(), place, mirrors.a.output);
-    assert(!mirrors.a.output.includes("can now read"));
+    assertEquals(mirrors.a.output.includes("can now read"), commands.includes("mv loose"));
     assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"));
   });
 }

@@ -5,9 +5,11 @@
  */
 import { basename } from "node:path";
 import { effectOf } from "../../../files/place_end.ts";
+import { commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { movedTo } from "../../../protocol/records/move.ts";
 import { foldersOf, foldersOfAll, parentOf } from "../../../protocol/records/name.ts";
+import { originOf } from "../../../protocol/records/origin.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
@@ -110,7 +112,7 @@ function chooseRenamings(samples: readonly Sample[], { ring }: MirrorParts): rea
       const rest = move.from.slice(from.length);
       if (!move.to.endsWith(rest)) return [];
       const isRecorded = deletion !== undefined &&
-        effectOf(deletion, { place: ring.nameInRing(`${from}/`) }) === "ends";
+        movesFolder(deletion, ring.nameInRing(`${from}/`));
       return { renaming: { from, to: move.to.slice(0, -rest.length) }, move, count, isRecorded };
     })
   );
@@ -120,4 +122,10 @@ function chooseRenamings(samples: readonly Sample[], { ring }: MirrorParts): rea
     const groups = Map.groupBy(recorded.length > 0 ? recorded : ofFolder, ({ renaming }) => renaming.to).values();
     return groups.reduce((most, group) => countOf(group) > countOf(most) ? group : most).slice(0, 1);
   });
+}
+
+/** Whether the move of this tombstone is that of a whole folder. An undo does not say whether it removes one. */
+function movesFolder(deletion: FileRecord, place: string): boolean {
+  const effect = effectOf(deletion, { place });
+  return effect === "ends" || (effect === "endsIfLast" && commandKindOf(originOf(deletion)).type === "undo");
 }
