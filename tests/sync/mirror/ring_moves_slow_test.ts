@@ -114,3 +114,13 @@ testAsOwner("each .git follows its own folder among many with equal files", asyn
   await play(mirrors, { commands: `rm 2/__init__.py; rm 4/__init__.py; ${renames}`, isOff: true });
   for (const number of numbers) mirrors.assertTexts({ [`b/new${number * 3 % 7}/.git/HEAD`]: `${number}` });
 });
+
+testAsOwner("an unsent file does not follow its folder to a name that a key reads", async (owner) => {
+  await owner.addKey({ name: "kid", read: ["docs/kids/"], write: [] });
+  await using mirrors = await mirrorProject(owner);
+  await mirrors.b.stop();
+  owner.save({ "b/code/diary": "unsent" });
+  await play(mirrors, { commands: "mv code kids", isOff: true });
+  mirrors.assertTexts({ "a/code/diary": "unsent", "a/kids/diary": undefined });
+  assertMatch(mirrors.b.output, /code\/\.git stays behind/);
+});

@@ -42,9 +42,13 @@ async function hasMoreReaders(
   const inRing = (folder: string) => ring.nameInRing(`${folder}/`).normalize();
   const [from, to, readers] = [inRing(renaming.from), inRing(renaming.to), new ReaderMap()];
   for (const folder of [from, to]) await remote.ask((client) => client.list(folder, { readers }).next());
-  // The links to the folder itself have followed it, so only those around it count.
-  const probe = moveOf({ from: `${from}probe`, to: `${isSent ? folderAbove(to.slice(0, -1)) : to}probe` });
-  if ((await judgeArrivals(remote, [probe], { onlyGains: true, assumesWorst: true })).gains) return true;
+  const findGains = async (folder: string) => {
+    const probe = moveOf({ from: `${from}probe`, to: `${folder}probe` });
+    return (await judgeArrivals(remote, [probe], { onlyGains: true, assumesWorst: true })).gains ?? [];
+  };
+  // The links to the folder itself have followed it, so only those around it count. Keys never follow.
+  if ((await findGains(to)).some(({ name, isLink }) => !isSent || (name !== undefined && !isLink))) return true;
+  if (isSent && (await findGains(folderAbove(to.slice(0, -1)))).length > 0) return true;
   // Assumes the worst if the server cannot tell.
   const [before, after] = [readers.places.get(from) ?? "nobody", readers.places.get(to) ?? "everybody"];
   if (place.isPrivate || before === after) return false;
