@@ -287,7 +287,8 @@ export class Machine implements Host {
     if (former.slice(1).some((one) => this.folder.isIgnored(one))) return "ignoredBefore";
     // No disk can have a file and a folder with one name. S3 lets the ring have both.
     const isClash = (one: string) =>
-      this.#ring.hasFolder?.(one) || here.some((other) => other.startsWith(`${one}/`) && this.#leavesOut(other));
+      this.#ring.hasFolder?.(one) ||
+      here.some((other) => other.startsWith(`${one}/`) && (this.#leavesOut(other) || this.folder.isIgnored(other)));
     const names = [name, ...foldersOf([name]).map((folder) => folder.slice(0, -1))];
     const inTheWay = names.slice(1).find((one) => here.includes(one) && !files.has(one));
     if (inTheWay !== undefined) return this.#findWait(inTheWay);
