@@ -22,7 +22,7 @@ export function type(owner: Owner, commands: string): void {
   }
 }
 
-/** Renames a folder in the first mirror while that is off, and lets `meanwhile` change the folders before it returns. */
+/** Stops the first mirror, types the commands, saves the texts of `meanwhile`, and starts the mirror again. */
 export async function renameWhileOff(
   mirrors: PlayedMirrors,
   { commands, meanwhile = {} }: { commands: string; meanwhile?: Record<string, string | undefined> },

@@ -25,7 +25,7 @@ export class DownloadRoom {
     this.#books = books;
   }
 
-  /** Postpones the steps that do not fit, each with those that belong to it: a log must not come without its database. */
+  /** Postpones the downloads that do not fit. A log waits together with its database. */
   async admit(planned: readonly FolderStep[]): Promise<Admitted> {
     const { aside } = this.#parts.writer;
     const groups = groupSteps(planned, (step) => this.#bytesOf(step));

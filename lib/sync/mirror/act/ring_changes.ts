@@ -102,7 +102,7 @@ export class RingChanges {
     this.#transfers.add(batches);
   }
 
-  /** Adds the contents of some puts that only the state knows. A carried file has to be read again. */
+  /** Adds the contents for these puts from the state. A carried file (`whole_moves.ts`) is hashed again later. */
   #withSynced(known: Contents, puts: readonly Put[]): Contents {
     const contents = new Map(known);
     for (const { name, from = name, successor } of puts) {

@@ -67,7 +67,7 @@ export function recordedNames(candidates: readonly Candidate[]): ReadonlySet<str
   return new Set(candidates.flatMap(({ renaming, isRecorded }) => isRecorded ? renaming.to : []));
 }
 
-/** Outer folders come first, but a folder that has left a renamed one comes before that, and one that has entered after. */
+/** Sorts the renames: a subfolder moves out before its parent is renamed, and moves in afterwards. */
 function inOrder(candidates: readonly Candidate[]): readonly Candidate[] {
   const entered = recordedNames(candidates);
   const rankOf = ({ renaming: { from, to }, isRecorded }: Candidate) =>
