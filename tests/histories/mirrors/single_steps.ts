@@ -319,6 +319,7 @@ const restoreFolder: MachineKind<Restore> = {
     if (!whole || !foldersOf(whole.keys()).includes(stateFolder)) return undefined;
     const left = how === "bare" ? stateFolder : lacks;
     const copy = new Map([...whole].filter(([path]) => !left || !isWithin(path, left)));
+    if (looksRenamed(whole, { copy, machines })) return undefined;
     const isDraft = (file?: { bytes: Uint8Array }) => file && contentIn(file.bytes).startsWith("draft");
     if (cut !== undefined) {
       if (!isDraft(copy.get(cut))) return undefined;
@@ -353,6 +354,18 @@ const restoreFolder: MachineKind<Restore> = {
     });
   },
 };
+
+type FolderCopy = ReturnType<Folder["copy"]>;
+
+/** Whether a copy lacks a file, and has an unsent duplicate of it. A rename would leave exactly the same folder. */
+function looksRenamed(whole: FolderCopy, { copy, machines }: { copy: FolderCopy; machines: Machines }): boolean {
+  const files = [...whole].filter(([path]) => !isWithin(path, stateFolder))
+    .map(([path, { bytes }]) => ({ path, content: contentIn(bytes) }));
+  const lacked = new Set(files.flatMap(({ path, content }) => copy.has(path) ? [] : content));
+  return files.some(({ path, content }) =>
+    copy.has(path) && lacked.has(content) && machines.files.get(path.normalize())?.content !== content
+  );
+}
 
 interface CopyBack {
   /** The step that has made the copy. */
