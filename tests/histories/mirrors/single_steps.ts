@@ -9,7 +9,7 @@ import { type Content, foldersOf, isFolder, isWithin, leafOf, textOf } from "../
 import type { Step } from "../script.ts";
 import type { Plan, Scene } from "../steps/step.ts";
 import type { MirrorDice } from "./dice.ts";
-import { contentIn, dateOfSave, type Folder, ignoreFile, stateFolder, twinOf } from "./folder.ts";
+import { contentIn, type Copy, dateOfSave, type Folder, ignoreFile, stateFolder, twinOf } from "./folder.ts";
 import type { Machine, Stretch } from "./machine.ts";
 import type { MachineName, Machines } from "./machines.ts";
 import type { Fate } from "./watched_disk.ts";
@@ -355,10 +355,8 @@ const restoreFolder: MachineKind<Restore> = {
   },
 };
 
-type FolderCopy = ReturnType<Folder["copy"]>;
-
 /** Whether a copy lacks a file, and has an unsent duplicate of it. A rename would leave exactly the same folder. */
-function looksRenamed(whole: FolderCopy, { copy, machines }: { copy: FolderCopy; machines: Machines }): boolean {
+function looksRenamed(whole: Copy, { copy, machines }: { copy: Copy; machines: Machines }): boolean {
   const files = [...whole].filter(([path]) => !isWithin(path, stateFolder))
     .map(([path, { bytes }]) => ({ path, content: contentIn(bytes) }));
   const lacked = new Set(files.flatMap(({ path, content }) => copy.has(path) ? [] : content));
