@@ -53,6 +53,7 @@ export const abilities = {
 
   namesGains: { since: "1.1.0", absence: "does not say which links gain files", isConstant: true },
   listsAccess: { since: "1.1.0", absence: "does not note who uses the secret", isConstant: true },
+  expectsBackups: { since: "1.1.0", absence: "learns of a backup only when it runs", isConstant: true },
 } as const satisfies { readonly [Name in keyof StatusAnswer | "keepsDeleted"]?: Row };
 
 /** The name of a row of {@linkcode abilities}. */

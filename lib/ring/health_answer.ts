@@ -53,6 +53,8 @@ export interface WebhookState {
   readonly state: typeof webhookStates[number];
   /** The last answer of a failing webhook, without its URL. */
   readonly failure?: string;
+  /** The result of the last test message since the server's start; absent if there was none. */
+  readonly test?: { readonly failure?: string };
 }
 
 /** The most lasting flags of a server (`lib/server/health/lasting_flags.ts`). */
@@ -163,7 +165,12 @@ export interface Problem {
   readonly folders?: readonly FolderCount[];
   /** The ID for `ring status --dismiss`, if the owner may dismiss it. It changes when the problem gets worse. */
   readonly id?: string;
+  /** Present if its ID also changes for other reasons. It has become worse only if this number has grown. */
+  readonly size?: number;
 }
+
+/** The sentence for the end of the problem with this key. */
+export type AllClear = Pick<Problem, "key" | "title">;
 
 /** Whether one server has everything. */
 export interface Holding {
@@ -194,6 +201,9 @@ export interface Health {
   readonly problems: readonly Problem[];
   /** How many further problems the owner has dismissed. */
   readonly dismissed: number;
+  /** For `lib/status/news.ts`: the dismissed problems, and those that the reports of mirrors and backups rule out. */
+  readonly dismissedKeys?: readonly string[];
+  readonly allClears?: readonly AllClear[];
   /** All members, in the order of the status. */
   readonly servers: readonly Holding[];
   /** How many servers that answer are known to have the least safe file; absent if that is not known. */

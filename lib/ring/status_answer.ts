@@ -128,6 +128,8 @@ export interface StatusAnswer extends Privacy {
   readonly knowsComputers?: true;
   /** Present, and true, if this server notes the clients that use the secret, and lists all that has access. */
   readonly listsAccess?: true;
+  /** Present, and true, if it knows `installedBackup` in a WATCH. */
+  readonly expectsBackups?: true;
   /**
    * Present, and true, if `ring mirror` can use the server: it knows WATCH, a LIST with `tombstones`, and a PUT with
    * `before`.

@@ -7,7 +7,7 @@ import type { Store } from "../storage/store.ts";
 import type { AccessLog } from "../web/http/access_log.ts";
 import type { WebOptions } from "../web/web_options.ts";
 import type { StartFlags } from "./health/lasting_flags.ts";
-import type { NotifyOptions } from "./news/notifier.ts";
+import type { NotifyOptions } from "./news/courier.ts";
 import type { AuthorityOptions } from "./sites/site_certificate.ts";
 
 /** How to start a server. */

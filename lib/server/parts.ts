@@ -34,6 +34,7 @@ import type { LastingFlags } from "./health/lasting_flags.ts";
 import { Routes } from "./hidden/routes.ts";
 import { type Job, Jobs } from "./jobs.ts";
 import { NewPhotos } from "./new_photos.ts";
+import { Courier } from "./news/courier.ts";
 import { DroppedLog } from "./news/dropped_versions.ts";
 import { Notifier } from "./news/notifier.ts";
 import type { Opened } from "./open_server.ts";
@@ -260,6 +261,9 @@ export class ServerParts {
       onShort: () => notes.noteRebuilt(),
       intervalMs: options.scrubIntervalMs,
     });
+    const sender = { self: store.id, members: () => this.driver.node.members };
+    const courier = options.notify &&
+      new Courier(options.notify, { ...sender, address, page: urls && `${urls.ring}_ring/` });
     this.#health = new HealthWatch({
       store,
       notes,
@@ -273,16 +277,14 @@ export class ServerParts {
       order: () => this.secretParts.order,
       webFront: web,
       flags,
-      webhook: () => this.#notifier.webhook,
+      webhook: courier,
     });
     this.#notifier = new Notifier({
-      self: store.id,
-      address,
+      ...sender,
+      courier,
+      notes,
       backend: this.backend,
-      notify: options.notify,
       disclosures: this.backend.computerKeeper?.disclosures,
-      page: urls && `${urls.ring}_ring/`,
-      members: () => this.driver.node.members,
       health: this.#health,
     });
     this.droppedLog = new DroppedLog(store);

@@ -6,27 +6,25 @@
  * silent, of an older release, or not sure is a problem. So an empty list means that every confirmed file is on every
  * server.
  *
- * This file decides which problems there are. `problem_words.ts` has their sentences.
+ * This file and `folder_problems.ts` decide which problems there are. `problem_words.ts` has their sentences.
  */
-import { createHash } from "node:crypto";
-import { type ListedBackup, troubleOf } from "../protocol/own_files/backup_states.ts";
-import type { ListedMirror, MirrorList } from "../protocol/own_files/mirror_list.ts";
+import type { MirrorList } from "../protocol/own_files/mirror_list.ts";
 import { localAddressOf } from "../ring/address.ts";
 import {
   type Condition,
   type DroppedFiles,
-  type FolderCount,
   type Health,
   type Holding,
   lostNamesMax,
   type MissingFlag,
   type Problem,
-  type ProblemKind,
   problemKinds,
   problemsMax,
 } from "../ring/health_answer.ts";
 import type { MemberId } from "../ring/membership/member.ts";
 import type { ListedMember, StatusAnswer } from "../ring/status_answer.ts";
+import { type Circumstances, findAllClears, findFolderProblems, withoutDismissed } from "./folder_problems.ts";
+import { type Found, hashOf, idOf, isAccepted, keyOf } from "./found_problem.ts";
 import { isLive } from "./members.ts";
 import * as words from "./problem_words.ts";
 import { formatDuration } from "./units.ts";
@@ -36,9 +34,6 @@ import { formatDuration } from "./units.ts";
  * milliseconds.
  */
 const droppedMs = 86_400_000;
-
-/** A mirror that has been away for so many milliseconds is a problem. */
-const awayMsMax = 14 * 86_400_000;
 
 /** Files should leave this part of their room free. Of a disk that other programs fill, so many bytes are enough. */
 const freeShare = 1 / 20;
@@ -58,78 +53,42 @@ export interface SeenServer {
 }
 
 /** All that the health depends on. Times are in milliseconds since 1970. */
-export interface HealthFacts extends Pick<MirrorList, "mirrors" | "backups"> {
+export interface HealthFacts extends Pick<MirrorList, "mirrors" | "backups">, Circumstances {
   /** The server that has asked is the first. */
   readonly servers: readonly SeenServer[];
-  /** The marks of the ring's secret: a mirror with another one cannot connect. Empty or absent if any can. */
-  readonly secretMarks?: readonly string[];
   /** Whether the servers have different files, although none is storing any. */
   readonly areDifferent?: boolean;
-  /** Whether the owner has dismissed the problem with this ID. */
-  readonly isDismissed?: (id: string) => boolean;
   /** The result of a moment ago. It has the beginning of the problems that no server keeps a date for. */
   readonly earlier?: Health | undefined;
-  readonly now: number;
 }
 
 /** A server that has answered. */
 type Answered = SeenServer & { readonly status: StatusAnswer };
 
-/** A problem before it has its key, its date and its ID. */
-interface Found extends words.Words {
-  readonly kind: ProblemKind;
-  /** A server, or a text that tells problems of one kind apart. */
-  readonly about: SeenServer | string;
-  /** Tells the problems of one kind about one thing apart. */
-  readonly part?: string;
-  /** Its beginning, if a server has kept that; otherwise the earliest time that is known. */
-  readonly since?: number | undefined;
-  readonly noticedAt?: number;
-  readonly names?: readonly string[];
-  readonly folders?: readonly FolderCount[];
-  /** Present if it can be dismissed. A problem with another mark is shown again. */
-  readonly mark?: string | number;
-}
-
 /** Works out the health of a ring. */
 export function healthOf(facts: HealthFacts): Health {
-  const { servers, now, isDismissed } = facts;
-  const { mirrors, backups } = withoutDismissed(facts, facts);
+  const { servers, isDismissed } = facts;
+  const listed = withoutDismissed(facts, facts);
   const answered = servers.filter(hasAnswered);
   const found = [
-    ...servers.filter((server) => !hasAnswered(server)).map((server) => findGone(server, servers)),
+    ...servers.filter((server) => !hasAnswered(server)).map((server) => findGone(server, facts)),
     ...answered.flatMap((server) => [...findLacks(server, servers), ...findReportedProblems(server, facts)]),
     ...findDifference(facts),
     ...findUnwatched(servers),
-    ...backups.flatMap((backup) => findBackup(backup, now)),
-    ...mirrors.flatMap((mirror) => findMirror(mirror, facts)),
-  ].sort((a, b) => problemKinds.indexOf(a.kind) - problemKinds.indexOf(b.kind)).map((one) => problemOf(one, facts));
+    ...findFolderProblems(listed, facts),
+  ].sort((a, b) => problemKinds.indexOf(a.kind) - problemKinds.indexOf(b.kind));
   // Several servers may have one problem, as with a certificate that they share.
-  const distinct = found.filter(({ key }, index) => found.findIndex((other) => other.key === key) === index);
-  const problems = distinct.filter(({ id }) => id === undefined || !isDismissed?.(id));
+  const distinct = [...Map.groupBy(found, keyOf).values()].flatMap((same) => same.slice(0, 1));
+  const problems = distinct.filter((one) => !isAccepted(one, isDismissed));
+  const allKeys = new Set([...distinct, ...findFolderProblems(facts, facts)].map(keyOf));
   const copies = copiesOf(servers);
   return {
-    problems: problems.slice(0, problemsMax),
+    problems: problems.slice(0, problemsMax).map((one) => problemOf(one, facts)),
     dismissed: distinct.length - problems.length,
+    dismissedKeys: [...allKeys.difference(new Set(problems.map(keyOf)))],
+    allClears: findAllClears(listed, facts),
     servers: servers.map((server) => holdingOf(server, servers)),
     ...(copies !== undefined && { copies }),
-  };
-}
-
-/**
- * A list without the absent mirrors and the late backups that the owner has dismissed. Each returns when it works
- * again.
- */
-export function withoutDismissed<List extends Pick<MirrorList, "mirrors" | "backups">>(
-  list: List,
-  { isDismissed = () => false, now }: Pick<HealthFacts, "isDismissed" | "now">,
-): List {
-  const isEnded = (backup: ListedBackup) =>
-    troubleOf(backup, now) === "late" && findBackup(backup, now).map(idOf).some(isDismissed);
-  return {
-    ...list,
-    mirrors: list.mirrors.filter((mirror) => mirror.state !== "away" || !isDismissed(idOf(absenceOf(mirror)))),
-    backups: list.backups.filter((backup) => !isEnded(backup)),
   };
 }
 
@@ -230,7 +189,7 @@ function copiesOf(servers: readonly SeenServer[]): number | undefined {
   return states.every((state) => ["gone", "lacking", "damaged"].includes(state)) ? 0 : undefined;
 }
 
-function findGone(server: SeenServer, servers: readonly SeenServer[]): Found {
+function findGone(server: SeenServer, { servers, now }: HealthFacts): Found {
   const { member, goneSince: since, distrust } = server;
   const others = servers.filter(hasAnswered).map((other) => holdingOf(other, servers));
   const hasLeft = member.status === "left";
@@ -242,7 +201,15 @@ function findGone(server: SeenServer, servers: readonly SeenServer[]): Found {
     kind: hasLeft || (server.isUnmet && !isNeeded) ? "left" : "gone",
     about: server,
     since,
-    ...words.gone({ name: nameOf(member), id: member.id, hasLeft, isReplaced, distrust, others }),
+    ...words.gone({
+      name: nameOf(member),
+      id: member.id,
+      hasLeft,
+      isReplaced,
+      distrust,
+      others,
+      goneMs: now - (since ?? now),
+    }),
   };
 }
 
@@ -383,48 +350,6 @@ function findUnwatched(servers: readonly SeenServer[]): Found[] {
   return [{ kind: "unwatched", about, mark, ...words.unwatched(nameOf(about.member)) }];
 }
 
-function findBackup(backup: ListedBackup, now: number): Found[] {
-  const trouble = troubleOf(backup, now);
-  if (trouble === undefined) return [];
-  const { machine, path, doneAt, triedAt, failure, held } = backup;
-  return [{
-    kind: "backup",
-    about: hashOf([machine, path]),
-    since: trouble === "late" ? doneAt ?? triedAt : triedAt,
-    names: [failure === undefined ? path : `${path}: ${failure}`],
-    mark: `${trouble} ${held ?? doneAt}`,
-    ...words.backup(backup, { trouble, now }),
-  }];
-}
-
-function findMirror(mirror: ListedMirror, { secretMarks = [], now }: HealthFacts): Found[] {
-  const { state, path, seenAt, folderGoneAt, secretMark } = mirror;
-  const absence = { ...absenceOf(mirror), since: folderGoneAt ?? seenAt, names: [path] };
-  if (folderGoneAt !== undefined) return [{ ...absence, ...words.mirrorWithoutFolder(mirror) }];
-  if (state !== "away") return state === "stuck" ? [findStuck(mirror)] : [];
-  if (secretMark !== undefined && secretMarks.length > 0 && !secretMarks.includes(secretMark)) {
-    return [{ ...absence, ...words.mirrorWithoutSecret(mirror) }];
-  }
-  return now - seenAt > awayMsMax ? [{ ...absence, ...words.silentMirror(mirror, now) }] : [];
-}
-
-/** Identifies the problem of a mirror that transfers nothing, whatever the reason is. */
-function absenceOf({ machine, path, key, seenAt, folderGoneAt }: ListedMirror): Identity {
-  return { kind: "mirror", about: hashOf([machine, path, key]), part: "absent", mark: folderGoneAt ?? seenAt };
-}
-
-function findStuck(mirror: ListedMirror): Found {
-  const { machine, path, key, folder, stuck, stuckCount, seenAt } = mirror;
-  return {
-    kind: "mirror",
-    about: hashOf([machine, path, key]),
-    noticedAt: seenAt,
-    names: stuck.map(({ name }) => folder + name),
-    mark: hashOf([stuckCount, stuck]),
-    ...words.stuckMirror(mirror),
-  };
-}
-
 /** The ID by which the owner dismisses that a server lacks a flag. */
 export function idOfMissingFlag(server: MemberId, { name, since }: MissingFlag): string {
   return idOf({ kind: "flag", about: server, part: name, mark: since });
@@ -439,20 +364,8 @@ function markOf({ newsAt, lastAt }: DroppedFiles): number {
   return newsAt ?? lastAt;
 }
 
-type Identity = Pick<Found, "kind" | "about" | "part" | "mark">;
-
-function keyOf({ kind, about, part }: Identity): string {
-  // A server that has left may be declared dead, too. It is the same problem.
-  const key = `${kind === "left" ? "gone" : kind} ${typeof about === "string" ? about : about.member.id}`;
-  return part === undefined ? key : `${key} ${part}`;
-}
-
-function idOf(found: Identity): string {
-  return hashOf([keyOf(found), found.mark]);
-}
-
 function problemOf(found: Found, facts: HealthFacts): Problem {
-  const { kind, about, since, noticedAt, part: _, mark, steps, ...rest } = found;
+  const { kind, about, since, noticedAt, part: _, formerly: _formerly, mark, steps, ...rest } = found;
   const server = typeof about === "string" ? undefined : about.member.id;
   const key = keyOf(found);
   const id = mark === undefined ? undefined : idOf(found);
@@ -465,9 +378,4 @@ function problemOf(found: Found, facts: HealthFacts): Problem {
     steps: id === undefined ? steps : [...steps, `To accept it as it is: \`ring status --dismiss ${id}\``],
     ...(id !== undefined && { id }),
   };
-}
-
-/** Eight hexadecimal digits that stand for some values. */
-function hashOf(values: readonly unknown[]): string {
-  return createHash("sha256").update(JSON.stringify(values)).digest("hex").slice(0, 8);
 }

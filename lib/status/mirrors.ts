@@ -86,7 +86,8 @@ function wordsOf(event: ListedEvent): { title: string; advice: string } {
  */
 export function describeBackup(backup: ListedBackup, now: number): string {
   const { doneAt, triedAt, failure } = backup;
-  const done = doneAt === undefined ? "never complete" : `last complete ${formatPast(doneAt, now)}`;
+  const never = failure === undefined ? `installed ${formatPast(triedAt, now)}, not run yet` : "never complete";
+  const done = doneAt === undefined ? never : `last complete ${formatPast(doneAt, now)}`;
   const late = troubleOf(backup, now) === "late" ? "late, " : "";
   if (backup.held !== undefined) return `${late}${done}; ${failure}`;
   return late + done + (failure === undefined ? "" : `; failed ${formatPast(triedAt, now)}: ${failure}`);

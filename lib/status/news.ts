@@ -2,14 +2,18 @@
  * News: decides when a problem (`health.ts`) is sent to a webhook, or shown as a notification of the page.
  *
  * A problem is sent once, when it has lasted for some time. So a restart sends nothing, and servers that stop one after
- * the other share a message.
+ * the other share a message. It ends once, too (`all_clear.ts`).
  */
 import type { Health, Problem, ProblemKind } from "../ring/health_answer.ts";
+import { endOf } from "./all_clear.ts";
 import { stateOfProblem } from "./problems.ts";
 import type { State } from "./state.ts";
 
-/** The problems that were sent and have not ended, by their keys. `at` is the date of the message. */
-export type Told = Readonly<Record<string, Pick<Problem, "kind" | "server" | "id"> & { readonly at: number }>>;
+/** A problem that was sent. `at` is the date of the message. */
+export type Sent = Pick<Problem, "kind" | "server" | "id" | "size"> & { readonly at: number };
+
+/** The problems that were sent and have not ended, by their keys. */
+export type Told = Readonly<Record<string, Sent>>;
 
 /** The unit of all waits, in milliseconds. A restart of the program takes less time. */
 export const settleMsDefault = 30_000;
@@ -30,9 +34,6 @@ const lastingTimes: Readonly<Record<string, number>> = {
 
 /** How many units a problem must be over before it counts as a new one, if that is not one. */
 const overTimes: Readonly<Record<string, number>> = { full: 120, room: 120, certificate: 120, unwatched: 120 };
-
-/** The kinds of problems whose end is news, each with the words that follow the name of the server. */
-const endings: Readonly<Record<string, string>> = { gone: "is back", left: "is back", full: "has room again" };
 
 /** How many units a message waits at most for further news. */
 const delayTimesMax = 2;
@@ -67,23 +68,18 @@ export class ProblemNews {
    */
   look(health: Health, told: Told, { now, date }: { now: number; date: number }): { states: State[]; told: Told } {
     const { problems } = health;
-    // A server that is gone cannot say that its problems go on.
-    const gone = new Set(problems.filter(isGone).map(({ server }) => server));
-    const over = Object.entries(told).filter(([key, { server }]) =>
-      !problems.some((problem) => problem.key === key) && !gone.has(server)
-    );
+    const over = Object.entries(told).flatMap(([key, sent]) => {
+      const end = endOf({ ...sent, key }, { health, date });
+      return end === undefined ? [] : { key, kind: sent.kind, ...end };
+    });
     this.#seen = new Map(problems.map(({ key }) => [key, this.#seen.get(key) ?? now]));
-    this.#over = new Map(over.map(([key]) => [key, this.#over.get(key) ?? now]));
+    this.#over = new Map(over.map(({ key }) => [key, this.#over.get(key) ?? now]));
 
-    const begun = problems.filter(({ key, id }) => {
+    const begun = problems.filter(({ key, id, size = Infinity }) => {
       const sent = told[key];
-      return sent === undefined || (sent.id !== id && date - sent.at >= repeatMs);
+      return sent === undefined || (sent.id !== id && size > (sent.size ?? 0) && date - sent.at >= repeatMs);
     }).map((problem) => ({ problem, at: this.#after(this.#seen.get(problem.key), lastingTimes[problem.kind]) }));
-    const ended = over.map(([key, sent]) => ({
-      key,
-      sent,
-      at: this.#after(this.#over.get(key), overTimes[sent.kind]),
-    }));
+    const ended = over.map((end) => ({ ...end, at: this.#after(this.#over.get(end.key), overTimes[end.kind]) }));
     const times = [...begun, ...ended].map(({ at }) => at);
     const first = Math.min(...times);
     const isMoreNear = times.some((at) => at > now && at <= now + this.#settleMs);
@@ -96,15 +92,14 @@ export class ProblemNews {
     const next = { ...told };
     const states: State[] = [];
     for (const { problem } of begun.filter(({ at }) => at <= now)) {
-      const { key, kind, server, id } = problem;
-      next[key] = { kind, at: date, ...(server !== undefined && { server }), ...(id !== undefined && { id }) };
+      const { key, kind, server, id, size } = problem;
+      next[key] = { kind, at: date, ...(server && { server }), ...(id && { id }), ...(size && { size }) };
       states.push({ ...stateOfProblem(problem, date), kind, key });
     }
-    for (const { key, sent } of ended.filter(({ at }) => at <= now)) {
+    for (const { key, allClear } of ended.filter(({ at }) => at <= now)) {
       delete next[key];
-      const [server, ending] = [health.servers.find(({ id }) => id === sent.server), endings[sent.kind]];
-      if (server === undefined || ending === undefined) continue;
-      states.push({ tone: "calm", title: `${server.name} ${ending}`, why: [`Its state: ${server.text}.`], key });
+      if (allClear === undefined || states.some(({ title }) => title === allClear.title)) continue;
+      states.push({ tone: "calm", ...allClear, key });
     }
     return { states, told: next };
   }
@@ -112,10 +107,6 @@ export class ProblemNews {
   #after(time = Infinity, times = 1): number {
     return time + times * this.#settleMs;
   }
-}
-
-function isGone({ kind }: Pick<Problem, "kind">): boolean {
-  return kind === "gone" || kind === "left";
 }
 
 /** The first message to a webhook. */

@@ -16,6 +16,7 @@ import {
 import type { DroppedEarly } from "../ring/status_answer.ts";
 import { countText } from "../runtime/counts.ts";
 import { nameMirror } from "./mirrors.ts";
+import { explainBackup, explainErrors } from "./reasons.ts";
 import { formatDuration, formatSize } from "./units.ts";
 
 export type Words = Pick<Problem, "title" | "risk" | "steps">;
@@ -23,9 +24,12 @@ export type Words = Pick<Problem, "title" | "risk" | "steps">;
 /** The most servers that a sentence names. */
 const namesMax = 3;
 
+/** Most outages end by themselves within so many milliseconds. Only a longer one gets the advice for rare causes. */
+const shortOutageMs = 600_000;
+
 /** A server that does not answer. `others` are those that do. */
 export function gone(
-  { name, id, hasLeft, isReplaced, distrust, others }: {
+  { name, id, hasLeft, isReplaced, distrust, others, goneMs }: {
     name: string;
     id: string;
     hasLeft: boolean;
@@ -33,6 +37,7 @@ export function gone(
     isReplaced: boolean;
     distrust: string | undefined;
     others: readonly Holding[];
+    goneMs: number;
   },
 ): Words {
   const whole = others.filter(({ has }) => has === "everything");
@@ -46,19 +51,17 @@ export function gone(
   const forget = `\`ring forget ${id.slice(0, 8)}\``;
   const first = distrust !== undefined
     ? `A server answers at its address, but is not admitted: ${distrust}`
-    : "Switch the machine on, and start ring there: `sudo systemctl start ring`";
+    : "Check that the machine is on and online, and start ring there: `sudo systemctl start ring`";
+  const rareSteps = goneMs < shortOutageMs ? [] : [
+    "If ring runs there, its log says why it does not get in: `journalctl -u ring`",
+    "If it has missed a new secret or a new address, start it once with `--join` and a new invitation",
+  ];
   return {
     title: `${name} ${hasLeft ? "was stopped" : "does not answer"}`,
     risk,
     steps: isReplaced
       ? [`A new server has its address. If its disk is only not mounted, mount it, and restart. Otherwise: ${forget}`]
-      : [
-        first,
-        "If the machine is on, check the network: the internet may be down, there or here",
-        "If ring runs there, its log says why it does not get in: `journalctl -u ring`",
-        "If it has missed a new secret or a new address, start it once with `--join` and a new invitation",
-        `If it is gone for good: ${forget}`,
-      ],
+      : [first, ...rareSteps, `If it is gone for good: ${forget}`],
   };
 }
 
@@ -276,7 +279,7 @@ export function dropped(name: string, { versions, bytes }: DroppedEarly): Words 
 }
 
 export function backup(
-  { machine: host, computer: machine = host, doneAt, triedAt, held }: ListedBackup,
+  { machine: host, computer: machine = host, doneAt, triedAt, held, failure }: ListedBackup,
   { trouble, now }: { trouble: BackupTrouble; now: number },
 ): Words {
   if (held !== undefined && trouble === "failed") {
@@ -290,19 +293,39 @@ export function backup(
     };
   }
   const days = countText(Math.floor((now - (doneAt ?? triedAt)) / 86_400_000), "day");
+  const reason = failure === undefined || held !== undefined
+    ? "It has not run, or has reached no server. "
+    : explainBackup(failure);
   return {
     title: `The backup on ${machine} ${trouble === "failed" ? "has failed" : `has not succeeded for ${days}`}`,
-    risk: doneAt === undefined ? "That folder has no complete backup." : "Newer files are not in that backup.",
+    risk: reason +
+      (doneAt === undefined ? "That folder has no complete backup." : "Newer files are not in that backup."),
     steps: [
-      "Is that machine on, its disk mounted, and its timer active? The line `backup` of `ring status` has the reason",
+      failure === undefined
+        ? "Check that the machine is on, and look at its timer: `systemctl status ring-backup ring-backup.timer`"
+        : "Remove the cause, and run the backup again. `ring status` has the whole error",
     ],
   };
+}
+
+export function backupWorks(backup: ListedBackup): string {
+  return `The backup on ${nameMirror(backup)} works again`;
+}
+
+export function mirrorWorks(mirror: ListedMirror): string {
+  return `The mirror on ${nameMirror(mirror)} is up to date again`;
+}
+
+export function mirrorIsBack(mirror: ListedMirror): string {
+  return `The mirror on ${nameMirror(mirror)} is back`;
 }
 
 export function stuckMirror(mirror: ListedMirror): Words {
   return {
     title: `The mirror on ${nameMirror(mirror)} cannot transfer ${countText(mirror.stuckCount, "file")}`,
-    risk: "Their changes are only on one side.",
+    risk: `${
+      explainErrors(mirror.stuck.map(({ name, reason }) => reason.replace(name, "")))
+    }The folder and the ring differ.`,
     steps: ["The lines `stuck` of `ring status` have the names and the reasons"],
   };
 }

@@ -1,4 +1,4 @@
-/** The model of the reports of backups: the page warns exactly when the newest backup is days old. */
+/** The model of the reports of backups: the page warns exactly when a nightly backup is days old. */
 import type { Model } from "./model.ts";
 import { visitors } from "./people.ts";
 import type { Server } from "./servers.ts";
@@ -10,12 +10,16 @@ const lateMs = 2.5 * dayMs;
 
 const path = "_ring/mirrors.json";
 
-/** Whether the newest backup is late. `undefined` if one has failed, which is a warning of its own. */
-export function isBackupLate(model: Model): boolean | undefined {
-  const tries = triesIn(model);
-  const [, { time = Date.now() } = {}] = tries.at(-1) ?? [];
-  const hasFailed = tries.some(([id, step]) => step.do === "backup" && !model.backups.has(id));
-  return hasFailed ? undefined : Date.now() - time > lateMs;
+/** Whether the step `backup` with this ID has `--nightly`. Each has a folder of its own, so no other one is expected. */
+export function isNightly(id: number): boolean {
+  return id % 2 === 0;
+}
+
+/** Whether a backup is late. `undefined` if one has failed, which is a warning of its own. */
+export function isBackupLate({ steps, backups }: Model): boolean | undefined {
+  const tries = [...steps].filter(([, step]) => step.do === "backup");
+  if (tries.some(([id]) => !backups.has(id))) return undefined;
+  return tries.some(([id, { time }]) => isNightly(id) && Date.now() - time > lateMs);
 }
 
 function triesIn({ steps }: Model) {

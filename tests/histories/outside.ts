@@ -24,6 +24,10 @@ export class Webhook {
   onMessage: (message: Message) => void = () => {};
   /** Whether it answers with 503. */
   isDown = false;
+  /** The server whose requests do not arrive. */
+  offline: string | undefined;
+  /** How many test messages it has accepted. */
+  testCount = 0;
   /** When it has refused the last message of each server, unless it has accepted one since. */
   readonly refusedAt = new Map<string, number>();
 
@@ -39,15 +43,15 @@ export class Webhook {
 
   answer(url: URL, body: string): Response {
     const sender = url.searchParams.get("sender") ?? "";
+    if (sender === this.offline) throw new TypeError("The network is unreachable");
     if (this.isDown) {
       this.refusedAt.set(sender, Date.now());
       return new Response(null, { status: 503 });
     }
     this.refusedAt.delete(sender);
     const { text, events }: Message = JSON.parse(body);
-    if (!text.startsWith("This is a test")) {
-      this.onMessage({ sender, text, events });
-    }
+    if (text.startsWith("This is a test")) this.testCount++;
+    else this.onMessage({ sender, text, events });
     return new Response();
   }
 }
@@ -58,6 +62,6 @@ globalThis.fetch = (input, init) => {
   const url = new URL(input instanceof Request ? input.url : input);
   if (!url.hostname.endsWith(".invalid")) return realFetch(input, init);
   const isWebhook = url.hostname === "webhook.invalid";
-  const answer = isWebhook ? current?.answer(url, String(init?.body)) : undefined;
-  return Promise.resolve(answer ?? Response.json({ detail: "The name leads elsewhere" }, { status: 403 }));
+  return Promise.try(() => isWebhook ? current?.answer(url, String(init?.body)) : undefined)
+    .then((answer) => answer ?? Response.json({ detail: "The name leads elsewhere" }, { status: 403 }));
 };

@@ -5,7 +5,8 @@
  * 1. At every moment, no server claims more than is true: that all is well, that a server has every file, or a number
  *    of copies.
  * 2. After a short time, the status has every trouble, and no other problem.
- * 3. A trouble that has lasted was sent once. Nothing else is sent.
+ * 3. A trouble that has lasted was sent once. No other alarm is sent.
+ * 4. An all-clear follows an alarm, and only if its trouble is over. A server or a backup that works again gets one.
  */
 import type { Health, Problem, ProblemKind } from "../../lib/ring/health_answer.ts";
 import { hurry, passTime } from "./clock.ts";
@@ -69,6 +70,9 @@ export class StatusModel {
   readonly #recent = new Map<string, Trouble>();
   /** When each trouble last became worse. A message from earlier in that step is read only at its end. */
   readonly #worseAt = new Map<string, number>();
+  /** The alarms without an all-clear, by their keys. Servers that know different things may each send both. */
+  readonly #open = new Map<string, { readonly kind: string; readonly title: string; isOwed: boolean }>();
+  #mayHaveForgotten = false;
   #truthOf: () => Truth = () => ({ troubles: [], lacking: new Map() });
   #before: readonly Trouble[] = [];
 
@@ -85,6 +89,11 @@ export class StatusModel {
   noteWorse(text: string): void {
     this.#sent.get(text)?.keys.clear();
     this.#worseAt.set(text, Date.now());
+  }
+
+  /** Returns the unread messages to a step that judges them itself. */
+  takeMessages(): Message[] {
+    return this.#messages.splice(0).map(({ message }) => message);
   }
 
   /** Returns what is wrong after a step. `lastedMs` is the time that the step has let pass. */
@@ -125,10 +134,12 @@ export class StatusModel {
         lastedMs >= (isOf(trouble, "behind", "mirror") ? dueMs.long : dueMs.usual) && this.#ring.canSend
       );
     const wrong = [...this.#readMessages()];
-    for (let waitedMs = 0; findUnsent().length > 0 && waitedMs < sendMs; waitedMs += 5000) {
+    const findOpen = () => lastedMs >= dueMs.usual && this.#ring.canSend ? this.#findMissedAllClears() : [];
+    for (let waitedMs = 0; findUnsent().length + findOpen().length > 0 && waitedMs < sendMs; waitedMs += 5000) {
       await passTime(5000);
       wrong.push(...this.#readMessages());
     }
+    for (const [key, alarm] of this.#open) alarm.isOwed &&= !this.#troublesOf(key).some((one) => one.isDismissed);
     const { troubles } = this.#truthOf();
     for (const [text, recent] of this.#recent) {
       const trouble = troubles.find((one) => one.text === text);
@@ -140,16 +151,45 @@ export class StatusModel {
       this.#sent.delete(text);
       this.#recent.delete(text);
     }
-    return [...wrong, ...findUnsent().map(({ text }) => `no message says that ${text}`)];
+    return [...wrong, ...findOpen(), ...findUnsent().map(({ text }) => `no message says that ${text}`)];
+  }
+
+  #troublesOf(key: string): Trouble[] {
+    const problem = this.#problems.get(key);
+    return this.#truthOf().troubles.filter((trouble) => problem !== undefined && describes(problem, trouble));
+  }
+
+  #findMissedAllClears(): string[] {
+    const isListed = (key: string) => this.#ring.servers.some(({ id }) => key === `gone ${id}`);
+    return [...this.#mayHaveForgotten ? [] : this.#open]
+      .filter(([key, { kind, isOwed }]) =>
+        isOwed && (kind === "backup" || isListed(key)) && this.#troublesOf(key).length === 0
+      )
+      .map(([, { title }]) => `no all-clear follows: ${title}`);
+  }
+
+  *#readAllClear(key: string, title: string): Generator<string> {
+    if (!this.#open.delete(key) && !this.#mayHaveForgotten) yield `an all-clear has no alarm: ${title}`;
+    const wasSure = (text: string) => this.#before.some((one) => one.text === text && one.isSure);
+    for (const { text, isSure, server } of this.#troublesOf(key)) {
+      // Of two clocks, the other one may seem wrong now.
+      const isSame = server !== undefined || this.#problems.get(key)?.server === undefined;
+      if (isSure && isSame && wasSure(text)) yield `${text}, but a message says: ${title}`;
+    }
   }
 
   *#readMessages(): Generator<string> {
     const { mayForget = false } = this.#truthOf();
+    this.#mayHaveForgotten ||= mayForget;
     for (const { message: { sender, text, events }, at, lacking } of this.#messages.splice(0)) {
       for (const claim of falseSentences(text, lacking)) yield `a message says that ${claim}`;
       for (const { kind, key = "", title } of events) {
-        // The end of a trouble, or an event of a mirror.
-        if (kind === undefined) continue;
+        if (kind === undefined) {
+          // An event of a mirror has no key.
+          if (key !== "") yield* this.#readAllClear(key, title);
+          continue;
+        }
+        this.#open.set(key, { kind, title, isOwed: true });
         const { server } = this.#problems.get(key) ?? {};
         const troubles = [...this.#recent.values()].filter((trouble) => describes({ kind, server }, trouble));
         if (troubles.length === 0) yield `a message says without a reason: ${title}`;

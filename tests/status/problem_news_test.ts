@@ -1,6 +1,8 @@
 /** When problems are sent. */
 import { assertEquals } from "@std/assert";
+import type { ListedMirror } from "../../lib/protocol/own_files/mirror_list.ts";
 import { problemKinds } from "../../lib/ring/health_answer.ts";
+import type { HealthFacts } from "../../lib/status/health.ts";
 import { ProblemNews, type Told } from "../../lib/status/news.ts";
 import { readPage } from "../support/manual_pages.ts";
 import { needs } from "../support/permission.ts";
@@ -13,12 +15,12 @@ const withB = (b: Difference): Ring => ({ ...well, b });
 const lostAt = (lastAt: number) => withB({ condition: { since: {}, lost: { since: 1, lastAt, count: 1, names: [] } } });
 
 /** Plays states of a ring for so many seconds each. Returns each message, with its second. */
-function play(...phases: readonly (readonly [Ring, number])[]): string[] {
+function play(...phases: readonly (readonly [Ring, number, Partial<HealthFacts>?])[]): string[] {
   const news = new ProblemNews();
   const messages: string[] = [];
   let [told, second]: [Told, number] = [{}, 0];
-  for (const [ring, seconds] of phases) {
-    const health = healthWith(ring);
+  for (const [ring, seconds, facts] of phases) {
+    const health = healthWith(ring, facts);
     for (const end = second + seconds; second < end; second += 5) {
       const result = news.look(health, told, { now: second * 1000, date: second * 1000 });
       if (result.states.length > 0) messages.push(`${second}: ${result.states.map(({ title }) => title).join("; ")}`);
@@ -55,7 +57,11 @@ Deno.test("a problem is not sent again after a reboot of its server, but a day l
   const title = "b:4043 has lost 1 file";
   assertEquals(play([lostAt(1), 60], [withB({ status: "left" }), 200], [lostAt(1), 90_000]), [`30: ${title}`]);
   assertEquals(play([lostAt(1), 60], [lostAt(2), 90_000]), [`30: ${title}`, `86430: ${title}`]);
-  assertEquals(play([lostAt(1), 60], [well, 60], [lostAt(2), 60]), [`30: ${title}`, `150: ${title}`]);
+  assertEquals(play([lostAt(1), 60], [well, 60], [lostAt(2), 60]), [
+    `30: ${title}`,
+    "90: b:4043 has no lost files any more",
+    `150: ${title}`,
+  ]);
 });
 
 Deno.test("a disk that is full again within an hour is not sent again, and one that stays mended is", () => {
@@ -70,6 +76,47 @@ Deno.test("a disk that is full again within an hour is not sent again, and one t
 Deno.test("a server that catches up is sent only if that takes an hour", () => {
   const behind = withB({ condition: { since: { behind: 1 } } });
   assertEquals(play([behind, 3500], [well, 5], [behind, 3700]), ["7105: b:4043 is catching up"]);
+});
+
+Deno.test("a problem that is dismissed, hidden by another one, or given up gets no all-clear", () => {
+  const withCondition = (fields: Partial<Difference["condition"]>) => withB({ condition: { since: {}, ...fields } });
+  const clock = withCondition({ clock: { seconds: 600, side: "behind" } });
+  const flag = withCondition({ missingFlags: [{ name: "domain", since: 1 }] });
+  const room = withCondition({ room: { freeBytes: 1, bytesInAll: 1000 } });
+  const certificate = withCondition({ certificate: { hosts: "example.org" } });
+  const cases: readonly (readonly [Ring, Ring, string[], Partial<HealthFacts>?])[] = [
+    [clock, well, ["The clock of b:4043 agrees with the others again"]],
+    [clock, clock, [], { isDismissed: () => true }],
+    [flag, withCondition({ flags: ["domain"] }), ["b:4043 has its --domain again"]],
+    [flag, well, []],
+    [room, well, ["b:4043 has room again"]],
+    [room, withB({ readOnly: true }), ["b:4043 is full, and takes no new files"]],
+    [certificate, well, ["No certificate is missing or overdue any more"]],
+    [certificate, withB({ status: "dead" }), ["b:4043 does not answer"]],
+  ];
+  for (const [before, after, expected, facts = {}] of cases) {
+    assertEquals(
+      play([before, 400], [after, 4000, facts]).slice(1).map((text) => text.replace(/^\d+: /, "")),
+      expected,
+    );
+  }
+});
+
+Deno.test("a stuck mirror is sent once, and again only if more files are stuck", () => {
+  const laptop = { machine: "laptop", path: "/a", folder: "", waiting: 0, stuck: [], seenAt: Date.now() };
+  const phase = (state: ListedMirror["state"], stuckCount: number, more = {}) =>
+    [well, 100_000, { mirrors: [{ ...laptop, state, stuckCount, ...more }] }] as const;
+  const sleepsAndStarts = [
+    phase("away", 2),
+    phase("behind", 0),
+    phase("stuck", 2, { machine: "new", computer: "laptop" }),
+  ];
+  assertEquals(play(phase("stuck", 2), ...sleepsAndStarts, phase("stuck", 1), phase("stuck", 3), phase("current", 0)), [
+    "1800: The mirror on laptop cannot transfer 2 files",
+    "500000: The mirror on laptop cannot transfer 3 files",
+    "600030: The mirror on laptop is up to date again",
+  ]);
+  assertEquals(play(phase("away", 1, { busyCount: 1 })), [], "the lid was closed during a recording");
 });
 
 Deno.test("the manual has each kind of problem, with the time after which it is sent", needs("read"), () => {

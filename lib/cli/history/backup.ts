@@ -15,7 +15,7 @@ import { namesText, shellWord, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
-import { failureJson } from "../failure.ts";
+import { describeFailure, failureJson } from "../failure.ts";
 import { printPlanned } from "../files/dry_run.ts";
 import { Tally } from "../files/tally.ts";
 import { dryRunFlag, yesFlag } from "../flags/common_flags.ts";
@@ -110,14 +110,18 @@ async function backUp(
     }
   };
   const backup = await makeBackup(context, { folder, keep, keepMonthly, yes, tally }).catch(async (error) => {
-    if (error instanceof LocalError) await report(context.explain(error));
+    const { kind, message } = describeFailure(error);
+    if (kind !== "unavailable") await report(message);
     throw error;
   });
   const { failures: { length: failed }, doneCount: got } = tally;
   const lacking = lackOf(backup.next);
   const lacks = lacking === 0 ? undefined : `its server lacked about ${countText(lacking, "file")}`;
   const held = backup.rotation?.held.at(-1);
-  await report(failed === 0 ? lacks : `${numberText(failed)} of its files could not be saved`, held);
+  await report(
+    failed === 0 ? lacks : `${numberText(failed)} of its files could not be saved: ${tally.failures[0]?.message}`,
+    held,
+  );
   const { bytes, deleted, deletedBackups = [] } = backup;
   const lack = reportLack(context, backup);
   const keptCount = lack.kept?.length ?? 0;

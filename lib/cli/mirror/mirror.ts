@@ -59,6 +59,7 @@ import { readRingFolder } from "../flags/ring_names.ts";
 import { printLine } from "../output.ts";
 import { findServerFolders, isServerFolder } from "../server/server_folder.ts";
 import { confirmMerge } from "./first_merge.ts";
+import { reportMissing } from "./missing_folder.ts";
 
 /** `ring mirror`. */
 export const mirrorCommand: Command<MirrorFlags> = {
@@ -88,10 +89,15 @@ To have only some folders here, list the others in FOLDER/.ringignore, such as /
     { name: "private", help: "mirror the private folder of this name, with hidden files and passwords, too" },
     { name: "new-ring", help: "send all files to this ring, although the folder is the mirror of another one" },
     { name: "data", value: "DIR", help: "the folder of a server on this machine: large files are copied from there" },
+    {
+      name: "report-missing",
+      help: "mirror nothing, and tell the ring if the folder is missing; a service does that",
+      excludes: ["dry-run"],
+    },
   ],
   read: readMirror,
   reconnects: () => true,
-  run: mirrorFolder,
+  run: (context, flags) => flags.reportsMissing ? reportMissing(context, flags.folder) : mirrorFolder(context, flags),
 };
 
 type MirrorFlags = ReturnType<typeof readMirror>;
@@ -102,6 +108,7 @@ export function readMirror(given: GivenFlags) {
     folder: given.argument.path,
     /** The folder of the ring, if the user names one: empty for all files, or ends in a slash. */
     ...(given.has("to") && { from: readRingFolder(given.value("to")) }),
+    ...(given.has("report-missing") && { reportsMissing: true }),
     isPrivate: given.has("private"),
     acceptsNewRing: given.has("new-ring"),
     data: given.value("data")?.path,

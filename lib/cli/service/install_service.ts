@@ -7,20 +7,16 @@
  *    files come back.
  * 4. Prints the problems of the ring. They do not change the exit code: a failure means that nothing was installed.
  */
-import { dirname } from "node:path";
 import { printable, quoteText } from "../../protocol/records/name.ts";
 import { readVariable } from "../../runtime/permissions.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { describeFlags, findMissingFlags, flagsPathIn } from "../../server/health/lasting_flags.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
-import { assertDiskMounted } from "../../sync/folder/known_disks.ts";
 import { exists, readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
-import { LocalError, localFailure } from "../../sync/local_error.ts";
-import type { Report } from "../../sync/report.ts";
+import { LocalError } from "../../sync/local_error.ts";
 import type { CommandContext } from "../context.ts";
 import { flagsOf, parseFlags } from "../flags/parse_flags.ts";
 import { variableOf } from "../flags/variables.ts";
-import { printLine } from "../output.ts";
 import { isNewcomer, parseServerCommand, type ServeCommand, serverFlags } from "../server/server_flags.ts";
 import { isServerFolder } from "../server/server_folder.ts";
 import { assertNoDataLeft, dataFolderOf } from "../server/service_data.ts";
@@ -28,15 +24,13 @@ import { checkFiles, textsOf, writtenFolders } from "./service_flags.ts";
 import { printServiceHealth } from "./service_health.ts";
 import { execute, isPackaged, packagedProgram, systemctl } from "./systemctl.ts";
 import { fixedUnit, foldersDropIn, settingsFile, unitFolder } from "./systemd_units.ts";
+import { assertSystemd, type Files, writeFiles } from "./unit_files.ts";
 
 const unitFile = `${unitFolder}/ring.service`;
 const dropInFile = `${unitFile}.d/folders.conf`;
 
 /** The variables of a server that stand for no flag. */
 const otherVariables = ["RING_SECRET", "RING_NET"];
-
-/** The texts of files by their paths; `undefined` for one that does not exist. */
-type Files = ReadonlyMap<string, string | undefined>;
 
 /**
  * Installs and starts the service with these flags of `ring server`.
@@ -79,6 +73,7 @@ export async function installServer(
     if (ended !== undefined) print(`it no longer has ${ended.text}`);
     return await printServiceHealth(print, {
       hasJoined,
+      testsWebhook: args.some((word) => /^--?notify(=|$)/.test(word)),
       hasDomain: variables.has(variableOf("domain")),
       tls: command.tls,
     });
@@ -109,23 +104,6 @@ function endFlags(data: string, { lastingFlags }: ServeCommand) {
     undo: () => Deno.renameSync(aside, path),
     [Symbol.dispose]: () => ifFound(() => Deno.removeSync(aside)),
   };
-}
-
-/** Installs the units of a backup, and starts its timer. */
-export function installBackup(units: Files, { folder, report }: { folder: string; report: Report }): void {
-  assertSystemd();
-  try {
-    // Notes the disk for the first night: after a reboot, systemd does not know one that was mounted by hand.
-    assertDiskMounted(folder);
-  } catch (error) {
-    if (!(error instanceof LocalError)) throw error;
-    report.warn(error.message);
-  }
-  writeFiles(new Map([...units].map(([name, text]) => [`${unitFolder}/${name}`, text])));
-  if (!systemctl("enable", "--now", "--quiet", "ring-backup.timer")) {
-    throw new LocalError("Cannot start the timer: `systemctl status ring-backup.timer` says why");
-  }
-  printLine("a backup runs every night at 4:00; to make one now: sudo systemctl start ring-backup");
 }
 
 /**
@@ -197,34 +175,11 @@ function assertNoFlagLost(unit: string, variables: ReadonlyMap<string, string>):
   throw new LocalError(`${unitFile} has ${flags}: repeat what it has, or remove that file first`);
 }
 
-function assertSystemd(): void {
-  if (!exists("/run/systemd/system")) {
-    throw new LocalError("--install needs systemd, which does not run here. Without that flag, the file is printed");
-  }
-  if (execute("id", ["-u"])?.stdout.trim() !== "0") throw new LocalError("--install needs root: add sudo");
-}
-
 function makeUser(): void {
   if (execute("id", ["ring"])?.code === 0) return;
   const flags = ["--system", "--user-group", "--home-dir", serviceFolder, "--shell", "/usr/sbin/nologin"];
   const { code, stderr = "there is no useradd" } = execute("useradd", [...flags, "ring"]) ?? {};
   if (code !== 0) throw new LocalError(`Cannot make the user ring: ${stderr.trim()}`);
-}
-
-function writeFiles(files: Files): void {
-  for (const [path, text] of files) {
-    try {
-      if (text === undefined) ifFound(() => Deno.removeSync(path));
-      else {
-        Deno.mkdirSync(dirname(path), { recursive: true });
-        writePrivateFile(path, text);
-        if (path !== settingsFile) Deno.chmodSync(path, 0o644);
-      }
-    } catch (error) {
-      throw error instanceof LocalError ? error : localFailure(error, `write ${quoteText(path)}`);
-    }
-  }
-  systemctl("daemon-reload");
 }
 
 /** The last error of the server since a time, in seconds since 1970. */

@@ -24,7 +24,8 @@ import { backupCommand } from "../history/backup.ts";
 import { printText } from "../output.ts";
 import { parseServerCommand, readServerFlags, serverFlags } from "../server/server_flags.ts";
 import { serviceFolderOf } from "../server/server_folder.ts";
-import { installBackup, installServer } from "./install_service.ts";
+import { installBackup } from "./backup_service.ts";
+import { installServer } from "./install_service.ts";
 import { checkFiles, readFolderCommand, wordsOf, writtenFolders } from "./service_flags.ts";
 import { backupUnits, type FlaggedServer, flaggedUnit, openFilesMax } from "./systemd_units.ts";
 import { windowsTask } from "./windows_task.ts";
@@ -92,7 +93,11 @@ async function runService(context: CommandContext, words: readonly string[]): Pr
   if (kind === "mirror") {
     await printText((await import("./mirror_service.ts")).mirrorUnit(words.slice(1), host));
   } else if (kind === "backup") {
-    const { path, flags } = readFolderCommand(args.slice(1), { ...host, name: "backup", command: backupCommand });
+    const { path, flags, settings } = readFolderCommand(args.slice(1), {
+      ...host,
+      name: "backup",
+      command: backupCommand,
+    });
     const added = ["--nightly", "--quiet"];
     const units = backupUnits([
       host.program,
@@ -101,7 +106,7 @@ async function runService(context: CommandContext, words: readonly string[]): Pr
       ...flags.filter((word) => !added.includes(word)),
       ...added,
     ], path);
-    if (installs) installBackup(units, { folder: path, report: context });
+    if (installs) await installBackup(units, { folder: path, settings, report: context });
     else await printText([...units.values()].join("\n"));
   } else {
     const flags = args.filter((word) => !ownFlag.test(word));

@@ -7,6 +7,7 @@ import { LocalError } from "../../sync/local_error.ts";
 import type { Report } from "../../sync/report.ts";
 import { isStandardOutput } from "../../web/http/access_log.ts";
 import { callOf, type Command, tableOf } from "../command.ts";
+import type { CommonSettings } from "../flags/common_flags.ts";
 import { type Flag, flagsOf, type FlagTable, type GivenFlags, parseFlags } from "../flags/parse_flags.ts";
 import type { Variables } from "../flags/variables.ts";
 import type { ServeCommand } from "../server/server_flags.ts";
@@ -53,11 +54,11 @@ export function readFolderCommand(
     readonly folder: string;
     readonly variables?: Variables | undefined;
   },
-): { readonly path: string; readonly flags: readonly string[] } {
+): { readonly path: string; readonly flags: readonly string[]; readonly settings: CommonSettings } {
   const table = tableOf(name, { command });
   const given = parseFlags(args, table, variables);
-  callOf(command, { name, given, args, variables });
-  return { path: resolve(folder, given.argument.path), flags: wordsOf(given, { table, folder }) };
+  const { settings } = callOf(command, { name, given, args, variables });
+  return { path: resolve(folder, given.argument.path), flags: wordsOf(given, { table, folder }), settings };
 }
 
 /** The folders that the flags of a server name for writing. Their paths are relative to `folder`. */

@@ -26,6 +26,8 @@ interface ServiceOptions {
   readonly hasDomain: boolean;
   /** Whether the command has told the server to join a ring. */
   readonly hasJoined?: boolean;
+  /** Whether the command has named `--notify`. A new URL is tested in any case. */
+  readonly testsWebhook?: boolean;
   readonly tls?: TlsFiles | undefined;
   /** The folder in which the service runs, if that is not the usual one. */
   readonly root?: string;
@@ -34,14 +36,14 @@ interface ServiceOptions {
 
 /** Prints the health of the service's ring. Never fails: the service is installed, whatever its health is. */
 export async function printServiceHealth(print: (line: string) => void, options: ServiceOptions): Promise<void> {
-  const { hasDomain, waitMsMax = certificateMsMax } = options;
+  const { hasDomain, testsWebhook = false, waitMsMax = certificateMsMax } = options;
   try {
     const remote = remoteOf(options);
-    const ask = () => remote.ask((client) => client.status({ withHealth: true }));
+    const ask = () => remote.ask((client) => client.status({ withHealth: true, testsWebhook }));
     const giveUpAt = performance.now() + waitMsMax;
     let status = await ask();
     if (hasDomain && awaitsCertificate(status)) print("waiting for the certificate");
-    const waits = () => (hasDomain && awaitsCertificate(status)) || status.condition?.webhook?.state === "untested";
+    const waits = () => (hasDomain && awaitsCertificate(status)) || awaitsTest(status.condition?.webhook);
     while (waits() && performance.now() < giveUpAt) {
       await delay(pauseMs);
       status = await ask();
@@ -59,18 +61,18 @@ export async function printServiceHealth(print: (line: string) => void, options:
   }
 }
 
-/** The result of the test message, if the server has a webhook. */
-function testLines({ state, failure }: WebhookState = { state: "none" }): string[] {
-  switch (state) {
-    case "none":
-      return [];
-    case "untested":
-      return ["the test message is not sent yet; sudo ring status will show a failure"];
-    case "working":
-      return ["the webhook has accepted the test message"];
-    case "failing":
-      return [`the test message has failed: ${failure}`];
-  }
+/** The result of the test message, if the server has to send one at this start. */
+function testLines(webhook: WebhookState | undefined): string[] {
+  if (awaitsTest(webhook)) return ["the test message is not sent yet; sudo ring status will show a failure"];
+  if (webhook?.test === undefined) return [];
+  const { failure } = webhook.test;
+  return [
+    failure === undefined ? "the webhook has accepted the test message" : `the test message has failed: ${failure}`,
+  ];
+}
+
+function awaitsTest({ state, test }: WebhookState = { state: "none" }): boolean {
+  return test === undefined && (state === "untested" || state === "failing");
 }
 
 /** Whether a certificate is due, and no order has failed. After a failure, the next order is minutes away. */

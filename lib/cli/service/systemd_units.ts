@@ -3,6 +3,7 @@
  *
  * Sources: systemd.service(5), systemd.exec(5) and systemd.timer(5). `deno task test:service` runs them.
  */
+import { ignoring } from "../../runtime/errors.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
 
 /** The file with the settings of the service. Everybody can read a unit, and only root this file. */
@@ -165,6 +166,10 @@ Type=oneshot
 # With a user, the command has a home, and finds the ring of \`sudo ring join\`.
 User=root
 ExecStart=${words.map(quoteWord).join(" ")}
+# Tries again if no server answers (exit code 5), as when a laptop has just woken up.
+Restart=on-failure
+RestartSec=1min
+RestartPreventExitStatus=1 2 3 126 127 130 203 SIGKILL SIGTERM SIGABRT SIGTRAP SIGSEGV
 `;
   const unmounted = `\
 # ${unitFolder}/ring-backup-unmounted.service: tells the ring if systemd has skipped the backup.
@@ -175,8 +180,8 @@ After=ring.service network-online.target
 [Service]
 Type=oneshot
 User=root
-# A backup that has run, and failed, has reported its own reason.
-ExecCondition=/bin/sh -c "! systemctl is-failed --quiet ring-backup.service"
+# A backup that has run, and failed, has reported its own reason, or tries again.
+ExecCondition=/bin/sh -c "systemctl is-active ring-backup.service | grep -qx inactive"
 ExecStart=-${[...words, "--report-failure", "its disk cannot be mounted"].map(quoteWord).join(" ")}
 `;
   const timer = `\
@@ -199,16 +204,27 @@ WantedBy=timers.target
   ]]);
 }
 
-/** A script that waits until a test succeeds, and says so meanwhile: in the journal, and in `systemctl status`. */
-function waitScript(test: string, awaited: string): string {
+/** The folder in the text of a backup's service, as any release has written it. */
+export function folderInBackupUnit(unit: string): string | undefined {
+  const [, word] = /^ExecStart=.*? backup ("(?:[^"\\]|\\.)*"|\/\S*)/m.exec(unit) ?? [];
+  const text = word?.startsWith('"') ? ignoring([SyntaxError], () => String(JSON.parse(word))) : word;
+  return text?.replace(/([%$])\1/g, "$1");
+}
+
+/**
+ * A script that waits until a test succeeds, and says so meanwhile: in the journal, and in `systemctl status`. It runs
+ * `report` after a few seconds, and then every half minute until that has succeeded.
+ */
+function waitScript(test: string, { awaited, report }: { awaited: string; report: string }): string {
   const show = "systemd-notify 2>/dev/null --status=";
+  const tell = `turn=$((turn + 1)); [ "$told" ] || [ $((turn % 15)) != 3 ] || { ${report} && told=yes; } 2>/dev/null`;
   return `${test} || { text="Waiting for ${awaited}: mount its disk, or run the mirror once by hand"; echo "$text"; ` +
-    `${show}"$text"; until ${test}; do sleep 2; done; ${show}; }`;
+    `${show}"$text"; until ${test}; do ${tell}; sleep 2; done; ${show}; }`;
 }
 
 /** The unit of a user for one mirror. `state`, `command` and `folder` are quoted for systemd already. */
 export function mirrorUserUnit({ state, command, folder }: { state: string; command: string; folder: string }): string {
-  const script = `${waitScript('[ -e "$0" ]', "$0")}; exec "$@"`;
+  const script = `${waitScript('[ -e "$0" ]', { awaited: "$0", report: '"$@" --report-missing' })}; exec "$@"`;
   return mirrorUnitOf(`${quoteWord(script)} ${state} ${command}`, folder);
 }
 
@@ -222,7 +238,10 @@ export function mirrorTemplateUnit(program: string): string {
     // The shell's own printf does not know \x.
     'typed=$(env printf %b "$2")',
     'pick() { for name in "$1" "$2" "$typed"; do [ -e "$0/$name/.ring/mirror.db" ] && return; done; }',
-    waitScript('pick "$@"', "a mirror in $0/$typed (for another folder, type 'ring service mirror FOLDER')"),
+    waitScript('pick "$@"', {
+      awaited: "a mirror in $0/$typed (for another folder, type 'ring service mirror FOLDER')",
+      report: ["$typed", "$1"].map((name) => `"$3" mirror "$0/${name}" --report-missing`).join(" && "),
+    }),
     'exec "$3" mirror "$0/$name"',
   ].join("; ");
   return mirrorUnitOf(`${quoteWord(script)} "%h" "%I" "%i" ${quoteWord(program)}`, "%h");

@@ -52,6 +52,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   rotates: false,
   knowsComputers: false,
   listsAccess: false,
+  expectsBackups: false,
   mirrors: true,
   deployed: true,
   pastBytes: true,

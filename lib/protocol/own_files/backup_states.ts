@@ -1,13 +1,21 @@
 /**
  * The backups in the list of mirrors (`mirror_list.ts`). `ring backup` reports each result, so the ring notices a
  * backup that fails, and one that does not run any more.
+ *
+ * A failure is always a problem. Only an **expected** backup can be late: it has a timer, or has run on three days.
  */
-import type { BackupReport } from "../../ring/request.ts";
+import type { BackupReport, InstalledBackup } from "../../ring/request.ts";
 
 /** The most backups in the list. Those that were tried longest ago are dropped. */
 export const backupsMax = 50;
 
 const dayMs = 24 * 60 * 60 * 1000;
+
+/** The list keeps so many backups that are not expected, for so many milliseconds: each may become a habit. */
+const occasional = { countMax: 10, keptMs: 366 * dayMs };
+
+/** A backup without a timer is expected when it has run on so many days. */
+const habitDays = 3;
 
 /** A backup is late after this many milliseconds, or after `lateIntervals` of its period if that is longer. */
 const lateMsMin = 2.5 * dayMs;
@@ -27,12 +35,15 @@ export interface ListedBackup extends BackupReport {
   /** The ID and the name of its computer, if that has a key of its own. */
   readonly computerId?: string;
   readonly computer?: string;
+  /** Its last run, or its installation if there was none. */
   readonly triedAt: number;
+  /** When it was installed, or has failed after a dismissal, if it was not complete since. Its lateness counts from then. */
+  readonly watchedAt?: number;
   /** The end of the last complete backup; absent if there was none. */
   readonly doneAt?: number;
   /** The time between the last two complete backups, in milliseconds. */
   readonly intervalMs?: number;
-  /** The last few of these times, the newest first. */
+  /** The last few of these times, the newest first, without those within one day. */
   readonly intervalsMs?: readonly number[];
   /** The trouble that a server of an older release has sent to the webhook since the last complete backup. */
   readonly told?: BackupTrouble;
@@ -40,9 +51,15 @@ export interface ListedBackup extends BackupReport {
 
 /** Why a backup needs attention at the time `now`; `undefined` if all is well. */
 export function troubleOf(backup: ListedBackup, now: number): BackupTrouble | undefined {
-  const { triedAt, doneAt = triedAt, failure } = backup;
-  if (now - doneAt > Math.max(lateMsMin, lateIntervals * (periodOf(backup) ?? 0))) return "late";
+  const { triedAt, doneAt = triedAt, watchedAt = 0, failure } = backup;
+  const lateMs = Math.max(lateMsMin, lateIntervals * (periodOf(backup) ?? 0));
+  if (isExpected(backup) && now - Math.max(doneAt, watchedAt) > lateMs) return "late";
   return failure === undefined ? undefined : "failed";
+}
+
+/** Whether the ring waits for the next run of a backup. */
+export function isExpected(backup: ListedBackup): boolean {
+  return backup.periodMs !== undefined || intervalsOf(backup).length + 1 >= habitDays;
 }
 
 /** The period of a backup's timer, or else its usual interval, which one long gap does not change. */
@@ -51,43 +68,79 @@ function periodOf(backup: ListedBackup): number | undefined {
   return backup.periodMs ?? intervals[Math.floor((intervals.length - 1) / 2)];
 }
 
-/** An older release keeps only the last interval. */
+/** An older release keeps only the last interval, so there may have been more. */
 function intervalsOf({ intervalMs, intervalsMs }: ListedBackup): readonly number[] {
-  return intervalsMs ?? (intervalMs === undefined ? [] : [intervalMs]);
+  return intervalsMs ?? (intervalMs === undefined ? [] : [intervalMs, intervalMs]);
 }
 
 /** The folder of a backup or a mirror. */
 type Folder = Pick<ListedBackup, "machine" | "path" | "computer">;
 
-/** Whether two entries are about the same folder. Two computers may have one host name, such as `raspberrypi`. */
+/**
+ * Whether two entries are about the same folder. The host name counts only without the key of a computer: it may change,
+ * and two computers may have the same one, such as `raspberrypi`.
+ */
 export function isSameFolder(a: Folder, b: Folder): boolean {
-  return a.machine === b.machine && a.path === b.path && (a.computer ?? b.computer) === (b.computer ?? a.computer);
+  const haveKeys = a.computer !== undefined && b.computer !== undefined;
+  return a.path === b.path && (haveKeys ? a.computer === b.computer : a.machine === b.machine);
+}
+
+/** The fields that a server adds to a message of a backup. */
+export type Received = Pick<ListedBackup, "machine" | "triedAt" | "computerId" | "computer">;
+
+/** Tells whether a backup has a problem that the owner has dismissed. */
+interface Dismissals {
+  readonly isDismissed?: (backup: ListedBackup) => boolean;
 }
 
 /** The backups after a report. The newest one is the first. */
 export function withReport(
   backups: readonly ListedBackup[],
-  report: Pick<ListedBackup, keyof BackupReport | "triedAt" | "computerId" | "computer">,
+  report: BackupReport & Received,
+  { isDismissed }: Dismissals = {},
 ): readonly ListedBackup[] {
   const before = backups.find((backup) => isSameFolder(backup, report));
-  const { triedAt: doneAt } = report;
-  const intervalMs = Math.max(0, doneAt - (before?.doneAt ?? doneAt));
-  const interval = before?.doneAt !== undefined &&
-    { intervalMs, intervalsMs: [intervalMs, ...intervalsOf(before)].slice(0, intervalsMax) };
-  const isComplete = report.failure === undefined || report.held !== undefined;
+  const others = backups.filter((backup) => backup !== before);
+  if (report.failure === undefined || report.held !== undefined) return [asComplete(report, before), ...others];
   const { held: _, ...earlier } = before ?? report;
-  const after = isComplete ? { ...report, doneAt, ...interval } : { ...earlier, ...report };
-  return [after, ...backups.filter((backup) => backup !== before)];
+  return [{ ...earlier, ...report, ...(before && isDismissed?.(before) && { watchedAt: report.triedAt }) }, ...others];
 }
 
-/**
- * The backups that the list keeps at the time `now`. A folder without a timer that was not used twice is no habit: it
- * is dropped when it is late, if its machine goes on with another one.
- */
+function asComplete(report: BackupReport & Received, before: ListedBackup | undefined): ListedBackup {
+  const { triedAt: doneAt } = report;
+  let after: ListedBackup = { ...report, doneAt };
+  if (before?.doneAt !== undefined) {
+    const intervalMs = Math.max(0, doneAt - before.doneAt);
+    const isSameDay = Math.floor(doneAt / dayMs) === Math.floor(before.doneAt / dayMs);
+    const intervalsMs = [...isSameDay ? [] : [intervalMs], ...intervalsOf(before)].slice(0, intervalsMax);
+    after = { ...after, intervalMs, intervalsMs };
+  }
+  // A run by hand does not end a timer. Once there is a usual interval, that counts: the timer may have been changed.
+  return isExpected(after) || before?.periodMs === undefined ? after : { ...after, periodMs: before.periodMs };
+}
+
+/** The backups after the installation of a timer. That is no run: repeating it ends no problem, and delays none. */
+export function withInstallation(
+  backups: readonly ListedBackup[],
+  { replaces, ...installed }: InstalledBackup & Received,
+  { isDismissed }: Dismissals = {},
+): readonly ListedBackup[] {
+  const before = backups.find((backup) => isSameFolder(backup, installed));
+  const replaced = backups.find((backup) => isSameFolder(backup, { ...installed, path: replaces ?? "" }));
+  const isWatched = before?.periodMs !== undefined && !isDismissed?.(before);
+  const after = { ...before, ...installed, triedAt: before?.triedAt ?? installed.triedAt };
+  return [
+    isWatched ? after : { ...after, watchedAt: installed.triedAt },
+    ...backups.filter((backup) => backup !== before && backup !== replaced),
+  ];
+}
+
+/** The backups that the list keeps at the time `now`. An older release has an entry for each host name of a computer. */
 export function currentBackups(backups: readonly ListedBackup[], now: number): readonly ListedBackup[] {
-  const active = backups.filter((backup) => troubleOf(backup, now) === undefined);
-  const isReplaced = (backup: ListedBackup) =>
-    periodOf(backup) === undefined && troubleOf(backup, now) === "late" &&
-    active.some(({ machine }) => machine === backup.machine);
-  return backups.filter((backup) => !isReplaced(backup)).slice(0, backupsMax);
+  const distinct = backups.filter((backup) =>
+    backup === backups.find((other) => other.computer === backup.computer && isSameFolder(other, backup))
+  );
+  const outdated = distinct.filter((backup) => !isExpected(backup) && backup.failure === undefined)
+    .filter(({ triedAt }, index) => index >= occasional.countMax || now - triedAt > occasional.keptMs);
+  return distinct.filter((backup) => !outdated.includes(backup)).slice(0, backupsMax);
 }

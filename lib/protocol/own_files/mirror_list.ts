@@ -8,11 +8,22 @@
  * 3. `ring status` and the page show the list, and `--notify` sends its news.
  *
  * Backups report in the same way, once at their end (`backup_states.ts`). Both stay listed until the owner dismisses
- * them (`withoutDismissed` in `lib/status/health.ts`).
+ * them (`withoutDismissed` in `lib/status/folder_problems.ts`).
  */
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { MirrorEvent, MirrorReport } from "../../ring/request.ts";
-import { listOf, objectOf, oneOf, readCount, readDate, readId, readLabel, readTrue, textUpTo } from "../field.ts";
+import {
+  listOf,
+  objectOf,
+  oneOf,
+  readCount,
+  readDate,
+  readDigest,
+  readId,
+  readLabel,
+  readTrue,
+  textUpTo,
+} from "../field.ts";
 import { isLongerThan } from "../records/name.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 import {
@@ -58,7 +69,7 @@ interface Source {
 
 /** A mirror with its last report. */
 export interface ListedMirror
-  extends Source, Pick<MirrorReport, "waiting" | "stuck" | "stuckCount" | "unsent" | "folderGoneAt"> {
+  extends Source, Pick<MirrorReport, "waiting" | "stuck" | "stuckCount" | "busyCount" | "unsent" | "folderGoneAt"> {
   /** The folder of the ring: empty for all files, or with a slash at its end. */
   readonly folder: string;
   readonly state: MirrorReport["state"] | "away";
@@ -110,7 +121,13 @@ export const readMirrorReport = objectOf(
     ...reported,
     events: readReportedEvents,
   },
-  { machine: readText, laterEvents: readReportedEvents, folderGoneAt: readDate, unsent: readUnsent },
+  {
+    machine: readText,
+    laterEvents: readReportedEvents,
+    folderGoneAt: readDate,
+    unsent: readUnsent,
+    busyCount: readCount,
+  },
 );
 
 /** Decodes the report of a backup in a WATCH. */
@@ -121,11 +138,19 @@ export const readBackupReport = objectOf({ path: readText }, {
   held: readText,
 });
 
+/** Decodes the other reports in a WATCH. */
+export const readInstalledBackup = objectOf({ path: readText, periodMs: readCount }, {
+  machine: readText,
+  replaces: readText,
+});
+export const readMissingFolder = objectOf({ pathSha256: readDigest }, { machine: readText });
+
 const readBackup = objectOf(
   { ...source, triedAt: readDate },
   {
     failure: readText,
     doneAt: readDate,
+    watchedAt: readDate,
     intervalMs: readCount,
     intervalsMs: listOf(readCount, intervalsMax),
     periodMs: readCount,
@@ -145,6 +170,7 @@ const readMirror = objectOf(
     server: readId,
     folderGoneAt: readDate,
     unsent: readUnsent,
+    busyCount: readCount,
     secretMark: readText,
   },
 );
@@ -202,6 +228,12 @@ export function splitEvents<Event extends MirrorEvent>(
   return { events: [], ...Object.groupBy(all, ({ type }) => type === "revert" ? "laterEvents" : "events") };
 }
 
+/** The state of a mirror whose folder is gone. Older releases show only the stuck entry. */
+export function folderGoneFields(since: number) {
+  const stuck = [{ name: "", reason: "The folder is gone, perhaps with its disk" }];
+  return { state: "stuck", folderGoneAt: Math.round(since), waiting: 0, stuck, stuckCount: 1 } as const;
+}
+
 /** A mirror whose connection has ended. */
 export function asAway({ server: _, ...mirror }: ListedMirror): ListedMirror {
   return { ...mirror, state: "away" };
@@ -209,7 +241,7 @@ export function asAway({ server: _, ...mirror }: ListedMirror): ListedMirror {
 
 /**
  * The list as it is at the time `now`, within its limits. The mirrors of dead servers are away. A mirror that is away
- * is dropped when a later one has its machine and its path.
+ * is dropped when a later one has its computer and its path.
  */
 export function currentList(
   list: MirrorList,

@@ -62,7 +62,10 @@ export const readCondition: Reader<Condition> = objectOf(
     certificate: readCertificate,
     moreCertificates: listOf(readCertificate, certificatesMax),
     port: objectOf({ usual: readCount, used: readCount }),
-    webhook: objectOf({ state: oneOf(webhookStates) }, { failure: readSentence }),
+    webhook: objectOf({ state: oneOf(webhookStates) }, {
+      failure: readSentence,
+      test: objectOf({}, { failure: readSentence }),
+    }),
     flags: readFlags,
     missingFlags: listOf(objectOf({ name: readSentence, since: readDate }), flagsMax),
     room: objectOf({ freeBytes: readCount, bytesInAll: readCount }),

@@ -62,7 +62,12 @@ import {
   textThat,
   textUpTo,
 } from "../field.ts";
-import { readBackupReport, readMirrorReport } from "../own_files/mirror_list.ts";
+import {
+  readBackupReport,
+  readInstalledBackup,
+  readMirrorReport,
+  readMissingFolder,
+} from "../own_files/mirror_list.ts";
 import { readHabits } from "../own_files/store_habits.ts";
 import { publishedMax } from "../own_files/privacy.ts";
 import { readSeries } from "../records/facts.ts";
@@ -392,10 +397,16 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
     "WATCH",
     objectOf(
       { type: oneOf(["WATCH"]), prefix: textUpTo(nameBytesMax), after: textUpTo(64) },
-      { mirror: readMirrorReport, backup: readBackupReport, markers: readTrue },
+      {
+        mirror: readMirrorReport,
+        backup: readBackupReport,
+        installedBackup: readInstalledBackup,
+        missingFolder: readMissingFolder,
+        markers: readTrue,
+      },
     ),
   ],
-  ["STATUS", objectOf({ type: oneOf(["STATUS"]) }, { with: oneOf(["condition", "health"]) })],
+  ["STATUS", objectOf({ type: oneOf(["STATUS"]) }, { with: oneOf(["condition", "health"]), testsWebhook: readTrue })],
   ["LEAVE", objectOf({ type: oneOf(["LEAVE"]) }, { safely: readTrue })],
   ["GC", objectOf({ type: oneOf(["GC"]) })],
   ["VERIFY", objectOf({ type: oneOf(["VERIFY"]) })],
@@ -588,6 +599,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         rotates: readTrue,
         knowsComputers: readTrue,
         listsAccess: readTrue,
+        expectsBackups: readTrue,
         deployed: emptyOr(readStamp),
         mounts: readMounts,
         mirrorDigest: readDigest,

@@ -20,6 +20,7 @@ import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type DroppedFiles, lostFilesMax } from "../../ring/health_answer.ts";
 import { ifFound, replaceFile } from "../../storage/disk/data_directory.ts";
 import type { Job } from "../jobs.ts";
+import { readSentLog, type SentLog } from "../news/sent_log.ts";
 
 /** The most dates, and the most ports: a list has 512 members. */
 const entriesMax = 1024;
@@ -31,7 +32,7 @@ const readNotes = objectOf(
     ports: listOf(objectOf({ key: readKey, port: readCount }), entriesMax),
     lost: listOf(objectOf({ name: readName, at: readDate }, { sha256: readDigest }), lostFilesMax),
   },
-  { lostAt: readDate, rebuiltAt: readDate, wasPrivate: readBoolean, dropped: readDroppedFiles },
+  { lostAt: readDate, rebuiltAt: readDate, wasPrivate: readBoolean, dropped: readDroppedFiles, sent: readSentLog },
 );
 
 const log = logger("server");
@@ -58,6 +59,8 @@ export class HealthNotes implements Job {
   lostAt: number | undefined;
   dropped: DroppedFiles | undefined;
   rebuiltAt: number | undefined;
+  /** The messages of `--notify`. */
+  sent: SentLog = [];
   /** Whether the ring was private when the server last looked. A rebuilt database may have lost that record. */
   wasPrivate = false;
   #isChanged = false;
@@ -70,13 +73,14 @@ export class HealthNotes implements Job {
     if (text === undefined) return;
     try {
       const notes = readNotes(JSON.parse(text), "health.json");
-      const { since, ports, lost, lostAt, dropped, rebuiltAt, wasPrivate = false } = notes;
+      const { since, ports, lost, lostAt, dropped, rebuiltAt, sent = [], wasPrivate = false } = notes;
       for (const { key, at } of since) this.since.set(key, at);
       for (const { key, port } of ports) this.ports.set(key, port);
       for (const { name, ...file } of lost) this.lost.set(name, file);
       this.lostAt = lostAt;
       this.dropped = dropped;
       this.rebuiltAt = rebuiltAt;
+      this.sent = sent;
       this.wasPrivate = wasPrivate;
     } catch (error) {
       if (!(error instanceof SyntaxError || error instanceof ProtocolError)) throw error;
@@ -91,6 +95,13 @@ export class HealthNotes implements Job {
   /** Notes that records were lost with a part of the database, and saves that at once: no later start would find it. */
   noteRebuilt(): void {
     this.rebuiltAt = Date.now();
+    this.noteChange();
+    this.flush();
+  }
+
+  /** Notes a message, and saves that at once: a restart would repeat it. */
+  noteSent(sent: SentLog): void {
+    this.sent = sent;
     this.noteChange();
     this.flush();
   }
@@ -116,6 +127,7 @@ export class HealthNotes implements Job {
       lostAt: this.lostAt,
       dropped: this.dropped,
       rebuiltAt: this.rebuiltAt,
+      ...(this.sent.length > 0 && { sent: this.sent }),
       ...(this.wasPrivate && { wasPrivate: true }),
     };
     if (this.#path !== undefined) replaceFile(this.#path, `${JSON.stringify(notes)}\n`);

@@ -15,7 +15,7 @@ import { healthOf, newcomerOf, type SeenServer } from "../../status/health.ts";
 import type { Address } from "../../ring/address.ts";
 import type { Health } from "../../ring/health_answer.ts";
 import { isLive, type Member } from "../../ring/membership/member.ts";
-import type { StatusAnswer } from "../../ring/request.ts";
+import type { ClientRequest, StatusAnswer } from "../../ring/request.ts";
 import { MirrorFile } from "../../web/api/mirror_file.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { Dialler } from "../peers/dialler.ts";
@@ -48,6 +48,7 @@ export class HealthWatch {
   readonly own: OwnCondition;
   readonly #backend: ServerBackend;
   readonly #dialler: Pick<Dialler, "ask">;
+  readonly #webhook: HealthWatchOptions["webhook"];
   readonly #mirrors: MirrorFile;
   readonly #distrust = new Map<Address, { readonly reason: string; readonly at: number }>();
   /** The last result. `at` is the `performance.now()` at which the servers were asked. */
@@ -59,6 +60,7 @@ export class HealthWatch {
   constructor(options: HealthWatchOptions) {
     this.#backend = options.backend;
     this.#dialler = options.dialler;
+    this.#webhook = options.webhook;
     this.#mirrors = new MirrorFile(options.backend);
     this.own = new OwnCondition(options);
   }
@@ -99,7 +101,8 @@ export class HealthWatch {
   }
 
   /** Answers a STATUS that asks for the condition of this server, or for the health, too. */
-  async answer(part: "condition" | "health"): Promise<StatusAnswer> {
+  async answer({ with: part, testsWebhook }: Extract<ClientRequest, { type: "STATUS" }>): Promise<StatusAnswer> {
+    if (testsWebhook) this.#webhook?.requestTest();
     // The condition comes first: a client that waits for a change of it must not get an older health.
     const condition = this.own.read();
     const health = part === "health" && { health: await this.read() };
@@ -128,11 +131,9 @@ export class HealthWatch {
       areDifferent = digestsOf(servers).join() === digests.join();
     }
     const now = Date.now();
-    const { mirrors, backups } = currentList(await this.#readList(servers), {
-      members: servers.map((one) => one.member),
-      now,
-    });
-    const isDismissed = (id: string) => isDismissedAt(this.#backend, id);
+    const { list, dismissals } = await this.#readNotes(servers);
+    const { mirrors, backups } = currentList(list, { members: servers.map((one) => one.member), now });
+    const isDismissed = (id: string) => dismissals?.has(id) || isDismissedAt(this.#backend, id);
     const earlier = this.#last && at - this.#last.at < earlierMsMax ? this.#last.health : undefined;
     const { secretMarks } = this.#backend.mirrors;
     const health = healthOf({ servers, mirrors, backups, secretMarks, areDifferent, isDismissed, earlier, now });
@@ -164,19 +165,25 @@ export class HealthWatch {
     }
   }
 
-  /** The mirrors and the backups. A server that lacks files gets them from another one, but does not wait for one. */
-  async #readList(servers: readonly SeenServer[]): Promise<MirrorList> {
+  /**
+   * The mirrors and the backups. A server that lacks files gets them from another one, with the IDs of the dismissed
+   * problems, but does not wait for one.
+   */
+  async #readNotes(
+    servers: readonly SeenServer[],
+  ): Promise<{ list: MirrorList; dismissals?: ReadonlyMap<string, unknown> }> {
     try {
-      if (this.#backend.isCurrent) return await this.#mirrors.read();
-      if (!servers.some(({ member, status }) => status !== undefined && member.status === "alive")) {
-        return this.#mirrors.last;
+      if (this.#backend.isCurrent) return { list: await this.#mirrors.read() };
+      if (servers.some(({ member, status }) => status !== undefined && member.status === "alive")) {
+        const files = new OwnFiles(this.#backend);
+        const list = decodeMirrorList(await files.text(ownNames.mirrors));
+        return { list, dismissals: await files.list(ownNames.dismissed) };
       }
-      return decodeMirrorList(await new OwnFiles(this.#backend).text(ownNames.mirrors));
     } catch (error) {
       if (!(error instanceof ResourceError)) throw error;
       log.debug(() => `Cannot read the list of mirrors: ${error.message}`);
-      return this.#mirrors.last;
     }
+    return { list: this.#mirrors.last };
   }
 }
 

@@ -18,6 +18,7 @@ import type { Driver } from "../driver.ts";
 import type { Job } from "../jobs.ts";
 import type { SiteCertificate } from "../sites/site_certificate.ts";
 import type { WebFront } from "../web_front.ts";
+import type { Courier } from "../news/courier.ts";
 import { findCertificateProblems, type NameState } from "./certificate_problems.ts";
 import type { HealthNotes } from "./health_notes.ts";
 import type { LastingFlags } from "./lasting_flags.ts";
@@ -40,7 +41,8 @@ export interface OwnConditionOptions {
   /** The part that orders certificates, if this server has one. */
   readonly order: () => Pick<SiteCertificate, "states"> | undefined;
   readonly webFront: Pick<WebFront, "chosenPorts"> | undefined;
-  readonly webhook: () => WebhookState;
+  /** Absent without `--notify`. */
+  readonly webhook: Courier | undefined;
 }
 
 /** The condition of one server. */
@@ -125,7 +127,7 @@ export class OwnCondition implements Job {
     const side = aheadMs > 0 ? "ahead of" : "behind";
     const clock = aheadMs !== 0 && { seconds: Math.abs(aheadMs) / 1000, side } as const;
     const hasTooFew = isCurrent && node.circle.length < minCopies;
-    const webhook = this.#options.webhook();
+    const webhook: WebhookState = this.#options.webhook?.state ?? { state: "none" };
     const holds = {
       full: driver.isFull,
       clock,

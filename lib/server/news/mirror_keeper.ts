@@ -4,14 +4,22 @@
  * It compares them with the list each second, and writes only if they differ. So the list becomes right again after a
  * restart, and after servers were apart.
  */
+import { hash } from "node:crypto";
 import { isDismissedAt } from "../../files/own_files.ts";
 import { logger } from "../../runtime/log.ts";
 import { optional } from "../../protocol/field.ts";
-import { withReport } from "../../protocol/own_files/backup_states.ts";
+import {
+  isSameFolder,
+  type ListedBackup,
+  type Received,
+  withInstallation,
+  withReport,
+} from "../../protocol/own_files/backup_states.ts";
 import {
   asAway,
   currentList,
   fitText,
+  folderGoneFields,
   type ListedEvent,
   type ListedMirror,
   mirrorEventsMax,
@@ -21,8 +29,8 @@ import {
 import { undoneBy } from "../../protocol/records/command_kind.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
-import type { BackupReport, MirrorReport } from "../../ring/request.ts";
-import { withoutDismissed } from "../../status/health.ts";
+import type { BackupReport, InstalledBackup, MirrorReport, MissingFolder } from "../../ring/request.ts";
+import { type Circumstances, isBackupDismissed, withoutDismissed } from "../../status/folder_problems.ts";
 import { MirrorFile } from "../../web/api/mirror_file.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { Job, Jobs } from "../jobs.ts";
@@ -46,6 +54,8 @@ export interface Reporter {
   readonly computerId?: string | undefined;
   readonly folder: string;
 }
+
+type Origin = Pick<Reporter, "client" | "computerId">;
 
 /** The mirrors of one server. */
 export class MirrorKeeper implements Job {
@@ -115,17 +125,53 @@ export class MirrorKeeper implements Job {
   }
 
   /** Stores the result of a backup. The backup is valid even if this fails. */
-  async handleBackup(
-    { machine, ...report }: BackupReport,
-    { client, computerId }: Pick<Reporter, "client" | "computerId">,
-  ): Promise<void> {
-    const tried = { ...report, machine: machine ?? client, triedAt: Date.now(), ...this.#computerFields(computerId) };
+  async handleBackup(report: BackupReport, reporter: Origin): Promise<void> {
+    const tried = this.#received(report, reporter);
     try {
-      await this.#file.change((list) => this.#current({ ...list, backups: withReport(list.backups, tried) }));
+      await this.#changeBackups((backups) => withReport(backups, tried, { isDismissed: this.#isDismissed }));
     } catch (error) {
       log.warn(`Cannot note the backup of ${tried.machine}: ${String(error)}`);
     }
   }
+
+  /** @throws {ResourceError} if the ring cannot store the list. */
+  handleInstallation(report: InstalledBackup, reporter: Origin): Promise<void> {
+    const installed = this.#received(report, reporter);
+    return this.#changeBackups((backups) => withInstallation(backups, installed, { isDismissed: this.#isDismissed }));
+  }
+
+  /** @throws {ResourceError} if the ring cannot store the list. */
+  async handleMissingFolder(report: MissingFolder, reporter: Origin & Pick<Reporter, "key">): Promise<void> {
+    const missing = this.#received(report, reporter);
+    const isMeant = ({ key, path, folderGoneAt, ...mirror }: ListedMirror) =>
+      key === reporter.key && folderGoneAt === undefined && hash("sha256", path) === missing.pathSha256 &&
+      isSameFolder({ ...mirror, path }, { ...missing, path });
+    // After a power cut, the mirror's old connection may still seem open.
+    for (const [session, mirror] of this.#connected) if (isMeant(mirror)) this.#connected.delete(session);
+    const listed = this.#current(await this.#file.read()).mirrors.find(isMeant);
+    if (listed === undefined) return;
+    const gone = asAway({ ...listed, ...folderGoneFields(missing.triedAt), seenAt: missing.triedAt });
+    await this.#file.change((list) =>
+      this.#current({ ...list, mirrors: [gone, ...list.mirrors.filter((mirror) => !isMeant(mirror))] })
+    );
+  }
+
+  #received<Report extends Pick<MirrorReport, "machine">>(
+    report: Report,
+    { client, computerId }: Origin,
+  ): Report & Received {
+    return { ...report, machine: report.machine ?? client, triedAt: Date.now(), ...this.#computerFields(computerId) };
+  }
+
+  #changeBackups(change: (backups: readonly ListedBackup[]) => readonly ListedBackup[]): Promise<void> {
+    return this.#file.change((list) => this.#current({ ...list, backups: change(list.backups) }));
+  }
+
+  get #circumstances(): Circumstances {
+    return { now: Date.now(), isDismissed: (id) => isDismissedAt(this.#backend, id) };
+  }
+
+  readonly #isDismissed = (backup: ListedBackup): boolean => isBackupDismissed(backup, this.#circumstances);
 
   #computerFields(computerId: string | undefined): Pick<ListedMirror, "computerId" | "computer"> {
     if (computerId === undefined) return {};
@@ -166,7 +212,7 @@ export class MirrorKeeper implements Job {
     const now = Date.now();
     const current = currentList(list, { members: this.#backend.status().members, now });
     // A dismissed backup stays in the file: if it runs again, its intervals count.
-    const { mirrors } = withoutDismissed(current, { now, isDismissed: (id) => isDismissedAt(this.#backend, id) });
+    const { mirrors } = withoutDismissed(current, this.#circumstances);
     const mark = this.#secretMark;
     return { ...current, mirrors: mirrors.map((mirror) => ({ ...mark, ...mirror })), isLasting: true };
   }

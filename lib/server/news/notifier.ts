@@ -5,50 +5,26 @@
  * 2. The sender works out the health when its list or its files change, and every five minutes. Another server whose
  *    own condition has changed asks the sender for the health, and so makes it look at once.
  * 3. `ProblemNews` decides which problems are due. The sender notes in the file what the webhook has accepted, so no
- *    message is repeated after a restart, or by the next sender.
+ *    message is repeated after a restart, or by the next sender (`sent_log.ts`).
  *
  * The events of mirrors are in the list of mirrors, which also notes that they were sent.
- *
- * Each server sends a test message to a new webhook when it starts. So a wrong URL is noticed at once, and not when
- * something breaks. A webhook that has refused its last message is a problem of the ring. It gets the test message
- * every five minutes, and at each start, until it accepts one.
+ * `courier.ts` delivers the messages.
  */
-import { createHash } from "node:crypto";
 import type { Backend } from "../../files/server_backend.ts";
-import { logger } from "../../runtime/log.ts";
 import { describeForWebhook } from "../../status/mirrors.ts";
-import { describeTest, ProblemNews, settleMsDefault, type Told } from "../../status/news.ts";
+import { ProblemNews, settleMsDefault } from "../../status/news.ts";
 import type { State } from "../../status/state.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
-import { isJsonObject } from "../../protocol/wire/frame.ts";
-import type { Health, WebhookState } from "../../ring/health_answer.ts";
+import type { Health } from "../../ring/health_answer.ts";
 import { comparePlace, isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import { MirrorFile } from "../../web/api/mirror_file.ts";
 import { describeDisclosure, type Disclosures } from "../computers/disclosures.ts";
+import type { HealthNotes } from "../health/health_notes.ts";
 import type { HealthWatch } from "../health/health_watch.ts";
 import type { Job } from "../jobs.ts";
-import { type Fields, SharedNotes } from "./shared_notes.ts";
-import { postMessage } from "./webhook.ts";
-
-/** The webhook, and when to send news to it. */
-export interface NotifyOptions {
-  readonly url: string;
-  /** The certificate of the webhook's authority, in PEM, if that is no public one. */
-  readonly authority?: string;
-  /** How often the server looks at its jobs, and so for news, in milliseconds; a second if absent. */
-  readonly lookMs?: number;
-  /** How long a change must last to be news, in milliseconds; 30 s if absent. */
-  readonly settleMs?: number;
-  /** The pauses between the attempts to send a message, in milliseconds. */
-  readonly pausesMs?: readonly number[];
-  /** The clock for these times, in milliseconds; `performance.now()` if absent. */
-  readonly now?: () => number;
-}
-
-/** A message has `failed` after its last attempt. */
-type Outcome = "sent" | "later" | "failed";
-
-const pausesMsDefault: readonly number[] = [5_000, 20_000, 60_000];
+import type { Courier, Outcome } from "./courier.ts";
+import { mergeLog, numberIn, toldIn, withMessage, withoutEnded } from "./sent_log.ts";
+import { type Fields, objectIn, SharedNotes } from "./shared_notes.ts";
 
 /** The shortest and the longest time between two looks at the health, as multiples of `settleMs`. */
 const lookTimes = { min: 1 / 6, max: 10 };
@@ -59,21 +35,17 @@ const lookTimes = { min: 1 / 6, max: 10 };
  */
 const eventMs = { ageMax: 24 * 3_600_000, turn: 60_000 };
 
-const log = logger("server");
-
 /** Dependencies of {@linkcode Notifier}. */
 export interface NotifierOptions {
   readonly self: MemberId;
-  readonly address: string;
-  /** The URL of the ring's page. */
-  readonly page: string | undefined;
+  readonly notes: Pick<HealthNotes, "sent" | "noteSent">;
   readonly backend: Backend;
   readonly members: () => readonly Member[];
   readonly health: Pick<HealthWatch, "read" | "last" | "version" | "ownVersion" | "alert">;
   /** Absent if the ring has no secret. */
   readonly disclosures?: Disclosures | undefined;
   /** Absent if this server sends nothing. */
-  readonly notify: NotifyOptions | undefined;
+  readonly courier: Courier | undefined;
 }
 
 /** Sends the news of one ring. */
@@ -84,7 +56,7 @@ export class Notifier implements Job {
   /** The fields `senders` and `tested`. Older releases read them, too, and keep further ones. */
   readonly #webhooks: SharedNotes;
   /**
-   * The fields `senders`, `failed` and `told`. Older releases send no problems, so they are not among these senders.
+   * The fields `senders`, `failed`, `told` and `included`. Releases that send no problems are not among these senders.
    */
   readonly #problems: SharedNotes;
   readonly #mirrors: MirrorFile;
@@ -103,13 +75,6 @@ export class Notifier implements Job {
   #replacedAt: number | undefined;
   /** The last health that has no unsent news. */
   #handled: Health | undefined;
-  /** How often the message could not be sent, and when to try again. */
-  #failures = 0;
-  #sendAt = -Infinity;
-  /** Whether the webhook has accepted the test message, or the last attempt has failed. */
-  #isTested = false;
-  /** Why the last attempt has failed; absent if it has not. */
-  #failure: string | undefined;
   /**
    * The IDs of the events that this server has sent, as the ring may be unable to store that; and when to send more.
    */
@@ -117,39 +82,33 @@ export class Notifier implements Job {
   #eventsAt = -Infinity;
 
   constructor(options: NotifierOptions) {
-    const { backend, notify } = this.#options = options;
+    const { backend, courier } = this.#options = options;
     const now = () => this.#now();
     this.#currentAt = now();
-    this.#settleMs = notify?.settleMs ?? settleMsDefault;
+    this.#settleMs = courier?.options.settleMs ?? settleMsDefault;
     this.#webhooks = new SharedNotes(backend, { name: ownNames.sentNews, now });
     this.#problems = new SharedNotes(backend, { name: ownNames.sentProblems, now });
     this.#mirrors = new MirrorFile(backend);
     this.#news = new ProblemNews({ settleMs: this.#settleMs });
   }
 
-  /** The result of the last message. */
-  get webhook(): WebhookState {
-    if (this.#options.notify === undefined) return { state: "none" };
-    if (this.#failure !== undefined) return { state: "failing", failure: this.#failure };
-    return { state: this.#isTested ? "working" : "untested" };
-  }
-
   #now(): number {
-    return this.#options.notify?.now?.() ?? performance.now();
+    return this.#options.courier?.now() ?? performance.now();
   }
 
   isDue(): boolean {
-    const { backend, notify, health } = this.#options;
+    const { backend, courier, health } = this.#options;
     // A server that stays behind, as with a full disk, has to send messages, too.
     if (backend.isCurrent) this.#currentAt = this.#now();
     if (backend.isStopping || (!backend.isCurrent && this.#now() - this.#currentAt < this.#settleMs)) return false;
-    return notify !== undefined || !this.#isListed || health.ownVersion !== this.#alertedAt;
+    return courier !== undefined || !this.#isListed || health.ownVersion !== this.#alertedAt;
   }
 
   async run(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
-    const { self, notify, health, backend } = this.#options;
+    const { self, courier, health, backend } = this.#options;
     const webhooks = await this.#register(this.#webhooks);
+    if (courier !== undefined) await this.#shareSent();
     const problems = await this.#register(this.#problems);
     this.#isListed = this.#webhooks.isSaved && this.#problems.isSaved;
     const [sender] = this.#inTurn(problems);
@@ -157,28 +116,36 @@ export class Notifier implements Job {
       this.#alertedAt = health.ownVersion;
       if (sender !== undefined && sender.id !== self) await health.alert(sender);
     }
-    if (notify === undefined) return;
-    this.#isTested ||= objectIn(webhooks.tested)[self] === markOf(notify);
-    if (!this.#isTested) return await this.#test(notify);
-    const sendAt = this.#sendAt;
-    const maySend = this.#now() >= sendAt;
-    await this.#sendDisclosures(notify);
+    if (courier === undefined) return;
+    if (objectIn(webhooks.tested)[self] === courier.mark) courier.noteTested();
+    if (courier.needsTest) return void await this.#send(courier, "test");
+    const wasReady = courier.isReady;
+    await this.#sendDisclosures(courier);
     if (this.#now() - (this.#replacedAt ?? Infinity) >= this.#settleMs) this.#news.reset();
     this.#replacedAt = sender?.id === self ? undefined : this.#replacedAt ?? this.#now();
-    if (this.#replacedAt === undefined) await this.#sendProblems(notify, decodeTold(problems.told));
-    if (backend.isCurrent) await this.#sendEvents(notify, this.#inTurn(webhooks).findIndex(({ id }) => id === self));
-    const hadNoNews = maySend && sendAt === this.#sendAt;
-    if (hadNoNews && this.#failure !== undefined) await this.#test(notify);
+    if (this.#replacedAt === undefined) await this.#sendProblems(courier, problems);
+    if (backend.isCurrent) await this.#sendEvents(courier, this.#inTurn(webhooks).findIndex(({ id }) => id === self));
+    // Any news has had its turn first.
+    if (wasReady && courier.state.state === "failing") await this.#send(courier, "test");
+  }
+
+  /** Adds the messages of this server to the shared file, if it lacks some. */
+  async #shareSent(): Promise<void> {
+    const [{ self, notes }, fields] = [this.#options, await this.#problems.read()];
+    const log = withoutEnded(notes.sent, { fields, self });
+    if (log.length < notes.sent.length) notes.noteSent(log);
+    const merge = (fields: Fields) => mergeLog(fields, { log: notes.sent, self });
+    if (merge(fields) !== undefined) await this.#problems.change("told", merge);
   }
 
   /** Reads a file, and makes sure that it lists this server as a sender if, and only if, this has the flag. */
   async #register(file: SharedNotes): Promise<Fields> {
-    const { self, notify } = this.#options;
+    const { self, courier } = this.#options;
     const fields = await file.read();
-    if (textsIn(fields.senders).includes(self) === (notify !== undefined)) return fields;
-    await file.change("senders", (senders) => {
+    if (textsIn(fields.senders).includes(self) === (courier !== undefined)) return fields;
+    await file.change("senders", ({ senders }) => {
       const others = this.#othersIn(senders);
-      return notify === undefined ? others : [...others, self];
+      return { senders: courier === undefined ? others : [...others, self] };
     });
     return await file.read();
   }
@@ -205,40 +172,42 @@ export class Notifier implements Job {
   }
 
   /** Sends the problems that are due. If the webhook does not accept them, they stay due. */
-  async #sendProblems(notify: NotifyOptions, before: Told): Promise<void> {
-    const { health: watch } = this.#options;
+  async #sendProblems(courier: Courier, shared: Fields): Promise<void> {
+    const { health: watch, notes, self } = this.#options;
     const [now, { version }] = [this.#now(), watch];
-    if (now < this.#sendAt) return;
+    const { isReady } = courier;
     const times = (now - this.#looked.at) / this.#settleMs;
     const isChanged = version !== this.#looked.version && times >= lookTimes.min;
-    if (isChanged || times >= lookTimes.max || now >= this.#news.dueAt) {
+    if (isChanged || times >= lookTimes.max || (isReady && now >= this.#news.dueAt)) {
       this.#looked = { at: now, version };
       await watch.read();
     }
     const health = watch.last;
     if (health === undefined || health === this.#handled || this.#signal.aborted) return;
+    const before = toldIn(shared);
     // A message that this webhook is failing would be wrong as soon as it arrived.
     const problems = health.problems.filter(({ kind, server, key }) =>
-      kind !== "webhook" || server !== this.#options.self || key in before
+      kind !== "webhook" || server !== self || key in before
     );
     const { states, told } = this.#news.look({ ...health, problems }, before, { now, date: Date.now() });
-    const outcome = states.length === 0 ? "sent" : await this.#send(notify, states);
-    if (outcome !== "sent") return;
+    if (!isReady || (states.length > 0 && await this.#send(courier, states) !== "sent")) return;
     this.#handled = health;
-    if (told !== before) await this.#problems.change("told", () => told);
+    if (told === before) return;
+    notes.noteSent(withMessage(notes.sent, { before, after: told, numberMin: numberIn(shared, self) }));
+    await this.#shareSent();
   }
 
   /** Reports that somebody has got the ring's secret through a computer. */
-  async #sendDisclosures(notify: NotifyOptions): Promise<void> {
+  async #sendDisclosures(courier: Courier): Promise<void> {
     const { disclosures } = this.#options;
     const unsent = disclosures?.unsent ?? [];
     const why = ["If that was not you, type on a server: ", { code: "ring secret change" }];
     const states = unsent.map((one): State => ({ tone: "late", title: describeDisclosure(one), why }));
-    if (states.length > 0 && await this.#send(notify, states) === "sent") disclosures?.noteSent(unsent);
+    if (states.length > 0 && await this.#send(courier, states) === "sent") disclosures?.noteSent(unsent);
   }
 
   /** Sends the events of mirrors that no server has sent yet. */
-  async #sendEvents(notify: NotifyOptions, rank: number): Promise<void> {
+  async #sendEvents(courier: Courier, rank: number): Promise<void> {
     const { events } = await this.#mirrors.read();
     const date = Date.now();
     const untold = events.filter(({ at, isTold }) => {
@@ -247,7 +216,7 @@ export class Notifier implements Job {
     });
     const due = untold.filter(({ id }) => !this.#sentEvents.includes(id));
     if (due.length === 0 || this.#now() < this.#eventsAt) return;
-    if (await this.#send(notify, due.map(describeForWebhook)) === "later") return;
+    if (await this.#send(courier, due.map(describeForWebhook)) === "later") return;
     this.#eventsAt = this.#now() + this.#settleMs;
     const ids = this.#sentEvents = untold.map(({ id }) => id);
     await this.#mirrors.change((list) => ({
@@ -256,89 +225,27 @@ export class Notifier implements Job {
     }));
   }
 
-  async #test(notify: NotifyOptions): Promise<void> {
-    if (await this.#send(notify, [describeTest()]) !== "later") this.#isTested = true;
-  }
-
   /** Sends a message, and notes the outcome in the ring. After `later`, call this again. */
-  async #send(notify: NotifyOptions, states: readonly State[]): Promise<Outcome> {
+  async #send(courier: Courier, news: readonly State[] | "test"): Promise<Outcome> {
     const { self } = this.#options;
-    const wasWorking = this.webhook.state === "working";
-    const outcome = await this.#attempt(notify, states);
-    if (outcome === "later" || (outcome === "sent" && wasWorking)) return outcome;
+    const noted = objectIn((await this.#webhooks.read()).tested)[self];
+    const outcome = await courier.send(news, this.#signal);
     if (outcome === "failed") {
-      this.#sendAt = this.#now() + lookTimes.max * this.#settleMs;
-      await this.#problems.change("failed", (ids) => [...this.#othersIn(ids), self]);
+      await this.#problems.change("failed", ({ failed }) => ({ failed: [...this.#othersIn(failed), self] }));
     }
-    await this.#webhooks.change("tested", (tested) => ({
-      ...Object.fromEntries(Object.entries(objectIn(tested)).filter(([id]) => this.#isMember(id))),
-      [self]: outcome === "sent" ? markOf(notify) : undefined,
+    // Without its mark, the webhook gets a test message at the next start.
+    const mark = outcome === "sent" ? courier.mark : courier.hasFailed ? undefined : noted;
+    if (mark === noted) return outcome;
+    await this.#webhooks.change("tested", ({ tested }) => ({
+      tested: {
+        ...Object.fromEntries(Object.entries(objectIn(tested)).filter(([id]) => this.#isMember(id))),
+        [self]: mark,
+      },
     }));
     return outcome;
   }
-
-  /** Posts a message, unless it is too early for the next attempt. */
-  async #attempt(
-    { url: text, authority, pausesMs = pausesMsDefault }: NotifyOptions,
-    states: readonly State[],
-  ): Promise<Outcome> {
-    if (this.#now() < this.#sendAt) return "later";
-    const { address, page } = this.#options;
-    const url = new URL(text);
-    const what = states.map(({ title }) => title).join("; ");
-    const date = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" });
-    const signature = `Sent by ${address} on ${date.format(Date.now())}`;
-    try {
-      await postMessage(url, { states, page, signature }, { authority, signal: this.#signal });
-      log.info(`Sent to ${url.host}: ${what}`);
-      this.#failures = 0;
-      this.#failure = undefined;
-      return "sent";
-    } catch (error) {
-      if (this.#signal.aborted) return "later";
-      const pauseMs = pausesMs[this.#failures++];
-      const reason = error instanceof Error ? error.message : "";
-      this.#failure = reason.replaceAll(url.hostname, "HOST");
-      if (pauseMs !== undefined) {
-        const text = `Cannot send to ${url.host} (--notify): ${reason}. Trying again`;
-        // A user who has just started the server may still look at its log.
-        if (!this.#isTested && this.#failures === 1) log.warn(text);
-        else log.debug(text);
-        this.#sendAt = this.#now() + pauseMs;
-        return "later";
-      }
-      log.warn(`Cannot send to ${url.host} (--notify): ${reason}. The message was: ${what}`);
-      this.#failures = 0;
-      return "failed";
-    }
-  }
-}
-
-/** Ignores invalid entries. */
-function decodeTold(value: unknown): Told {
-  return Object.fromEntries(
-    Object.entries(objectIn(value)).flatMap(([key, entry]) => {
-      const { kind, at, server, id } = objectIn(entry);
-      if (typeof kind !== "string" || typeof at !== "number") return [];
-      return [[key, {
-        kind,
-        at,
-        ...(typeof server === "string" && { server }),
-        ...(typeof id === "string" && { id }),
-      }]];
-    }),
-  );
-}
-
-/** Tells webhooks apart. It is so short that nobody can check a guess of the URL, which may be secret. */
-function markOf({ url }: NotifyOptions): string {
-  return createHash("sha256").update(url).digest("hex").slice(0, 4);
 }
 
 function textsIn(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.filter((item) => typeof item === "string") : [];
-}
-
-function objectIn(value: unknown): Fields {
-  return isJsonObject(value) ? value : {};
 }

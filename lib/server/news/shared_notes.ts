@@ -3,7 +3,7 @@ import { ResourceError } from "../../files/backend.ts";
 import { OwnFiles } from "../../files/own_files.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../runtime/log.ts";
-import { parseFields } from "../../protocol/wire/frame.ts";
+import { isJsonObject, parseFields } from "../../protocol/wire/frame.ts";
 
 /**
  * How long to wait before the file is written again if the ring could not store it, and before a server that lacks
@@ -16,8 +16,13 @@ const log = logger("server");
 /** The fields of the file. Other releases may have written any. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Computes the new value of one field from the stored one. */
-type Change = (value: unknown) => unknown;
+/** Computes the new values of some fields from the stored ones. */
+type Change = (fields: Fields) => Fields | undefined;
+
+/** The fields of a value; none if it is no object. */
+export function objectIn(value: unknown): Fields {
+  return isJsonObject(value) ? value : {};
+}
 
 /** One file, as one server sees it. */
 export class SharedNotes {
@@ -56,7 +61,7 @@ export class SharedNotes {
     return this.#withChanges(this.#read.fields);
   }
 
-  /** Changes one field. `change` may be called several times. */
+  /** Changes a field, and perhaps others with it. `change` may be called several times. */
   async change(field: string, change: Change): Promise<void> {
     this.#unsaved.set(field, change);
     await this.#save();
@@ -79,8 +84,6 @@ export class SharedNotes {
   }
 
   #withChanges(fields: Fields): Fields {
-    if (this.isSaved) return fields;
-    const changed = [...this.#unsaved].map(([field, change]) => [field, change(fields[field])]);
-    return { ...fields, ...Object.fromEntries(changed) };
+    return this.#unsaved.values().reduce((all, change) => ({ ...all, ...change(all) }), fields);
   }
 }

@@ -20,6 +20,11 @@ const messageLengthMax = 1900;
 /** The priority of messages in Gotify, from 0 to 10: with 0, phones show no notification. */
 const gotifyPriority = 5;
 
+/** The webhook has not answered at all. The network of the sender may be down. */
+export class NoAnswerError extends Error {
+  override readonly name = "NoAnswerError";
+}
+
 /** The news in sentences, with their sender. */
 export interface Message {
   readonly states: readonly State[];
@@ -84,7 +89,8 @@ export async function postMessage(
   }).catch((cause) => {
     const reason = fetchFailureText(cause).replaceAll(target.href, url.host);
     const advice = reason.endsWith("UnknownIssuer") ? "; name the certificate of its authority with --notify-ca" : "";
-    throw new Error(reason + advice, { cause });
+    // A wrong certificate is an answer: the network works.
+    throw new (reason.includes("peer certificate") ? Error : NoAnswerError)(reason + advice, { cause });
   });
   await response.body?.cancel();
   if (!response.ok) throw new Error(`it answered with status ${response.status}`);

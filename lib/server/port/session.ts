@@ -378,18 +378,16 @@ export class Session {
         return await this.#answers.add(
           this.#shown(backend.listAnswers.answer(message, files).then((page) => scrub.lost.addTo(page))),
         );
-      case "WATCH":
-        this.#noteMirror(message);
-        if (message.backup !== undefined && key === undefined) {
-          await backend.mirrors.handleBackup(message.backup, { client: this.#client, computerId: computer?.id });
-        }
-        return await this.#answers.add(this.#shown(backend.feed.watch(message, files)));
+      case "WATCH": {
+        const answer = key?.isLink ? undefined : await this.#noteReports(message).catch(errorAnswerOf);
+        return await this.#answers.add(answer ? { answer } : this.#shown(backend.feed.watch(message, files)));
+      }
       case "STATUS":
         if (key !== undefined) return await this.#answers.add({ answer: files.status() });
         if (message.with === undefined) {
           return await this.#answers.add({ answer: { ...files.status(), ...optional("verified", scrub.verified) } });
         }
-        return await this.#answers.add(answerOf(this.#options.health.answer(message.with)));
+        return await this.#answers.add(answerOf(this.#options.health.answer(message)));
       case "FORGET":
         return await this.#answers.add({ answer: backend.forget(message.member) });
       case "ROTATE":
@@ -476,11 +474,15 @@ export class Session {
   }
 
   /** Passes on the report of a mirror. Guests with a link are not listed. */
-  #noteMirror({ mirror, prefix: folder }: Extract<ClientRequest, { type: "WATCH" }>): void {
-    const { key, computer } = this.#access;
-    if (mirror === undefined || key?.isLink) return;
+  async #noteReports(request: Extract<ClientRequest, { type: "WATCH" }>): Promise<undefined> {
+    const { mirror, missingFolder, backup, installedBackup, prefix: folder } = request;
+    const [{ key, computer }, { mirrors }] = [this.#access, this.#options.backend];
     const reporter = { session: this, client: this.#client, key: key?.name, computerId: computer?.id, folder };
-    this.#options.backend.mirrors.handleReport(mirror, reporter);
+    if (mirror) mirrors.handleReport(mirror, reporter);
+    if (missingFolder) await mirrors.handleMissingFolder(missingFolder, reporter);
+    if (key !== undefined) return;
+    if (backup) await mirrors.handleBackup(backup, reporter);
+    if (installedBackup) await mirrors.handleInstallation(installedBackup, reporter);
   }
 
   #passToCore(message: MemberMessage): void {

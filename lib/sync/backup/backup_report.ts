@@ -4,6 +4,7 @@ import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { fitText } from "../../protocol/own_files/mirror_list.ts";
+import { describeAbsence } from "../../ring/abilities.ts";
 import { hostName } from "../host_name.ts";
 
 const dayMs = 86_400_000;
@@ -33,4 +34,27 @@ export async function reportBackup(
     // The server is too old for a WATCH, or gone. Without reports, the ring says that the backup is late.
     if (!(error instanceof RingError)) throw error;
   }
+}
+
+/**
+ * Tells the ring to expect a backup in a folder every night, and none in the one that it `replaces`.
+ *
+ * @throws {RingError} unless the ring has noted that.
+ */
+export function reportInstallation(
+  remote: Remote,
+  { folder, replaces }: { readonly folder: string; readonly replaces?: string | undefined },
+): Promise<void> {
+  const installedBackup = {
+    ...optional("machine", hostName()),
+    path: fitText(resolve(folder)),
+    ...optional("replaces", replaces && fitText(resolve(replaces))),
+    periodMs: dayMs,
+  };
+  return remote.ask(async (client) => {
+    if (client.secret?.user !== undefined) throw new RingError("forbidden", "A backup cannot run with a folder's key");
+    const { expectsBackups } = await client.status();
+    if (!expectsBackups) throw new RingError("failed", describeAbsence("expectsBackups", "The server"));
+    await client.watch("", "", { installedBackup });
+  });
 }

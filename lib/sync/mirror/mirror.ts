@@ -255,7 +255,7 @@ export class Mirror {
     const isUnsent = (name: string) => folder.isWriting(name) || !this.#books.is(name, "held");
     this.#stuck.refresh(due.waiting.filter((name) => folder.changed.has(name) && isUnsent(name)));
     const stuck = this.#stuck.reasons;
-    this.#reporter.noteTurn({ isIdle: isEqual, stuck });
+    this.#reporter.noteTurn({ isIdle: isEqual, stuck, busyCount: this.#stuck.busyCount });
     if (stuck.keys().some((name) => folder.changed.has(name) && isOpen(name))) {
       this.#toldExceptions = undefined;
     }

@@ -2,7 +2,8 @@
 import { ResourceError } from "../../files/backend.ts";
 import { isDismissedAt, OwnFiles } from "../../files/own_files.ts";
 import type { Backend } from "../../files/server_backend.ts";
-import { healthOf, withoutDismissed } from "../../status/health.ts";
+import { withoutDismissed } from "../../status/folder_problems.ts";
+import { healthOf } from "../../status/health.ts";
 import { stateOfProblem } from "../../status/problems.ts";
 import {
   currentList,

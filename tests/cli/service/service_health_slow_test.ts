@@ -1,5 +1,6 @@
 /** The end of `ring service --install`, with a server that has its folder where a service has it. */
 import { assertEquals, assertMatch } from "@std/assert";
+import { dirname } from "node:path";
 import { folderOf, saveSettings } from "../../../lib/cli/server/server_folder.ts";
 import { printServiceHealth } from "../../../lib/cli/service/service_health.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
@@ -13,11 +14,15 @@ import { needs } from "../../support/permission.ts";
 import { TempDirectory } from "../../support/temp_directory.ts";
 
 const ip = "127.0.0.1";
+const secret = new Secret(Secret.generate());
 const needed = needs("read", "write", "net");
 
 /** Starts a server, with a domain if there is an `authority`, and returns the end of the command. */
 async function install(
-  { authority, notify, plainPort = 0, waitMsMax = 60_000, isStopped = false }: {
+  { authority, notify, plainPort = 0, waitMsMax = 60_000, isStopped = false, testsWebhook = false, folder }: {
+    testsWebhook?: boolean;
+    /** The data of an earlier installation. */
+    folder?: string;
     authority?: AuthorityOptions;
     notify?: { url: string };
     plainPort?: number;
@@ -26,8 +31,12 @@ async function install(
   },
 ): Promise<string> {
   using root = new TempDirectory();
-  const [port, secret] = [freePort(ip), new Secret(Secret.generate())];
+  const port = freePort(ip);
   const data = `${root.path}/${folderOf(port)}`;
+  if (folder !== undefined) {
+    Deno.mkdirSync(dirname(data));
+    Deno.renameSync(folder, data);
+  }
   const web = { ip, port: 0, plainPort, domains: [{ name: "example.org", folder: "" }] };
   const server = await startServer({
     ip,
@@ -41,10 +50,16 @@ async function install(
     saveSettings(data, { secret, ip });
     if (isStopped) await server.stop();
     const lines: string[] = [];
-    await printServiceHealth((line) => lines.push(line), { hasDomain: !!authority, root: root.path, waitMsMax });
+    await printServiceHealth((line) => lines.push(line), {
+      hasDomain: !!authority,
+      root: root.path,
+      waitMsMax,
+      testsWebhook,
+    });
     return lines.join("\n");
   } finally {
     await server.stop();
+    if (folder !== undefined) Deno.renameSync(data, folder);
   }
 }
 
@@ -75,10 +90,17 @@ Deno.test("--install without a domain ends with the verdict, or says why there i
   assertMatch(await install({ isStopped: true }), /^cannot tell whether all is well: Cannot reach a server/);
 });
 
-Deno.test("--install prints the result of the test message", needed, async () => {
+Deno.test("--install prints the result of its own test message, and none without one", needed, async () => {
   await using webhook = new FakeWebhook();
-  const notify = { url: webhook.url };
-  assertMatch(await install({ notify }), /^the webhook has accepted the test message\nAll is well/);
+  using data = new TempDirectory();
+  const options = { notify: { url: webhook.url, lookMs: 20 }, folder: data.path, testsWebhook: true };
+  for (const count of [1, 2]) {
+    assertMatch(await install(options), /^the webhook has accepted the test message\nAll is well/);
+    assertEquals(webhook.tests.length, count);
+  }
   webhook.refusesTests = true;
-  assertMatch(await install({ notify }), /^the test message has failed: it answered with status 400\n1 problem/);
+  assertMatch(await install({ ...options, testsWebhook: false }), /^All is well/);
+  assertMatch(await install(options), /^the test message has failed: it answered with status 400\n1 problem/);
+  webhook.refusesTests = false;
+  assertMatch(await install({ ...options, testsWebhook: false }), /^the webhook has accepted/);
 });

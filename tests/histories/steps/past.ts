@@ -1,5 +1,6 @@
 /** Steps that bring back the past, or end it: undo, restore, backups, purge and the removal of tombstones. */
 import type { Actor, Result } from "../actor.ts";
+import { isNightly } from "../backup_reports.ts";
 import { applies, type ReaderException } from "../exceptions.ts";
 import { hasClosedSource } from "../folder_marks.ts";
 import { keptMs } from "../kept_contents.ts";
@@ -264,7 +265,7 @@ export const backup: StepKind = {
   plan: ({ id }, { actor, model }) => ({
     mustSucceed: model.files.keys().some(isInRing),
     async run() {
-      const result = await actor.ring("backup", `backup${id}/`);
+      const result = await actor.ring("backup", `backup${id}/`, ...isNightly(id) ? ["--nightly"] : []);
       const lines = [...model.files.values()].filter(({ name }) => isInRing(name)).map(({ name, content, ...file }) => {
         const readers = model.keptReadersOf({ name, content, ...file });
         const putBy = isDeploy(file.putBy) ? file.putBy : undefined;

@@ -5,12 +5,7 @@ import { type Content, hashOf, isLarge } from "../names.ts";
 import type { Setup } from "../script.ts";
 import type { Ring, Server } from "../servers.ts";
 import { findAway, type Trouble, type Truth } from "../status_model.ts";
-
-/**
- * A backup is late after so many milliseconds, or after one and a half of its usual intervals
- * (docs/reference/backups.md).
- */
-const lateMsMin = 2.5 * 86_400_000;
+import type { BackupModel } from "./backup_model.ts";
 
 /** A mirror may be away for so many milliseconds (docs/reference/mirror.md). */
 const awayMsMax = 14 * 86_400_000;
@@ -47,8 +42,7 @@ export class Household implements Disposable {
    * The servers from which another one was fetching when they last ran. It knows how many files it lacked, not which.
    */
   readonly unfinishedSources = new Set<Server>();
-  /** The backups. `doneAt` is the time of the last complete one, or of the last try if there was none. */
-  backup: { doneAt: number; intervalsMs: readonly number[]; hasFailed: boolean; hasSucceeded: boolean } | undefined;
+  backup: BackupModel | undefined;
   /** The mirror of a laptop that sleeps. It `isBroken` without its folder, or with a former secret. */
   mirror: { readonly seenAt: number; isBroken: boolean } | undefined;
   /** The servers that were started without flags that they had. */
@@ -57,6 +51,8 @@ export class Household implements Disposable {
   isSplit = false;
   /** Whether a forgotten server may have been the only one with the reports of backups, and with the dismissals. */
   hasLostNotes = false;
+  /** Whether a counted situation has left a dismissed mirror or backup. */
+  hasGivenUp = false;
 
   /** The files whose records a server has seen without getting their bodies. */
   readonly listed = new Set<string>();
@@ -75,10 +71,7 @@ export class Household implements Disposable {
   }
 
   get isBackupLate(): boolean {
-    const { doneAt = Infinity, intervalsMs = [] } = this.backup ?? {};
-    const last = intervalsMs.slice(-5).sort((a, b) => a - b);
-    const intervalMs = last[Math.ceil(last.length / 2) - 1] ?? 0;
-    return Date.now() - doneAt > Math.max(lateMsMin, 1.5 * intervalMs);
+    return this.backup?.isLate === true;
   }
 
   #hasCaughtUp({ store, faults }: Server): boolean {
@@ -200,6 +193,9 @@ export class Household implements Disposable {
     }
     for (const server of servers.filter((server) => this.forgetful.has(server))) {
       yield { text: texts.flags(server), kinds: ["flag"], server, isSure: server.isRunning };
+    }
+    if (this.hasGivenUp && !this.#hasNotes) {
+      yield { text: "a server has missed a dismissal", kinds: ["mirror", "backup"], isSure: false };
     }
     if (mirror !== undefined && (mirror.isBroken || Date.now() - mirror.seenAt > awayMsMax || !this.#hasNotes)) {
       yield { text: texts.mirror, kinds: ["mirror"], isSure: this.#hasNotes };

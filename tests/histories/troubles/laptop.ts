@@ -9,11 +9,16 @@ import type { Server } from "../servers.ts";
 /** How long a report may take, in milliseconds. */
 const reportMs = 6000;
 
-/** Runs `ring mirror` with the present secret, and ends it. With `losesFolder`, its folder is away at the end. */
-export async function runMirror(server: Server, { losesFolder }: { readonly losesFolder: boolean }): Promise<void> {
-  const { flags, settings } = parseMirror(["laptop", "--to", "laptop/", "--yes", "--new-ring"]);
+/** The context of a command with the present secret. */
+export function contextAt(server: Server): CollectingContext {
   const secret = new Secret(server.owner.login?.password ?? "");
-  const context = new CollectingContext({ ...settings, addresses: [server.address], secret });
+  return new CollectingContext({ ...parseMirror(["."]).settings, addresses: [server.address], secret });
+}
+
+/** Runs `ring mirror` with the present secret, and ends it. With `losesFolder`, its folder is away at the end. */
+export async function runMirror(server: Server, { losesFolder = false, folder = "laptop" } = {}): Promise<void> {
+  const { flags } = parseMirror([folder, "--to", `${folder}/`, "--yes", "--new-ring"]);
+  const context = contextAt(server);
   const end = new AbortController();
   const running = mirrorFolder(context, flags, { signal: end.signal, watchFs: Deno.watchFs });
   const untilReported = async (text: string) => {
@@ -23,13 +28,13 @@ export async function runMirror(server: Server, { losesFolder }: { readonly lose
   try {
     await untilReported("equal with the ring");
     if (losesFolder) {
-      Deno.renameSync("laptop", "moved");
+      Deno.renameSync(folder, "moved");
       await untilReported("is gone");
     }
   } finally {
     end.abort();
     await hurry("the mirror ends", running);
   }
-  if (losesFolder) Deno.renameSync("moved", "laptop");
+  if (losesFolder) Deno.renameSync("moved", folder);
   await passTime(reportMs);
 }

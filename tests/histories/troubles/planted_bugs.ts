@@ -2,6 +2,8 @@
 import type { PlantedBug } from "../planted_bugs.ts";
 
 const health = { rule: "status", file: "lib/status/health.ts" } as const;
+const folders = { rule: "status", file: "lib/status/folder_problems.ts" } as const;
+const backups = { rule: "status", file: "lib/protocol/own_files/backup_states.ts" } as const;
 
 /** The bugs about the status. Histories with troubles find them. */
 export const statusBugs: readonly PlantedBug[] = [
@@ -36,8 +38,8 @@ export const statusBugs: readonly PlantedBug[] = [
   {
     name: "a webhook that refuses every message is only logged",
     rule: "status",
-    file: "lib/server/news/notifier.ts",
-    find: 'this.#failure = reason.replaceAll(url.hostname, "HOST");',
+    file: "lib/server/news/courier.ts",
+    find: "this.#failure = { reason: this.#withoutHost(error), isProven };",
     replace: "",
   },
   {
@@ -55,7 +57,7 @@ export const statusBugs: readonly PlantedBug[] = [
   },
   {
     name: "a mirror with a former secret looks like a sleeping laptop",
-    ...health,
+    ...folders,
     find: "!secretMarks.includes(secretMark)",
     replace: "false",
   },
@@ -91,13 +93,57 @@ export const statusBugs: readonly PlantedBug[] = [
     name: "a problem is sent again and again",
     rule: "status",
     file: "lib/status/news.ts",
-    find: "(sent.id !== id && date - sent.at >= repeatMs)",
+    find: "(sent.id !== id && size > (sent.size ?? 0) && date - sent.at >= repeatMs)",
     replace: "date - sent.at >= 600_000",
   },
   {
     name: "a dismissed problem stays in the status",
     ...health,
-    find: "id === undefined || !isDismissed?.(id)",
+    find: "!isAccepted(one, isDismissed)",
     replace: "true",
+  },
+  {
+    name: "a server without internet blames its webhook",
+    rule: "status",
+    file: "lib/server/news/courier.ts",
+    find: "!isAnswered && this.#isAlone",
+    replace: "false",
+  },
+  {
+    name: "an alarm from one side of a partition gets no all-clear",
+    rule: "status",
+    file: "lib/server/news/notifier.ts",
+    find: "if (courier !== undefined) await this.#shareSent();",
+    replace: "",
+  },
+  {
+    name: "an installed backup that never runs is not missed",
+    ...backups,
+    find: "backup.periodMs !== undefined ||",
+    replace: "",
+  },
+  {
+    name: "a dismissed backup stays off the list although it fails",
+    ...backups,
+    find: "{ watchedAt: report.triedAt }",
+    replace: "{}",
+  },
+  {
+    name: "a single backup by hand becomes late",
+    ...backups,
+    find: "const habitDays = 3",
+    replace: "const habitDays = 1",
+  },
+  {
+    name: "a stuck file is no problem while its laptop sleeps",
+    ...folders,
+    find: " && stuckCount <= busyCount",
+    replace: "",
+  },
+  {
+    name: "a holiday is one problem for each folder",
+    ...folders,
+    find: "Map.groupBy(sorted, nameMirror)",
+    replace: "Map.groupBy(sorted, ({ path }) => path)",
   },
 ];

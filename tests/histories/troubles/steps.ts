@@ -11,6 +11,8 @@ import { type Content, isLarge, textOf } from "../names.ts";
 import type { Step } from "../script.ts";
 import { type Server, yearMs } from "../servers.ts";
 import { askHealth, describes, type StatusModel } from "../status_model.ts";
+import { BackupModel } from "./backup_model.ts";
+import { countedKinds } from "./counted.ts";
 import { type Household, pathOf, texts } from "./household.ts";
 import { runMirror } from "./laptop.ts";
 
@@ -329,23 +331,17 @@ const setClock: TroubleKind = {
 };
 
 /** Makes a backup, always in the same folder. It fails if a file is lost. */
-const backup: TroubleKind = {
+const backup: TroubleKind<{ readonly isByHand?: boolean }> = {
   weight: 4,
-  plan: (_, { home, actor, status }) =>
+  choose: (random) => ({ isByHand: random.chance(0.4) }),
+  plan: ({ isByHand }, { home, actor, status }) =>
     !home.isCalm || home.files.size === 0 ? undefined : async () => {
-      const wasLate = home.isBackupLate;
-      const { isOk } = await hurry("the backup ends", actor.ring("backup", "nights/", "--yes"));
-      const { doneAt, intervalsMs = [], hasSucceeded = false } = home.backup ?? {};
-      const now = Date.now();
-      home.backup = isOk
-        ? {
-          doneAt: now,
-          intervalsMs: hasSucceeded ? [...intervalsMs, now - (doneAt ?? now)] : [],
-          hasFailed: false,
-          hasSucceeded: true,
-        }
-        : { doneAt: hasSucceeded ? doneAt ?? now : now, intervalsMs, hasFailed: true, hasSucceeded };
-      if (isOk || wasLate !== home.isBackupLate) noteWorse(texts.backup, { home, status });
+      const backup = home.backup ??= new BackupModel(!isByHand);
+      const [wasLate, wasDismissed] = [backup.isLate, home.dismissed.has(texts.backup)];
+      const flags = backup.isNightly ? ["--nightly"] : [];
+      const { isOk } = await hurry("the backup ends", actor.ring("backup", "nights/", "--yes", ...flags));
+      backup.noteRun({ isOk, wasDismissed });
+      if (isOk || wasDismissed || wasLate !== backup.isLate) noteWorse(texts.backup, { home, status });
     },
 };
 
@@ -505,5 +501,6 @@ export const troubleKinds: ReadonlyMap<string, TroubleKind> = new Map(
     changeSecret,
     dismiss,
     check,
+    ...countedKinds,
   }),
 );

@@ -1,6 +1,8 @@
 /** The list of mirrors: servers keep it, and only the owner sees it. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { existsSync } from "node:fs";
 import { RingError } from "../../../lib/client/ring_error.ts";
+import { optional } from "../../../lib/protocol/field.ts";
 import {
   currentList,
   decodeMirrorList,
@@ -11,6 +13,7 @@ import {
 } from "../../../lib/protocol/own_files/mirror_list.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import type { MirrorReport } from "../../../lib/ring/request.ts";
+import { hostName } from "../../../lib/sync/host_name.ts";
 import { readText } from "../../../lib/sync/ring_files.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -67,6 +70,19 @@ testWithoutSite("a mirror is listed while it runs and afterwards, outside the hi
     assertEquals(await Array.fromAsync(client.log()), []);
     assertEquals((await client.status()).mirrorDigest, digest);
   });
+});
+
+testWithoutSite("a missing folder is reported, also behind a link, but only that of a listed mirror", async (owner) => {
+  const { machine: _, ...nameless } = report;
+  const mirror = { ...nameless, ...optional("machine", hostName()), path: owner.path("disk/docs") };
+  await owner.context().ask((client) => client.watch("docs/", "", { mirror }));
+  await untilStatus(owner, /last seen/);
+  Deno.symlinkSync("disk/docs", owner.path("docs"));
+  await owner.run("mirror ~/typo --report-missing");
+  assert(!/gone|typo/.test((await owner.run("status")).output));
+  await owner.run("mirror ~/docs --report-missing");
+  assertMatch((await owner.run("status")).output, /disk\/docs of docs\/: its folder is gone[^]*\n1 problem/);
+  assert(!existsSync(owner.path("typo")) && !existsSync(owner.path("disk")));
 });
 
 testWithoutSite("a mirror with a key is listed, and only the secret opens the list", async (owner) => {
@@ -162,7 +178,7 @@ testWithoutSite("the entries that an older release still shows stay listed until
     state: "away",
     seenAt: ago(days),
   }));
-  const backups = [90, 101].map((days) => ({ machine: "nas", path: `/${days}`, triedAt: ago(days) }));
+  const backups = [90, 101].map((days) => ({ machine: "nas", path: `/${days}`, triedAt: ago(days), intervalMs: 1 }));
   const body = new TextEncoder().encode(JSON.stringify({ version: 1, mirrors, events: [], backups }));
   await owner.context().ask((client) => client.put(ownNames.mirrors, { size: body.length, body }));
   const stored = await eventually(async () => {

@@ -1,10 +1,14 @@
 /** News of a ring: only one server sends each message, and only once. */
 import { assertEquals, assertMatch } from "@std/assert";
+import { OwnFiles } from "../../../lib/files/own_files.ts";
+import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import type { ListedMember } from "../../../lib/ring/request.ts";
 import { configureLog } from "../../../lib/runtime/log.ts";
+import { HealthNotes } from "../../../lib/server/health/health_notes.ts";
 import { Jobs } from "../../../lib/server/jobs.ts";
+import { Courier } from "../../../lib/server/news/courier.ts";
 import { Notifier } from "../../../lib/server/news/notifier.ts";
-import { healthWith } from "../../status/seen_servers.ts";
+import { healthWith, memberOf } from "../../status/seen_servers.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_port.ts";
 import { needs, testWithNet } from "../../support/permission.ts";
@@ -21,6 +25,7 @@ class Servers implements AsyncDisposable {
   readonly webhook = new FakeWebhook();
   readonly backend = new FakeBackend();
   readonly #notifiers = new Map<string, Jobs>();
+  readonly #notes = new Map<string, HealthNotes>();
   members: readonly ListedMember[] = ["a", "b", "c", "d"].map((id) => ({
     id,
     incarnation: 1,
@@ -34,14 +39,13 @@ class Servers implements AsyncDisposable {
     self: string,
     { hasFlag = true, url = this.webhook.url }: { hasFlag?: boolean; url?: string } = {},
   ): void {
+    const sender = { self, address: `${self}:4043`, page: undefined, members: () => this.members };
     const notifier = new Notifier({
-      self,
-      address: `${self}:4043`,
-      page: undefined,
+      ...sender,
       backend: this.backend,
-      members: () => this.members,
+      notes: this.#notes.getOrInsert(self, new HealthNotes(undefined)),
       health: fakeHealth(() => healthWith(Object.fromEntries(this.members.map(({ id, status }) => [id, { status }])))),
-      notify: hasFlag ? { url, ...timing } : undefined,
+      courier: hasFlag ? new Courier({ url, ...timing }, sender) : undefined,
     });
     const jobs = new Jobs({ lookMs: hasFlag ? timing.lookMs : undefined });
     jobs.start([notifier]);
@@ -126,6 +130,42 @@ testWithNet(
     assertEquals(servers.webhook.requests, 5);
   },
 );
+
+testWithNet(
+  "an alarm gets its all-clear although the other side of a partition has overwritten the notice",
+  async () => {
+    await using servers = new Servers();
+    servers.start("b");
+    await servers.change("a", "dead");
+    await servers.untilStored("gone a");
+    await servers.change("b", "dead");
+    await new OwnFiles(servers.backend).put(ownNames.sentProblems, { text: '{"senders":["a","b"],"failed":["a"]}' });
+    await servers.change("ab", "alive");
+    servers.start("b");
+    assertEquals(await servers.next(2), ["a:4043 is back", "b"]);
+    await servers.untilStored('"told":{}');
+    assertEquals(servers.webhook.requests, 2);
+  },
+);
+
+testWithNet("a server blames its webhook, unless it gets no answer from anybody", async () => {
+  await using refusing = new FakeWebhook();
+  refusing.refusesTests = true;
+  const silent = `http://127.0.0.1:${freePort("127.0.0.1")}/`;
+  const cases = [
+    [silent, [], "failing"],
+    [silent, ["dead", "alive"], "failing"],
+    [refusing.url, ["dead"], "failing"],
+    [silent, ["dead", "left"], "working"],
+  ] as const;
+  for (const [url, others, expected] of cases) {
+    const members = () => [memberOf("a"), ...others.map((status, index) => memberOf(`b${index}`, status))];
+    const courier = new Courier({ url, pausesMs: [] }, { self: "a", address: "a:4043", page: undefined, members });
+    courier.noteTested();
+    const outcome = await courier.send("test", new AbortController().signal);
+    assertEquals([courier.state.state, outcome], [expected, expected === "working" ? "later" : "failed"], `${others}`);
+  }
+});
 
 testWithNet("a problem is sent again until the webhook accepts it", async () => {
   await using servers = new Servers();

@@ -6,7 +6,13 @@ import { randomUUID } from "node:crypto";
 import type { RingClient } from "../../../client/client.ts";
 import { RingError } from "../../../client/ring_error.ts";
 import { optional } from "../../../protocol/field.ts";
-import { fitText, mirrorEventsMax, splitEvents, stuckNamedMax } from "../../../protocol/own_files/mirror_list.ts";
+import {
+  fitText,
+  folderGoneFields,
+  mirrorEventsMax,
+  splitEvents,
+  stuckNamedMax,
+} from "../../../protocol/own_files/mirror_list.ts";
 import type { MirrorEvent, MirrorReport } from "../../../ring/request.ts";
 import { hostName } from "../../host_name.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
@@ -30,6 +36,7 @@ export class Reporter {
   readonly #parts: MirrorParts;
   readonly #unsent: UnsentFiles;
   #stuck: ReadonlyMap<string, string> = new Map();
+  #busyCount = 0;
   /** The time at which the present work began; `undefined` while there is none. */
   #busySince: number | undefined;
   /** The events that no server has confirmed. */
@@ -43,8 +50,14 @@ export class Reporter {
   }
 
   /** Notes the result of a turn. `stuck` has the reasons by the names. */
-  noteTurn({ isIdle, stuck }: { readonly isIdle: boolean; readonly stuck: ReadonlyMap<string, string> }): void {
-    this.#stuck = stuck;
+  noteTurn(
+    { isIdle, stuck, busyCount = 0 }: {
+      readonly isIdle: boolean;
+      readonly stuck: ReadonlyMap<string, string>;
+      readonly busyCount?: number;
+    },
+  ): void {
+    [this.#stuck, this.#busyCount] = [stuck, busyCount];
     this.#busySince = isIdle ? undefined : this.#busySince ?? this.#parts.clock.now();
     this.report();
   }
@@ -106,6 +119,7 @@ export class Reporter {
       waiting: state === "current" ? 0 : waiting,
       stuck: [...stuck],
       stuckCount: this.#stuck.size,
+      ...(this.#busyCount > 0 && { busyCount: this.#busyCount }),
       ...optional("unsent", this.#unsent.report),
       events: this.#events,
     };
@@ -120,11 +134,7 @@ export async function reportFolderGone(
   const mirror: MirrorReport = {
     ...optional("machine", hostName()),
     path: fitText(root),
-    state: "stuck",
-    folderGoneAt: Math.round(since),
-    waiting: 0,
-    stuck: [{ name: "", reason: "The folder is gone, perhaps with its disk" }],
-    stuckCount: 1,
+    ...folderGoneFields(since),
     events: [],
   };
   const aborted = Promise.withResolvers<boolean>();

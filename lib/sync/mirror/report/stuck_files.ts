@@ -29,6 +29,8 @@ type Verdict = { readonly reason: string } | "free" | "undecided";
 export class StuckFiles {
   /** The reasons by the names, as {@linkcode refresh} has found them. The name of a folder may end in a slash. */
   reasons: ReadonlyMap<string, string> = new Map();
+  /** How many of them are stuck only because a program keeps writing them. */
+  busyCount = 0;
   /** Whether a file may become stuck, or free, without any event. */
   hasUndecided = false;
   readonly #parts: MirrorParts;
@@ -57,6 +59,7 @@ export class StuckFiles {
       if (folder.changedAt(name) - since < busyDatabaseMs && isSqlite(databaseOf(name), this.#parts)) continue;
       found.set(name, `${name} is not sent yet, as a program keeps writing it: it goes at the next pause`);
     }
+    this.busyCount = found.size;
     this.hasUndecided = false;
     for (const name of folder.passedOver.union(tree.twins)) {
       const verdict = this.#judge(name);
