@@ -1,6 +1,8 @@
-/** A server of 31be1fd9 does not say whether it has everything, so today's status never calls it complete. */
-import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+/** The status in a ring with older servers: it claims nothing that those cannot know. */
+import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { Remote } from "../../../lib/client/remote.ts";
 import type { Health } from "../../../lib/ring/health_answer.ts";
+import { reportInstallation } from "../../../lib/sync/backup/backup_report.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type ServerProcess, waitForRing } from "../ring_process.ts";
 import { putOverWeb } from "../web_front.ts";
@@ -37,3 +39,21 @@ testReleases("a released server is shown as unknown, and its client shows today'
   for (const { address } of [old, now]) assertMatch(stdout, new RegExp(`^${address} +alive `, "m"));
   assertMatch(stdout, /^files +1 file, 4 B$/m);
 }, { only: ["31be1fd9"] });
+
+testReleases("a released server takes no installed backup for a complete one", async (machine, then) => {
+  const old = await machine.startServer([], then);
+  const now = await machine.startServer(["--prev-port", "4043"]);
+  await waitForRing([old, now]);
+  const install = ({ address }: ServerProcess, folder: string) =>
+    reportInstallation(
+      new Remote({ addresses: [address], readOptions: () => Promise.resolve({ timeoutMs: 30_000 }) }),
+      { folder },
+    );
+  await assertRejects(() => install(old, "/old"), Error, "learns of a backup only when it runs");
+  await install(now, "/now");
+  // The older server writes the list again.
+  await machine.run(["backup", "stick", ...old.clientFlags], then);
+  const { stdout } = await machine.run(["status", ...old.clientFlags], then);
+  assertMatch(stdout, /stick: last complete .*\nbackup .*\/now: never complete\n(?!backup)/);
+  assertMatch((await machine.run(["status", ...now.clientFlags])).stdout, /\/now: installed .*, not run yet/);
+}, { only: ["c5a9f00d"] });

@@ -58,8 +58,39 @@ export async function backUpWithoutDisk(machine: DebianMachine): Promise<void> {
   await machine.type(`sudo mkdir /mnt/usb /mnt/stick &&
     echo 'none /mnt/usb tmpfs noauto,size=wrong' | sudo tee -a /etc/fstab && ${install("usb")} && ${night}`);
   await machine.until("sudo ring status | grep '/mnt/usb/ring: never complete; failed .*its disk cannot be mounted'");
-  await machine.type(`sudo mount -t tmpfs none /mnt/stick && ${install("stick")} && sudo umount /mnt/stick &&
-    ${night} && sudo systemctl start ring-backup-unmounted`);
+  const replacing = await machine.type(
+    `sudo mount -t tmpfs none /mnt/stick && ${install("stick")} && sudo umount /mnt/stick &&
+    ${night} && sudo systemctl start ring-backup-unmounted`,
+  );
+  assertStringIncludes(replacing, "This replaces the nightly backup to /mnt/usb/ring.");
+  await machine.type("! sudo ring status | grep /mnt/usb");
   assertMatch(await machine.type("sudo ring status"), /stick\/ring: never complete; failed .*which is not mounted/);
   assertEquals(await machine.type("sudo find /mnt/usb /mnt/stick -mindepth 1"), "");
+}
+
+/** Installs a backup, whose timer fires while no server answers. */
+export async function backUpWithoutServer(machine: DebianMachine): Promise<void> {
+  const install = (folder: string) => machine.type(`sudo ring service backup '/srv/${folder}' --install`);
+  await install("100% $ure");
+  assertMatch(await machine.type("sudo ring status"), /ure: installed .*, not run yet/);
+  await machine.type(`sudo mkdir -p /run/systemd/system/ring-backup.service.d
+    printf '[Service]\\nRestartSec=2\\n' | sudo tee /run/systemd/system/ring-backup.service.d/quick.conf
+    sudo systemctl stop ring`);
+  assertMatch(await install("nights"), /backup to \/srv\/100% \$ure\. .*\n.*Cannot tell the ring/);
+  await machine.type("sudo systemctl start --no-block ring-backup");
+  await machine.until("[ $(systemctl show --property=NRestarts --value ring-backup) -gt 0 ]");
+  await machine.type("sudo systemctl start ring");
+  await machine.until("sudo ring status | grep '/srv/nights: last complete'");
+  await machine.type("! sudo ring status | grep 'cannot be mounted'");
+}
+
+/** Repeats `--install` with and without `--notify`. */
+export async function testWebhookAgain(machine: DebianMachine, { away }: { away: DebianMachine }): Promise<void> {
+  await away.type(": >messages");
+  assert(!(await machine.type("sudo ring service --install")).includes("test message"));
+  assertStringIncludes(
+    await machine.type(`sudo ring service --install --notify ${webhookUrl}`),
+    "has accepted the test",
+  );
+  assertEquals(await away.type("grep -c 'This is a test' messages"), "1\n");
 }

@@ -10,7 +10,14 @@ import { makeProgramFiles } from "../../../lib/build/program_files.ts";
 import { TempDirectory } from "../../support/temp_directory.ts";
 import { runCommand } from "../../tools/chaos/command.ts";
 import { unpackProgram } from "../older_releases/release.ts";
-import { backUpWithoutDisk, cutPower, loseFlag, startWebhook } from "./alarms.ts";
+import {
+  backUpWithoutDisk,
+  backUpWithoutServer,
+  cutPower,
+  loseFlag,
+  startWebhook,
+  testWebhookAgain,
+} from "./alarms.ts";
 import { type DebianMachine, Town } from "./machines.ts";
 import { correctSlips } from "./slips.ts";
 import { liveThroughYears } from "./years.ts";
@@ -135,6 +142,15 @@ Deno.test("a ring at home, by the manual", async (t) => {
     await laptop.type("systemctl --user stop ring-mirror@My-Docs");
   });
 
+  await t.step("a mirror that starts without its folder reports that, also under a new host name", async () => {
+    await laptop.type("mv My-Docs away && sudo hostname renamed && systemctl --user start ring-mirror@My-Docs");
+    await rented.until("sudo ring status | grep 'The folder of the mirror on laptop is gone'");
+    await laptop.type("mv away My-Docs");
+    await rented.until("sudo ring status | grep 'My-Docs/: up to date'");
+    assertEquals(await rented.type("sudo ring status | grep -c My-Docs"), "1\n");
+    await laptop.type("systemctl --user stop ring-mirror@My-Docs && sudo hostname laptop");
+  });
+
   await t.step("a bare `ring leave` on the laptop stops no server", async () => {
     assertMatch((await laptop.tryTyping("ring leave")).output, /nothing was stopped.*--ip.*ring join --forget/);
     for (const machine of [rented, home]) await machine.type("systemctl is-active ring");
@@ -198,6 +214,8 @@ Deno.test("a ring at home, by the manual", async (t) => {
   await t.step("the server that has replaced another one reports a power cut at home", () => cutPower({ home, away }));
   await t.step("a lost flag is a problem, unless --install ends it", () => loseFlag(spare));
   await t.step("a backup whose disk is not mounted fails, and writes nothing", () => backUpWithoutDisk(spare));
+  await t.step("a backup that reaches no server tries again", () => backUpWithoutServer(spare));
+  await t.step("--install sends a test message if it names --notify", () => testWebhookAgain(spare, { away }));
 
   await t.step("`ring site` works on both servers, although one is behind the router", async () => {
     await spare.until(`[ "$(sudo ring status | grep -cw alive)" = 2 ]`);
