@@ -16,7 +16,6 @@ import type { CommandContext, JsonFields } from "../context.ts";
 import { UsageError } from "../errors.ts";
 import { flagsWithDefaults } from "../flags/common_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
-import { printLine } from "../output.ts";
 import { warnIfPlain } from "./plain_http.ts";
 
 const help = {
@@ -80,11 +79,11 @@ async function printLink(context: CommandContext): Promise<JsonFields> {
       return `${new URL(await client.askToMake({ act: "login" }), web)}`;
     });
   if (context.json) return { url: await makeUrl() };
-  printLine(await makeUrl());
+  context.printAnswer(await makeUrl());
   if (Deno.stdout.isTerminal()) {
     const { renderUnicodeCompact } = await import("uqr");
     // Another link, as each works once.
-    printLine(`\n${renderUnicodeCompact(await makeUrl(), { border: 2 })}`);
+    context.printAnswer(`\n${renderUnicodeCompact(await makeUrl(), { border: 2 })}`);
     context.remark("Scan the code to open the page on your phone");
   }
   return {};
