@@ -54,15 +54,19 @@ function* wrongDomains({ result, intent, setup, model, person, before, after }: 
 /**
  * The links and keys that are named although they read no closed file, or are left out although they read a named one.
  */
-function* wrongGuests({ result: { command, text }, after, model }: Evidence): Generator<string> {
-  const [line] = /(?:The closed files are open to|No link or key reaches) .*/.exec(text) ?? [];
-  if (line === undefined) return;
+function* wrongGuests({ result: { command, text }, person, after, model }: Evidence): Generator<string> {
+  // A key is not told of other keys.
+  if (model.guests.values().some(({ name }) => name === person.name)) return;
+  const line = text.match(/People with the .*? can (still )?read/g)?.join() ?? "";
+  const gaining = text.match(/The (guests of the link|key).*? can now read/g)?.join() ?? "";
   const named = claims.flatMap(([start, rank]) => rank < 2 ? namesAfter(text, start) : []);
   const closed = [...after.files].filter(([, { readers }]) => rankOf(readers) < 2);
   for (const guest of model.guests.values()) {
     const isNamed = line.includes(`"${guest.name}"`);
     const read = named.find((name) => isReaderOf(guest, name));
-    if (!isNamed && read !== undefined) yield `it does not say that ${guest.name} reads ${read}`;
+    if (!isNamed && !gaining.includes(`"${guest.name}"`) && read !== undefined) {
+      yield `it does not say that ${guest.name} reads ${read}`;
+    }
     // A private mirror also names the guests of its empty folders: they will read the files that come later.
     const place = guest.grant?.place ?? "";
     const awaitsFiles = command === "mirror" &&

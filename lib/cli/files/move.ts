@@ -153,7 +153,7 @@ export async function moveFiles(
   context.print(`${countText(tally.doneCount, "file")} moved, ${sizeText(bytes)}`);
   const formerNames = new Map(steps.map(({ name, from }) => [name.normalize(), from.name.normalize()]));
   const places = [...formerNames.keys()];
-  const readers = await reportReaders(context, { before, places, ruled, formerNames });
+  const readers = await reportReaders(context, { before, places, ruled, formerNames, gains: verdict.gains });
   const gains = tally.doneCount > 0 && reportGains(context, verdict);
   return { exitCode: tally.exitCodeFor(steps.length), json: { files: tally.files, ...readers, ...gains } };
 }

@@ -14,7 +14,7 @@ import {
   isWithin,
   quoteText,
 } from "../../protocol/records/name.ts";
-import type { ReachingKey, Visitors } from "../../ring/request.ts";
+import type { Gain, ReachingKey, Visitors } from "../../ring/request.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { commonName } from "../places.ts";
@@ -44,7 +44,7 @@ const ranks: Readonly<Record<Visitors, number>> = { nobody: 0, password: 1, ever
 export interface ReadersQuestion {
   /** The server's answer before the command. */
   readonly before?: ReaderMap | undefined;
-  /** The places that the command is about. All their closed files are reported. */
+  /** The places that the command is about. Their closed files are reported, unless that is no news. */
   readonly places?: readonly string[];
   /** The folders whose passwords it may have changed. Only files with other readers than before are reported. */
   readonly ruled?: readonly string[];
@@ -54,6 +54,8 @@ export interface ReadersQuestion {
   readonly formerNames?: ReadonlyMap<string, string>;
   /** Whether closed files are the rule, as outside a site folder. Only new public files are then named. */
   readonly opensNew?: boolean;
+  /** The links and keys that the command names itself, as they gain files. */
+  readonly gains?: readonly Gain[] | undefined;
   /** The sentence to add if some files are closed. */
   readonly advice?: string;
 }
@@ -187,7 +189,7 @@ export async function reportReaders(context: Remote & Report, question: ReadersQ
     }
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
-    context.warn(`Cannot ask who reads the files now: ${context.explain(error)}`);
+    context.warn(`Cannot check who can read the files now: ${context.explain(error)}`);
   }
   return { ...kept, ...described };
 }
@@ -218,7 +220,9 @@ export async function foreseeLocks(
 
 function describe(report: Report, question: ReadersQuestion & { readonly after: ReaderMap }): ReadersResult {
   const { after, formerNames, advice } = question;
-  const { closed, opened, stillPublic, password, nobody } = sortFiles(question);
+  const { closed, opened, stillPublic, ...all } = sortFiles(question);
+  const isNews = newsTestOf(question);
+  const [password, nobody] = [all.password.filter(isNews), all.nobody.filter(isNews)];
   if (closed.length > 0) report.remark(`Closed ${filesText(closed)}`);
   reportOpened(report, { opened, formerNames });
   if (stillPublic.length > 0) {
@@ -231,12 +235,44 @@ function describe(report: Report, question: ReadersQuestion & { readonly after: 
     report.remark(`No visitor can read ${filesText(nobody)}${namesText(nobody)}`);
   }
   if (advice !== undefined && password.length + nobody.length > 0) report.warn(advice);
+  const names = [...all.password, ...all.nobody];
+  reportKeys(report, { readers: after, names: [...password, ...nobody], gains: question.gains });
+  reportKeptAccess(report, { ...question, names: names.filter((name) => !isNews(name)) });
+  const { links, keys } = namesOfKeys(findReaching(after.keys ?? [], names));
   return {
     ...(closed.length > 0 && { closed: closed.length }),
     ...(opened.length > 0 && { opened }),
     ...(stillPublic.length > 0 && { stillPublic }),
-    ...reportKeys(report, { readers: after, names: [...password, ...nobody] }),
+    ...(links.length > 0 && { links }),
+    ...(keys.length > 0 && { keys }),
   };
+}
+
+/**
+ * Returns a test for closed files: whether the user has to be told who reads one. That is so if the command is about
+ * access, if the file had other readers before, or if it is new, and differs from the files of its folder.
+ */
+function newsTestOf(
+  { before, after, closing = [], formerNames, advice }: ReadersQuestion & { readonly after: ReaderMap },
+): (name: string) => boolean {
+  if (!before?.isKnown || advice !== undefined) return () => true;
+  const isClosing = testOf(closing);
+  let folders: ReadonlyMap<string, Visitors | "mixed"> | undefined;
+  return (name) => {
+    const [now, former] = [after.files.get(name), formerNames?.get(name) ?? name];
+    // Another folder may have other passwords.
+    if (isClosing(name) || (now === "password" && folderAbove(former) !== folderAbove(name))) return true;
+    return now !== (before.files.get(former) ?? (folders ??= visitorsByFolder(before)).get(folderAbove(name)));
+  };
+}
+
+function visitorsByFolder({ files }: ReaderMap): ReadonlyMap<string, Visitors | "mixed"> {
+  const folders = new Map<string, Visitors | "mixed">();
+  for (const [name, visitors] of files) {
+    const folder = folderAbove(name);
+    if (!isHeadersFile(name) && folders.getOrInsert(folder, visitors) !== visitors) folders.set(folder, "mixed");
+  }
+  return folders;
 }
 
 /** Names the files that have become public. */
@@ -287,34 +323,66 @@ function sortFiles(
   };
 }
 
-/** Says which links and keys reach these closed files or folders, if the server has told that. */
+/** Names the links and keys that reach these closed files, or this folder. Leaves out those of `gains`. */
 export function reportKeys(
   report: Report,
-  { readers: { keys, hasMoreKeys }, names }: { readonly readers: ReaderMap; readonly names: readonly string[] },
-): Pick<ReadersResult, "links" | "keys"> {
-  if (keys === undefined || names.length === 0) return {};
-  const { links, others } = findReaching(keys, names);
-  const all = [
-    ...links.map((name) => `the link ${quoteText(name)}`),
-    ...others.map((name) => `the key ${quoteText(name)}`),
-    ...hasMoreKeys ? ["perhaps more, which `ring key list` shows"] : [],
-  ];
-  report.remark(
-    all.length === 0 ? "No link or key reaches the closed files" : `The closed files are open to ${all.join(", ")}`,
-  );
-  return { ...(links.length > 0 && { links }), ...(others.length > 0 && { keys: others }) };
+  { readers: { keys = [], hasMoreKeys }, names, gains = [] }: Pick<ReadersQuestion, "gains"> & {
+    readonly readers: ReaderMap;
+    readonly names: readonly string[];
+  },
+): void {
+  const [first] = names;
+  if (first === undefined) return;
+  const isNamed = (key: ReachingKey) => gains.some(({ name, isLink }) => name === key.name && !isLink === !key.isLink);
+  const reaching = findReaching(keys, names).filter((key) => !isNamed(key));
+  if (reaching.length > 0) {
+    const files = names.filter(testOf(reaching.flatMap(({ places }) => places)));
+    const what = isFolderName(first) ? `files in ${first}` : filesText(files) + namesText(files);
+    report.remark(`People with ${keysText(reaching)} can read ${what}`);
+  }
+  if (hasMoreKeys) report.remark("There are too many links and keys to check them all: `ring key list` shows them");
 }
 
-/** The names of the links, and of the other keys, that reach any of these files or folders. */
-function findReaching(keys: readonly ReachingKey[], names: readonly string[]): Record<"links" | "others", string[]> {
+/** Names the links and keys in whose folder files have moved to another subfolder: that does not hide the files. */
+function reportKeptAccess(
+  report: Report,
+  { after: { keys = [] }, names, formerNames }: ReadersQuestion & {
+    readonly after: ReaderMap;
+    readonly names: readonly string[];
+  },
+): void {
+  const shared = new Set(keys.flatMap(({ places }) => places));
+  const sharedAround = (name: string) => {
+    const former = formerNames?.get(name) ?? name;
+    if (folderAbove(former) === folderAbove(name)) return [];
+    return foldersAbove(name).filter((folder) => shared.has(folder) && isWithin(former, folder));
+  };
+  const files = names.filter((name) => sharedAround(name).length > 0);
+  if (files.length === 0) return;
+  const folders = new Set(files.flatMap(sharedAround));
+  const keeping = keys.filter(({ places }) => places.some((place) => folders.has(place)));
+  report.remark(`People with ${keysText(keeping)} can still read ${filesText(files)}${namesText(files)}`);
+}
+
+/** The links and keys that reach any of these files or folders. */
+function findReaching(keys: readonly ReachingKey[], names: readonly string[]): readonly ReachingKey[] {
+  if (keys.length === 0) return [];
   const reached = new Set(names.flatMap((name) => ["", ...foldersAbove(name), name]));
   const folders = names.filter((name) => name.endsWith("/"));
   const isReached = (place: string) => reached.has(place) || folders.some((folder) => place.startsWith(folder));
-  const reaching = keys.filter(({ places }) => places.some(isReached));
-  const namesOf = (
-    areLinks: boolean,
-  ) => [...new Set(reaching.filter(({ isLink = false }) => isLink === areLinks).map(({ name }) => name))];
-  return { links: namesOf(true), others: namesOf(false) };
+  return keys.filter(({ places }) => places.some(isReached));
+}
+
+function namesOfKeys(all: readonly ReachingKey[]): Record<"links" | "keys", readonly string[]> {
+  const namesOf = (some: readonly ReachingKey[]) => [...new Set(some.map(({ name }) => name))];
+  return { links: namesOf(all.filter(({ isLink }) => isLink)), keys: namesOf(all.filter(({ isLink }) => !isLink)) };
+}
+
+/** Names links and keys: `the link "Oma" or the key "ada"`. */
+function keysText(all: readonly ReachingKey[]): string {
+  const { links, keys } = namesOfKeys(all);
+  return [...links.map((name) => `the link ${quoteText(name)}`), ...keys.map((name) => `the key ${quoteText(name)}`)]
+    .join(" or ");
 }
 
 /** The places among these that are in no other one. */

@@ -199,13 +199,9 @@ testWithSite("a verdict counts the files whose names do not fit in its frame", a
   assertEquals([added?.count, added?.names.length], [1200, 200]);
 });
 
-testAsOwner(
-  "a private mirror says only at its first start that no key reaches it, and always if one does",
-  async (owner) => {
-    owner.save({ "Pictures/a.jpg": "photo" });
-    assertStringIncludes(await owner.mirrorOnce("~/Pictures --private"), "No link or key");
-    assert(!(await owner.mirrorOnce("~/Pictures")).includes("No link or key"));
-    await owner.addKey({ name: "ben", read: ["Pictures/"], write: [] });
-    assertStringIncludes(await owner.mirrorOnce("~/Pictures"), 'the key "ben"');
-  },
-);
+testAsOwner("a private mirror names the keys of its folder at its first start", async (owner) => {
+  owner.save({ "Pictures/a.jpg": "photo" });
+  await owner.addKey({ name: "ben", read: ["Pictures/"], write: [] });
+  assertStringIncludes(await owner.mirrorOnce("~/Pictures --private"), 'the key "ben" can read files in Pictures/');
+  assert(!(await owner.mirrorOnce("~/Pictures")).includes('"ben"'));
+});

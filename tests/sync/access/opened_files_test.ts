@@ -22,7 +22,6 @@ testWithoutSite("ring public lists what it opens, and keeps secrets private", as
     ...["Everybody can now read 3 files:", "  docs/.env", "  docs/a.txt", "  docs/sub/b.txt"],
     'No visitor can read 4 files: "docs/.ssh/config", "docs/a.kdbx", "docs/inner/a.txt", "docs/note.txt"',
     "Not everything is public: open a private file or folder with `ring public NAME`, or remove a password from _headers",
-    "No link or key reaches the closed files",
     "These stay private, as they may be secrets; `ring public NAME` opens one:",
     ...["  docs/.ssh/", "  docs/a.kdbx", "  docs/note.txt", ""],
   ]);

@@ -28,19 +28,16 @@ testWithoutSite("ring private counts what it closes, and names links and keys", 
     "private hr/",
     "Closed 2 files",
     'No visitor can read 2 files: "hr/a.txt", "hr/b.txt"',
-    'The closed files are open to the link "Oma", the key "ada"',
+    'People with the link "Oma" or the key "ada" can read 2 files: "hr/a.txt", "hr/b.txt"',
   ]);
   const context = owner.context();
   const { json: { keys, links, closed } } = await moveFiles(context, { from: "c.txt", to: "hr/c.txt" });
   assertEquals([closed, keys, links], [1, ["ada"], ["Oma"]]);
   await moveFiles(context, { from: "hr/a.txt", to: "a.txt" });
-  assertStringIncludes(
-    context.output,
-    'still private: a.txt\nNo visitor can read 1 file: "a.txt"\nNo link or key reaches',
-  );
+  assertEquals(context.output.split("\n").at(-2), "still private: a.txt");
 });
 
-testWithoutSite("a key is not told of other keys, nor that there are none", async (owner) => {
+testWithoutSite("a key is not told of other keys", async (owner) => {
   owner.save({ "hr/a.txt": "a" });
   await owner.run("put ~/hr");
   owner.logIn(await owner.addKey({ name: "ada", read: [], write: ["hr/"] }));
@@ -82,7 +79,6 @@ testWithoutSite("ring public names neither _headers nor files with a password as
     ...["Everybody can now read 1 file:", "  b/b.txt"],
     'A password in _headers protects 1 file: "b/members/a.txt"',
     "Not everything is public: open a private file or folder with `ring public NAME`, or remove a password from _headers",
-    "No link or key reaches the closed files",
   ]);
 });
 

@@ -1,0 +1,32 @@
+/** The lines that the transcripts of this folder lack are printed as soon as they have a reason. */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { type Owner, testAsOwner } from "../owner.ts";
+
+const rulesWith = (password: string) => `/*\n  Basic-Auth: club:${password}\n`;
+
+function assertNotMatch(output: string, pattern: RegExp): void {
+  assert(!pattern.test(output), output);
+}
+
+async function outputOf(owner: Owner, line: string): Promise<string> {
+  return (await owner.run(line)).output;
+}
+
+testAsOwner("a move names a link that keeps a file in another folder, and --json always does", async (owner) => {
+  owner.save({ "album/a.jpg": "a", "album/b.jpg": "b" });
+  await owner.run("put ~/album");
+  await owner.addKey({ name: "oma", label: "Oma", read: ["album/"], write: [], isLink: true });
+  assertMatch(await outputOf(owner, "move album/a.jpg album/hidden/"), /link "Oma" can still read 1 file/);
+  const { output, json } = await owner.run("move album/b.jpg album/c.jpg");
+  assertEquals([output.includes("Oma"), json.links], [false, ["Oma"]]);
+  assertNotMatch(await outputOf(owner, "move album/c.jpg other/"), /Oma/);
+});
+
+testAsOwner("a new protected folder is named with its keys, and so is a move to other passwords", async (owner) => {
+  await owner.addKey({ name: "ci", read: [], write: ["www/"] });
+  owner.save({ "site/index.html": "", "site/a/_headers": rulesWith("a"), "site/a/a.txt": "a" });
+  await owner.run("sync ~/site/");
+  owner.save({ "site/b/_headers": rulesWith("b"), "site/b/b.txt": "b", "site/a/c.txt": "c" });
+  assertMatch(await outputOf(owner, "sync ~/site/"), /protects 1 file: "www.b.b.txt"\nPeople with the key "ci"/);
+  assertMatch(await outputOf(owner, "move www/a/a.txt www/b/"), /protects 1 file: "www.b.a.txt"/);
+});
