@@ -108,7 +108,7 @@ async function putFiles(context: CommandContext, options: PutOptions): Promise<O
   const ruled = ruledFolders(tasks);
   const before = await askReaders(context, [...ruled, ...uploads.privatePlaces]);
   await uploads.change(tasks, { path: options.paths.join(" "), mode, status });
-  await uploads.reportExcluded();
+  await uploads.reportExcluded(tasks.length > 0 ? ["system"] : []);
   const outcome = uploads.conclude(tasks.length);
   const { json, known } = await reportMissedFolder(context, { options, uploads });
   const { site, ...privacy } = known ?? {};

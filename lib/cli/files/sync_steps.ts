@@ -3,6 +3,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { isWorkerName } from "../../files/site/service_workers.ts";
 import { optional } from "../../protocol/field.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
+import type { ExclusionReason } from "../../protocol/records/excluded_names.ts";
 import { isHashedName } from "../../protocol/records/hashed_name.ts";
 import { isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
@@ -87,7 +88,7 @@ export async function previewSync(context: CommandContext, sync: PlannedSync): P
   const isBack = (name: string) => isInFolder(wanted, name);
   const facts = { folder: prefix, files: found.files.length, ...optional("since", status.deployed) };
   const { sha256, putCount } = await uploads.keepPreview(stepsOf(sync), { path: folder, status, isBack, facts });
-  await uploads.reportExcluded();
+  await uploads.reportExcluded(expectedExclusions(sync));
   const deleted = plan.deleted.map(({ name }) => name).filter((name) => !isBack(name));
   const summary = planSummary(folder, { put: putCount, deleted: deleted.length, same: plan.sameCount });
   const outcome = conclude(sync, { summary, deleted });
@@ -119,7 +120,7 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
     isBack: (name) => isInFolder(wanted, name),
     deploy: { folder: prefix, ...optional("since", status.deployed) },
   });
-  await uploads.reportExcluded();
+  await uploads.reportExcluded(expectedExclusions(sync));
   const { putNames, deleted, hasReplaced, canRetry } = uploads;
   if (inheriting.length > 0 && [...putNames, ...deleted].some(isHeadersFile)) {
     uploads.warn([`A rule in _headers is gone, so ${inherited}`]);
@@ -227,6 +228,12 @@ async function reportOtherFiles(
     isDone,
   });
   return { ...kept, ...missed };
+}
+
+/** Nobody misses system files. A site's `.git` is named only at the first deploy; a private folder may be an archive. */
+function expectedExclusions({ wanted: { prefix }, seen: { status, listed } }: PlannedSync): readonly ExclusionReason[] {
+  const isSite = status.site === undefined ? prefix === "" : isPublished(status, prefix);
+  return isSite && listed.length > 0 ? ["system", "versionControl"] : ["system"];
 }
 
 /** Names the deleted media that visitors still get. Every build replaces scripts and styles, so those are left out. */

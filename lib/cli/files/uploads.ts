@@ -3,7 +3,7 @@
  */
 import { ChangedError } from "../../client/ring_error.ts";
 import type { PreviewFacts } from "../../protocol/change_list.ts";
-import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
+import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import type { StatusAnswer, Verdict } from "../../ring/request.ts";
 import { countText } from "../../runtime/counts.ts";
 import {
@@ -228,8 +228,11 @@ export class Uploads {
     this.#tally.fail(file, error);
   }
 
-  /** Reports the files that were excluded, and which of them the ring has already: the user should delete those. */
-  async reportExcluded(): Promise<void> {
+  /**
+   * Reports the files that were excluded, and which of them the ring has already: the user should delete those. Says
+   * nothing if the ring has none, and all were excluded for `expected` reasons.
+   */
+  async reportExcluded(expected: readonly ExclusionReason[] = []): Promise<void> {
     // The ring has none of the others, or they would be updated.
     const unwanted = this.#excluded.filter(({ reason }) => !isForNewFiles(reason));
     if (unwanted.length > 0 && this.#unreachable === undefined) {
@@ -244,7 +247,8 @@ export class Uploads {
         else this.#unreachable = describeFailure(error);
       }
     }
-    if (this.#excluded.length === 0) return;
+    const isExpected = this.#published.length === 0 && this.#excluded.every(({ reason }) => expected.includes(reason));
+    if (isExpected && !this.#context.isVerbose) return;
     for (const line of exclusionLines(this.#excluded, this.#published)) this.#context.warn(line);
   }
 

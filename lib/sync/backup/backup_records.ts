@@ -50,22 +50,26 @@ export async function listRecords(
   return records;
 }
 
-/** Lists everything that belongs into a backup, and finds out which of the `known` names were deleted. */
-export async function listRing(client: RingClient, known: readonly string[]): Promise<RingFiles> {
+/** Lists everything that belongs into a backup, and finds out which of the `known` files were deleted. */
+export async function listRing(client: RingClient, known: readonly BackedFile[]): Promise<RingFiles> {
   const statusBefore = await client.status();
   const places = new Set<string>();
   const records = [...await listRecords(client, "", { places }), ...await collectFiles(client.list(ownNames.privacy))];
   const names = new Set(records.map(({ name }) => name));
-  const tombstones = await findTombstones(client, new Set(known.filter((name) => !names.has(name))));
+  const tombstones = await findTombstones(
+    client,
+    new Set(known.map(({ name }) => name).filter((name) => !names.has(name))),
+  );
   const status = await client.status();
   const { mounts = [] } = status;
   const keys = await Array.fromAsync(client.list(ownNames.keys));
   const legacyCount = await countLegacyObjects(client, ["/"]);
+  // An earlier backup has reported the keys that are older than one of its files.
+  const reportedUpTo = known.reduce((last, { stamp = "" }) => stamp > last ? stamp : last, "");
   const missing = [
     ...mounts.map((folder) => `${folder} is not in the backup, as its files are in a bucket`),
-    ...(keys.length === 0 ? [] : [
-      "Keys and mounts are not in the backup: after a restore into a new ring, use `ring key` and " +
-      "`ring mount` again",
+    ...(keys.every(({ stamp }) => stamp < reportedUpTo) ? [] : [
+      "Keys and links are not in the backup: after a restore into a new ring, make them again",
     ]),
     ...(legacyCount === 0 ? [] : [
       `${countText(legacyCount, ["object of S3 is", "objects of S3 are"])} not in the backup: update ` +

@@ -44,7 +44,7 @@ export interface NextFiles {
 
 /** Lists the ring, and chooses the files of the next backup. Writes nothing. */
 export async function findNextFiles(client: RingClient, last: LastBackup): Promise<NextFiles> {
-  const ring = await listRing(client, last.files.map(({ name }) => name));
+  const ring = await listRing(client, last.files);
   const { members, completeness } = ring.status;
   const ids = new Set([...members.map(({ id }) => id), ...completeness?.uncompared ?? []]);
   const isOtherRing = last.servers?.some((id) => ids.has(id)) === false;

@@ -4,6 +4,7 @@
 import { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { isPage } from "../../protocol/change_order.ts";
 import { isPublished, isTopFolder } from "../../protocol/own_files/privacy.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -88,7 +89,7 @@ export async function observeDeploy(context: Remote & Report, wanted: Observing)
     return { status, ...list, markers: await listMarkers(client, prefix) };
   });
   const { status, listed } = ring;
-  reportPlace(context, { prefix, status });
+  if (listed.length === 0 || found.files.some(isPage)) reportPlace(context, { prefix, status });
   const files = withoutMounted(context, { files: found.files, prefix, status });
   if (!wanted.keep) reportUnusable(context, { listed, prefix });
   const incomplete = new Set(files.filter(({ name }) => watched?.isWriting(name.slice(prefix.length))));

@@ -30,3 +30,42 @@ testAsOwner("a new protected folder is named with its keys, and so is a move to 
   assertMatch(await outputOf(owner, "sync ~/site/"), /protects 1 file: "www.b.b.txt"\nPeople with the key "ci"/);
   assertMatch(await outputOf(owner, "move www/a/a.txt www/b/"), /protects 1 file: "www.b.a.txt"/);
 });
+
+testAsOwner("a later deploy names what it leaves out if that may matter, or on request", async (owner) => {
+  owner.save({ "site/index.html": "", "site/.git/HEAD": "", "site/.DS_Store": "" });
+  await owner.run("sync ~/site/");
+  const { output, json } = await owner.run("sync ~/site/");
+  assertNotMatch(output, /Left out/);
+  assertMatch(`${json.skipped}`, /\.git/);
+  for (const flags of ["--verbose", "--dry-run", "--to archive/", "--to archive/"]) {
+    assertMatch(await outputOf(owner, `sync ~/site/ ${flags}`), /Left out 2/);
+  }
+  owner.save({ "site/.nojekyll": "" });
+  assertMatch(await outputOf(owner, "sync ~/site/"), /Left out .*nojekyll/);
+  await owner.run("sync ~/site/ --all");
+  assertMatch(await outputOf(owner, "sync ~/site/"), /The ring already has some/);
+});
+
+testAsOwner("a sync outside the site says so the first time, and whenever it has pages", async (owner) => {
+  owner.save({ "docs/a.txt": "a" });
+  assertMatch(await outputOf(owner, "sync ~/docs/ --to docs/"), /Visitors cannot read/);
+  owner.save({ "docs/b.txt": "b" });
+  assertNotMatch(await outputOf(owner, "sync ~/docs/ --to docs/"), /visitor/i);
+  owner.save({ "docs/index.html": "" });
+  assertMatch(await outputOf(owner, "sync ~/docs/ --to docs/"), /Visitors cannot read/);
+});
+
+testAsOwner("a backup says that it lacks a key that is new", async (owner) => {
+  owner.save({ "a.txt": "a" });
+  await owner.run("put ~/a.txt");
+  await owner.run("backup ~/backup");
+  await owner.addKey({ name: "ben", read: ["docs/"], write: [] });
+  assertMatch(await outputOf(owner, "backup ~/backup"), /Keys and links are not in the backup/);
+});
+
+testAsOwner("a mirror names a new repository, and not one that it has named before", async (owner) => {
+  owner.save({ "code/a/.git/HEAD": "" });
+  await owner.mirrorOnce("~/code --private");
+  owner.save({ "code/b/.git/HEAD": "" });
+  assertMatch(await owner.mirrorOnce("~/code"), /Left out 1 .*"b\/.git\/"/);
+});

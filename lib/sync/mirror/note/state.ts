@@ -82,6 +82,8 @@ type FactName =
   | "checked"
   /** The folders that were renamed to ignored names: see `unsent_files.ts`. */
   | "hidden"
+  /** The repositories that were reported as left out: see `left_repositories.ts`. */
+  | "repositories"
   /** The ring: see `known_servers.ts`. */
   | "servers"
   /** When a missing file counts as deleted: see `evidence.ts`. */

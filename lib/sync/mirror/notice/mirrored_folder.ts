@@ -17,6 +17,7 @@ import { FolderWatcher } from "../../folder/folder_watcher.ts";
 import type { Reason } from "../../folder/selection.ts";
 import { Seal } from "../note/seal.ts";
 import { isSameFile, type MirrorState, sizeAndDate, type SyncedFile } from "../note/state.ts";
+import { withoutReported } from "../report/left_repositories.ts";
 import type { Notes } from "../report/notes.ts";
 import type { Alarm } from "../wait/alarm.ts";
 import { beforeStart } from "../wait/waiting.ts";
@@ -324,7 +325,7 @@ export class MirroredFolder implements Disposable {
   async #finish(search: Search): Promise<void> {
     await forEachInTurns(search.added, ([name, at]) => this.#changed.getOrInsert(name, at));
     this.#admitRenamed(search);
-    this.#options.notes.reportLeftOut(search.leftOut);
+    this.#options.notes.reportLeftOut(withoutReported(search.leftOut, this.#options));
   }
 
   /** Finds the files and folders of the state below a folder that a search has not seen. */

@@ -1,4 +1,7 @@
-/** Names a `.git` that stays behind when the files around it go. Its folder looks empty, and people delete those. */
+/**
+ * Names a `.git` when the mirror first finds it, and when it stays behind while the files around it go: its folder then
+ * looks empty, and people delete those.
+ */
 import { basename } from "node:path";
 import { effectOf } from "../../../files/place_end.ts";
 import { exclusionReason } from "../../../protocol/records/excluded_names.ts";
@@ -9,6 +12,32 @@ import { LocalError } from "../../local_error.ts";
 import { newName, type Renaming } from "../folders/renaming.ts";
 import { findNewName } from "../folders/ring_moves.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
+
+/** How many reported repositories the state remembers. */
+const reportedMax = 1000;
+
+/** Filters the names that are left out: drops the repositories that were reported before, and remembers the others. */
+export function withoutReported(
+  names: readonly string[],
+  { tree, state, notes }: Pick<MirrorParts, "tree" | "state" | "notes">,
+): readonly string[] {
+  const repositories = names.filter((name) => exclusionReason(basename(name)) === "versionControl");
+  if (repositories.length === 0) return names;
+  const identify = (name: string) => {
+    const found = tree.look(name.replace(/\/$/, ""));
+    // An inode survives a rename. Without its time of creation, it may be that of a deleted folder.
+    return found.type === "folder" && found.inode.includes(" ") ? found.inode : name;
+  };
+  try {
+    const ids = new Map(repositories.map((name) => [name, identify(name)]));
+    const reported = new Set(state.fact("repositories").split("\n").filter(Boolean));
+    state.noteFact("repositories", [...new Set([...reported, ...ids.values()])].slice(-reportedMax).join("\n"));
+    return names.filter((name) => !reported.has(ids.get(name) ?? ""));
+  } catch (error) {
+    notes.reportFailure(repositories.join(", "), error);
+    return names;
+  }
+}
 
 /** The entry of a version control in a folder, unless it is mirrored. */
 export function findRepository(folder: string, { tree, state }: MirrorParts): string | undefined {
