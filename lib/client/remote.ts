@@ -63,6 +63,8 @@ export class Remote {
   #options: RemoteOptions;
   #connectOptions: Promise<ConnectOptions> | undefined;
   #command: Required<InCommand> | undefined;
+  /** The sentences about links that the command has printed. Parallel writes may each report the same end. */
+  readonly #linkNews = new Set<string>();
   #answering: Address | undefined;
   #routes = new Map<Address, Route>();
   #hasAskedForServers = false;
@@ -100,6 +102,7 @@ export class Remote {
   /** Begins a command that writes. The log shows it as `what`, such as `sync site/`. */
   beginCommand(what: string): void {
     this.#command = { command: commandId(Date.now()), what: shortenWhat(what) };
+    this.#linkNews.clear();
     // A connection belongs to the command in which it was opened.
     this.#closeKept();
   }
@@ -176,6 +179,11 @@ export class Remote {
   /** Gets the sentences about links that a write has moved or ended. A subclass can print them. */
   protected warn(_text: string): void {}
 
+  #tellLinkNews(sentence: string): void {
+    if (!this.#linkNews.has(sentence)) this.warn(printable(sentence));
+    if (this.#command !== undefined) this.#linkNews.add(sentence);
+  }
+
   /**
    * Uses another server from now on if the server is full and lacks files: it cannot answer requests about older
    * versions then. Stays with the full server if no other one answers.
@@ -236,7 +244,7 @@ export class Remote {
             ...optional("command", this.#command),
             route: this.#routes.getOrInsert(address, new Route()),
             madePrivate: this.madePrivate,
-            onLinkNews: (sentence) => this.warn(printable(sentence)),
+            onLinkNews: (sentence) => this.#tellLinkNews(sentence),
             signal,
           }).catch((error) => {
             if (!signal.aborted) failed.add(address);
@@ -251,8 +259,7 @@ export class Remote {
       // A laptop that comes home, or leaves, changes its server without a word.
       if (isJoined && address !== expected && !isHidden(address) && !isHidden(expected)) {
         // On a busy machine, a healthy server loses this race, too.
-        const why = failed.has(preferred) ? "does not answer" : `has not answered within ${nextServerMs} ms`;
-        this.remark(`${preferred} ${why}, using ${address}`);
+        if (failed.has(preferred)) this.remark(`${preferred} does not answer, using ${address}`);
       }
       this.#answering = address;
       this.#openedAt = performance.now();

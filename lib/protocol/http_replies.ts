@@ -26,7 +26,7 @@ type Content = Pick<FileRecord, "size" | "sha256" | "contentType">;
 export interface Replies {
   "access": { folder: string; withPrivateFlag?: readonly string[]; secrets?: readonly string[] };
   "access.json": AccessList;
-  "deleted.json": Part<Record<"files" | "others", readonly Deleted[]>>;
+  "deleted.json": Part<Record<"files" | "others", readonly Deleted[]>> & Maybe<{ earlier: string }>;
   "empty": Part<{ purged: number; skipped: readonly string[] }>;
   "end-login": { id: string };
   "extend": { name: string; until: number | undefined };

@@ -10,7 +10,7 @@
  */
 import { createHash } from "node:crypto";
 import { ChangeCounter, describeChanges } from "../files/client_changes.ts";
-import { type Address, parseAddress } from "../ring/address.ts";
+import { type Address, isHidden, parseAddress } from "../ring/address.ts";
 import type { Effect } from "../ring/step.ts";
 import { logger } from "../runtime/log.ts";
 import { describeOthersFlags } from "../status/problems.ts";
@@ -180,7 +180,9 @@ export class ServerParts {
       activity,
       onCircle: (members) => {
         if (mayStartRing && members.length === 1) this.#noteNewRing();
-        if (mayStartRing && members.length > 1 && options.lastingFlags) queueMicrotask(() => this.#nameOthersFlags());
+        if (mayStartRing && members.length > 1 && options.lastingFlags) {
+          queueMicrotask(() => this.#nameOthersFlags(address));
+        }
         mayStartRing &&= members.length === 0;
         if (members.length > 0) flags.noteRing();
         this.transfers.handleCircle(members);
@@ -363,10 +365,11 @@ export class ServerParts {
   }
 
   /** Logs the lasting flags that the other servers have, and this new one lacks. */
-  #nameOthersFlags(): void {
+  #nameOthersFlags(address: Address): void {
     let isDue = true;
     const run = async () => {
-      for (const line of describeOthersFlags(await this.#health.read(), this.store.id)) log.info(line);
+      const lines = describeOthersFlags(await this.#health.read(), this.store.id, { isHidden: isHidden(address) });
+      for (const line of lines) log.info(line);
       isDue = false;
     };
     this.jobs.start([{ purpose: "ask the other servers for their flags", isDue: () => isDue, run }]);

@@ -7,6 +7,9 @@ import { formatMoment } from "./units.ts";
 /** The kinds of problems that put files at risk now. */
 const urgentKinds: readonly string[] = ["lost", "gone", "left", "missing", "apart", "certificate"];
 
+/** The lasting flags about visitors. A hidden server needs none, as the internet cannot reach it. */
+const visitorFlags = /^(domain|agree|email|acme(-ca)?|hsts|http2|http-ip|.*-port|.*-url)$/;
+
 /**
  * A problem without its names, which others must not read.
  *
@@ -34,9 +37,10 @@ export function describeWell({ servers: { length }, dismissed }: Health): string
 }
 
 /** A sentence with the lasting flags that other servers have, and the server `self` lacks; none if there are none. */
-export function describeOthersFlags({ servers }: Health, self: string): string[] {
+export function describeOthersFlags({ servers }: Health, self: string, { isHidden = false } = {}): string[] {
   const own = servers.find(({ id }) => id === self)?.flags ?? [];
-  const lacked = [...new Set(servers.flatMap(({ flags = [] }) => flags))].filter((name) => !own.includes(name));
+  const lacked = [...new Set(servers.flatMap(({ flags = [] }) => flags))].filter((name) => !own.includes(name))
+    .filter((name) => !isHidden || !visitorFlags.test(name));
   if (lacked.length === 0) return [];
   return [`Other servers have flags that this one lacks: ${lacked.map((name) => `--${name}`).join(", ")}`];
 }

@@ -11,7 +11,9 @@ export function writeFor(client: Requester, answer: () => Reply | Promise<Reply>
   const linkNews: string[] = [];
   return andThen(handleFor({ ...client, linkNews }, answer), (reply) => {
     if (linkNews.length === 0) return reply;
-    const text = encodeURIComponent(linkNews.join(". ").toWellFormed());
+    const text = encodeURIComponent(
+      linkNews.filter((sentence, at) => sentence !== linkNews[at - 1]).join(". ").toWellFormed(),
+    );
     const brief = encodeURIComponent('Links have moved or ended: Share in "All files" lists them');
     return withFields(reply, { "Ring-Links": text.length > fieldLengthMax ? brief : text });
   });

@@ -98,6 +98,6 @@ testWithNet("a server that is only slower than the next one is not said to be aw
     const notes: string[] = [];
     context.warn = (text) => notes.push(text);
     (await context.connect()).close();
-    assertEquals(notes, [`${slow} has not answered within 300 ms, using ${address}`]);
+    assertEquals(notes, []);
   });
 });

@@ -52,15 +52,43 @@ export async function findReaderEffects(backend: Backend, change: AcceptedChange
   if (subjects === undefined) return unlisted;
   const found = new Map<keyof ReaderEffects, string[]>();
   const turns = new Turns();
+  let areLatest: boolean | undefined;
   for (const [name, subject] of subjects) {
     if (turns.isOver) await turns.share();
     if (isOwnFile(name) || isHeadersFile(name) || key?.mayRead(name) === false) continue;
     const [was, now] = [await findProtection(subject.former ?? name, before), await findProtection(name, after)];
     const effect = effectOn(subject, { was: usersIn(was), now: usersIn(now) });
     if (effect === undefined || (effect === "otherPasswords" && key !== undefined)) continue;
+    if (effect === "otherPasswords" && was === undefined) {
+      areLatest ??= await restoresLatestPasswords(stored, before);
+      if (areLatest) continue;
+    }
     found.getOrInsertComputed(effect, () => []).push(name);
   }
   return Object.fromEntries(found.entries().map(([effect, names]) => [effect, counted(names.sort())]));
+}
+
+/** Whether a change brings back only the last version of each `_headers`, and no password was stored since its end. */
+async function restoresLatestPasswords(
+  stored: readonly ListedFile[],
+  { backend, rules }: { readonly backend: Backend; readonly rules: SiteRules },
+): Promise<boolean> {
+  const ends: string[] = [];
+  for (const { name, sha256 } of stored.filter(({ name }) => isHeadersFile(name))) {
+    const [end, last] = backend.past.versions(name);
+    if (end === undefined || sha256 === undefined || last?.sha256 !== sha256) return false;
+    ends.push(end.stamp);
+  }
+  const [since] = ends.sort();
+  if (since === undefined) return false;
+  // The area may have got another name, and other passwords there.
+  const { site, published = [] } = backend.status();
+  for (const prefix of site === undefined ? [""] : new Set([site, ...published])) {
+    const later = await listAll(backend, { prefix }, ({ name, stamp }) => isHeadersFile(name) && stamp >= since);
+    if (later === undefined) return false;
+    for (const { name } of later) if (await rules.passwordOf(name) !== undefined) return false;
+  }
+  return true;
 }
 
 /** The files that a change stores, and those in the folders whose rules it changes; `undefined` without a list. */

@@ -57,6 +57,8 @@ class BinDialog {
   readonly #empty = element("button", { type: "button" }, "Empty");
   readonly #restoreAll = element("button", { type: "button" }, "Restore all");
   #files: Deleted[] = [];
+  /** The name of the folder before its rename. */
+  #earlier: string | undefined;
 
   constructor(page: Page) {
     [this.#page, this.#folder] = [page, page.files.folder];
@@ -89,7 +91,7 @@ class BinDialog {
     const totals = this.#files.length === 0
       ? ""
       : `${countText(this.#files.length, "deleted file")}, ${formatSize(bytes)}`;
-    const hint = this.#folder && ". Those from before a rename of this folder are listed in All files";
+    const hint = this.#earlier ? `. Those from before its rename are in All files, under ${this.#earlier}` : "";
     this.#state.textContent = `${
       [sentence, totals].filter(Boolean).join(". ") || `There are no deleted files here${hint}`
     }.`;
@@ -113,6 +115,7 @@ class BinDialog {
       const page: Replies["deleted.json"] = answer.json;
       this.#files.push(...page.others.map((file) => ({ ...file, isOther: true })));
       this.#state.textContent = `${countText(this.#files.push(...page.files), "file")} so far…`;
+      if (name === this.#folder) this.#earlier = page.earlier;
       after = page.next;
     }
     return "";

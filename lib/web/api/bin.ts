@@ -5,6 +5,7 @@
 import { StatusError } from "../../files/backend.ts";
 import { planUndelete } from "../../files/bin/bin_steps.ts";
 import { factOf } from "../../protocol/records/facts.ts";
+import { earlierNameOfFolder } from "../../protocol/records/move.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { type DeletedAnswer, type DeletedFile, type EmptyRequest, sizesOfPurged } from "../../ring/bin_request.ts";
@@ -34,7 +35,16 @@ export async function replyWithDeleted(files: PastFiles, query: URLSearchParams)
     files: found.map(deletedJson),
     others: others.map(deletedJson),
     next: after && last,
+    earlier: last === "" ? await findEarlierName(files, readPlace(query)) : undefined,
   });
+}
+
+/** The name of a folder before its rename, if the client may know it. */
+async function findEarlierName({ backend, mayUse }: PastFiles, prefix: string): Promise<string | undefined> {
+  if (!prefix.endsWith("/") || !await mayUse(prefix)) return undefined;
+  const records = [...backend.past.filesAfter({ prefix, after: "" }).files.values()].flat();
+  const earlier = earlierNameOfFolder(prefix, records);
+  return earlier !== undefined && await mayUse(earlier) ? earlier : undefined;
 }
 
 function deletedJson({ record: { name, size, sha256, contentType, stamp }, deletion, until, ...place }: DeletedFile) {

@@ -1,6 +1,13 @@
 /** The lines that the transcripts of this folder lack are printed as soon as they have a reason. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import { RingClient } from "../../../lib/client/client.ts";
+import { RingError } from "../../../lib/client/ring_error.ts";
+import { describeOthersFlags } from "../../../lib/status/problems.ts";
+import { atPage } from "../../server/access/site_ring.ts";
+import { replaceMethod } from "../../server/double.ts";
+import { healthWith } from "../../status/seen_servers.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
+import { Laptop } from "./laptop.ts";
 
 const rulesWith = (password: string) => `/*\n  Basic-Auth: club:${password}\n`;
 
@@ -68,4 +75,62 @@ testAsOwner("a mirror names a new repository, and not one that it has named befo
   await owner.mirrorOnce("~/code --private");
   owner.save({ "code/b/.git/HEAD": "" });
   assertMatch(await owner.mirrorOnce("~/code"), /Left out 1 .*"b\/.git\/"/);
+});
+
+for (const area of ["a", "renamed"]) {
+  testAsOwner(`the restore of a deleted area warns if ${area}/ has had another password since`, async (owner) => {
+    owner.save({ "site/index.html": "", "site/a/_headers": rulesWith("old"), "site/a/a.txt": "a" });
+    await owner.run("sync ~/site/");
+    const earlier = new Date().toISOString();
+    owner.save({ "site/a": undefined, [`site/${area}/_headers`]: rulesWith("new"), [`site/${area}/a.txt`]: "a" });
+    await owner.run("sync ~/site/ --yes");
+    if (area === "a") await owner.run("delete www/a/ --yes");
+    assertMatch(await outputOf(owner, `restore www/a/ --at ${earlier}`), /If a former member knows one/);
+  });
+}
+
+testAsOwner("parallel writes of a command report the end of a link once, and so does each command", async (owner) => {
+  const context = owner.context();
+  const names = ["album/a.jpg", "album/b.jpg", "album/c.jpg"];
+  owner.save(Object.fromEntries(names.map((name) => [name, name])));
+  for (const count of [1, 2]) {
+    await owner.run("put ~/album");
+    await owner.addKey({ name: `link${count}`, read: ["album/"], write: [], isLink: true });
+    context.beginCommand("delete");
+    await context.ask((client) => Promise.all(names.map((name) => client.delete(name))));
+    assertEquals(context.output.match(/has ended/g)?.length, count);
+  }
+});
+
+testAsOwner("a mirror warns of each move into the site once, also if it has to try again", async (owner) => {
+  await using laptop = new Laptop(owner);
+  const countWarnings = async (line: string) =>
+    (await laptop.type(line)).filter((text) => text.includes("into a public folder")).length;
+  owner.save({ "Documents/www/index.html": "start", "Documents/a.txt": "a" });
+  await laptop.type("ring mirror ~/Documents --to /");
+  let tries = 0;
+  using _ = replaceMethod(RingClient.prototype, "change", (change) =>
+    function (this: RingClient, ...args) {
+      return ++tries <= 3 ? Promise.reject(new RingError("failed", "Refused")) : change.apply(this, args);
+    });
+  assertEquals(await countWarnings("mv Documents/a.txt Documents/www/"), 1);
+  assertEquals(await owner.names(), ["www/a.txt", "www/index.html"]);
+  assertEquals(await countWarnings("mv Documents/www/a.txt Documents/"), 0);
+  assertEquals(await countWarnings("mv Documents/a.txt Documents/www/"), 1);
+});
+
+testAsOwner("the empty bin of a folder has an earlier name only after a rename", async (owner) => {
+  const earlierOf = async (name: string) =>
+    JSON.parse((await atPage(owner, `GET /_ring/deleted.json?name=${name}`)).text).earlier;
+  owner.save({ "old/a.txt": "a" });
+  await owner.run("put ~/old");
+  assertEquals(await earlierOf("old/"), undefined);
+  await owner.run("move old/ new/");
+  assertEquals(await earlierOf("new/"), "old/");
+});
+
+Deno.test("a hidden server is not told of the flags for visitors", () => {
+  const health = healthWith({ a: {}, b: { condition: { since: {}, flags: ["domain", "http2", "notify"] } } });
+  assertMatch(describeOthersFlags(health, "a").join(), /: --domain, --http2, --notify$/);
+  assertMatch(describeOthersFlags(health, "a", { isHidden: true }).join(), /: --notify$/);
 });

@@ -128,8 +128,6 @@ export class Reader implements AsyncDisposable {
     const text = output.replaceAll(this.machine.directory, "").replaceAll("\r", "")
       .replaceAll(new RegExp(`\\b${hostName}(?=:/)|(?<=conflict )${hostName}`, "g"), "laptop")
       .replace(/(?<=this computer is called )[^,]+/, "laptop")
-      // On a busy machine, any command may reach the second server first.
-      .replaceAll(/^ring: \S+ has not answered within \d+ ms, using \S+\n/gm, "")
       .replaceAll(/^\S+Z \[\w+\] .*\n/gm, "").trimEnd();
     return text === "" ? [] : text.split("\n");
   }

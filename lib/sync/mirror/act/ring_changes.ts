@@ -248,7 +248,7 @@ export class RingChanges {
         this.#books.note(step.name, { movedFrom: step.from });
       }
     }
-    await tellNewReaders(steps, this.#parts);
+    const exposure = await tellNewReaders(steps, this.#parts);
     const listed = await this.#parts.selection.findListed(puts);
     const names = steps.filter(isAddition).map(({ name }) => name);
     const moved = steps.filter((step) => step.type === "put" && step.from !== undefined).map(({ name }) => name);
@@ -293,6 +293,7 @@ export class RingChanges {
         if (areRenamed && step.type === "put") this.#finishRenamed(step, failed);
       }
     }
+    if (exposure !== undefined && done.length > 0) this.#parts.notes.forget(exposure);
     for (const line of renameLines) report.print(line);
     reportPrivate(remote, report);
     this.#noteDeletion(steps, remote.commandId);

@@ -53,11 +53,19 @@ export class Notes {
 
   /** Prints a note, unless it was printed a short time ago. */
   warn(text: string): void {
-    if (this.#isClosed) return;
-    const now = this.#clock.now();
-    if (now - (this.#noted.get(text) ?? -Infinity) < againMs) return;
-    this.#noted.set(text, now);
+    if (this.#isClosed || this.isRecent(text)) return;
+    this.#noted.set(text, this.#clock.now());
     this.#report.warn(text);
+  }
+
+  /** Whether a note was printed a short time ago. */
+  isRecent(text: string): boolean {
+    return this.#clock.now() - (this.#noted.get(text) ?? -Infinity) < againMs;
+  }
+
+  /** Lets a note be printed again at once: the next time, it is about another change. */
+  forget(text: string): void {
+    this.#noted.set(text, -Infinity);
   }
 
   /** Why a file or a folder could not be mirrored. */

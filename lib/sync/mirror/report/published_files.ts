@@ -79,10 +79,11 @@ export function isAddition(step: RingStep): step is Put {
 
 /**
  * Names the readers that moves and copies give to files: a file manager does not show which folders are public or
- * shared. Call this before the steps are carried out.
+ * shared. Call this before the steps are carried out. Returns the note about public files, which a retry does
+ * not repeat.
  */
-export async function tellNewReaders(steps: readonly RingStep[], parts: MirrorParts): Promise<void> {
-  const { remote, ring, place, report, notes } = parts;
+export async function tellNewReaders(steps: readonly RingStep[], parts: MirrorParts): Promise<string | undefined> {
+  const { remote, ring, place, notes } = parts;
   // A list names each file once, but a file may have several copies. Its folder decides about its readers.
   const moves = steps.filter((step) => step.type === "put").flatMap(
     ({ name, oldName = name, from = oldName }, index) => {
@@ -92,18 +93,19 @@ export async function tellNewReaders(steps: readonly RingStep[], parts: MirrorPa
       return moveOf({ from: source, to: ring.nameInRing(name) }, rules?.deleted ? undefined : rules);
     },
   );
-  if (moves.length === 0) return;
+  if (moves.length === 0) return undefined;
   const status = await remote.status();
   // Only a mirror of the whole ring can move a file into a public folder.
   const mayPublish = status.site !== undefined && !place.isPrivate && place.prefix === "" &&
     moves.some(({ name }) => isPublished(status, name));
   const { opened, ...verdict } = await judgeArrivals(remote, moves, { status, onlyGains: !mayPublish });
   reportGains(notes, verdict);
-  if (!mayPublish || opened === undefined) return;
-  report.warn(
-    `Everybody can read what was moved or copied into a public folder${namesText(opened.names, opened.count)}`,
-  );
-  notes.noteEvent({ type: "exposure", name: opened.names[0] ?? "", count: opened.count });
+  if (!mayPublish || opened === undefined) return undefined;
+  const { names, count } = opened;
+  const text = `Everybody can read what was moved or copied into a public folder${namesText(names, count)}`;
+  if (!notes.isRecent(text)) notes.noteEvent({ type: "exposure", name: names[0] ?? "", count });
+  notes.warn(text);
+  return text;
 }
 
 /** A move for a verdict. The gains of links and keys need only the names. */
