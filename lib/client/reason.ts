@@ -1,6 +1,6 @@
 /** Describes connection errors for messages. */
 import { ConnectionError } from "../protocol/wire/connection.ts";
-import { ProtocolError } from "../protocol/wire/protocol_error.ts";
+import { HttpAnswerError, ProtocolError } from "../protocol/wire/protocol_error.ts";
 import { messageOf } from "../runtime/errors.ts";
 
 /** Explains in a few words why a connection could not be opened. */
@@ -11,6 +11,7 @@ export function connectReason(error: unknown): string {
 
 /** Explains in a few words why a connection has failed. */
 export function reasonOf(error: unknown): string {
+  if (error instanceof HttpAnswerError) return clauseOf(error);
   if (error instanceof ProtocolError) return `its answer is invalid: ${error.message}`;
   if (error instanceof ConnectionError && error.cause !== undefined) return clauseOf(error.cause);
   return clauseOf(error);

@@ -142,7 +142,7 @@ Deno.test({
     const error = await server.finished.then(() => undefined, (error) => error);
     assert(error instanceof ServerError);
     assertEquals(error.kind, "noPrevious");
-    assertStringIncludes(error.message, "A server cannot be inserted after itself");
+    assertStringIncludes(error.message, "Start the first server without --prev-port");
   },
 });
 

@@ -86,7 +86,7 @@ export function serviceFolderOf(os: typeof Deno.build.os = Deno.build.os): strin
 
 /**
  * The settings of the server that runs as a service on this machine: the one on this port, or the first one. `closed`
- * if this user may not read them; `undefined` if there is none.
+ * if this user may not read them; empty if its data is missing, as without its disk; `undefined` if there is none.
  */
 export function readServiceSettings(port?: number, root = serviceFolderOf()): SavedSettings | "closed" | undefined {
   try {
@@ -95,7 +95,8 @@ export function readServiceSettings(port?: number, root = serviceFolderOf()): Sa
     const ownPort = own?.port ?? Number(running?.split("/").at(-1));
     if (own !== undefined && (port === undefined || port === ownPort)) return { ...own, port: ownPort || portDefault };
     const found = portsWithData(root).find((other) => port === undefined || other === port);
-    return found === undefined ? undefined : { ...readWithSecret(`${root}/${folderOf(found)}`), port: found };
+    if (found !== undefined) return { ...readWithSecret(`${root}/${folderOf(found)}`), port: found };
+    return port === undefined && readRunning(root) !== undefined ? {} : undefined;
   } catch (error) {
     const isClosed = error instanceof LocalError && error.cause instanceof Deno.errors.PermissionDenied;
     if (isClosed) return "closed";

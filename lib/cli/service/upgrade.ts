@@ -95,6 +95,9 @@ data are restored.
   },
 };
 
+const laptopAdvice = "run this in the folder of the server. " +
+  "On a computer without a server, install the new version like the old one";
+
 async function upgradeOrCheck(given: GivenFlags, say: Say): Promise<JsonFields> {
   if (system.whyNoStore !== undefined) {
     throw new LocalError(`A server on ${system.name} has no data to upgrade: install the new version like the old one`);
@@ -120,7 +123,8 @@ async function upgradeOrCheck(given: GivenFlags, say: Say): Promise<JsonFields> 
   if (service === undefined && name !== undefined) {
     throw new LocalError(`There is no service ${quoteText(name)}: \`systemctl list-units\` shows the services`);
   }
-  const folder = findData(data ?? service?.folder ?? ".");
+  const mayBeLaptop = file !== undefined && (data ?? service) === undefined;
+  const folder = findData(data ?? service?.folder ?? ".", mayBeLaptop ? laptopAdvice : undefined);
   return await (file === undefined ? expand(folder, say) : upgrade(file, { service, folder, say }));
 }
 
@@ -404,13 +408,13 @@ function processIn(folder: string): number | undefined {
 }
 
 /** Finds the folder with the data of a server: this one, or the first one in its `ring-data`. */
-function findData(folder: string): string {
+function findData(folder: string, advice = "add --data DIR"): string {
   if (isServerFolder(folder)) return folder;
   const running = findRunning(folder);
   if (running !== undefined) return running;
   const [port] = portsWithData(folder);
   if (port !== undefined) return `${folder}/${folderOf(port)}`;
-  throw new LocalError(`There is no data of a ring server in ${quoteText(resolve(folder))}: add --data DIR`);
+  throw new LocalError(`There is no data of a ring server in ${quoteText(resolve(folder))}: ${advice}`);
 }
 
 /** Finds a service of systemd; `undefined` if there is none. */

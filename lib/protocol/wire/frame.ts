@@ -18,8 +18,9 @@
  *
  * The shape of the interface is that of h11 (https://h11.readthedocs.io).
  */
+import { portDefault } from "../../ring/address.ts";
 import { assert } from "../../ring/assert.ts";
-import { IncompleteError, ProtocolError } from "./protocol_error.ts";
+import { HttpAnswerError, IncompleteError, ProtocolError } from "./protocol_error.ts";
 
 /** The most bytes of JSON in one frame. */
 export const frameBytesMax = 1024 * 1024;
@@ -238,19 +239,26 @@ export function isJsonObject(value: unknown): value is JsonObject {
 
 function checkLength(length: number, bytesMax: number): void {
   if (length >= 1 && length <= bytesMax) return;
+  if (textOfLength(length) === "HTTP") {
+    throw new HttpAnswerError(413, `This is an HTTP port; use the ring's port, which is ${portDefault} by default`);
+  }
   const reason = otherProtocol(length) ?? `of ${length} bytes: it may have 1 to ${bytesMax}`;
   throw new ProtocolError(length === 0 ? 400 : 413, `Cannot read a frame ${reason}`);
 }
 
 /** Recognises other protocols by their first bytes: the client may use the wrong port. */
 function otherProtocol(length: number): string | undefined {
-  const start = String.fromCharCode(...[24, 16, 8, 0].map((shift) => length >>> shift & 0xff));
-  if (/^(HTTP|GET |HEAD|PUT |POST|DELE|OPTI|PRI )$/.test(start)) {
+  if (/^(GET |HEAD|PUT |POST|DELE|OPTI|PRI )$/.test(textOfLength(length))) {
     return "from an HTTP client: HTTP has another port than the ring";
   }
   // The beginning of a TLS handshake.
   if (length >>> 16 === 0x1603) return "from a TLS client: this port does not use TLS";
   return undefined;
+}
+
+/** The four bytes of a length, as characters. */
+function textOfLength(length: number): string {
+  return String.fromCharCode(...[24, 16, 8, 0].map((shift) => length >>> shift & 0xff));
 }
 
 function parseObject(bytes: Uint8Array): JsonObject {

@@ -14,6 +14,9 @@ export class ProtocolError extends Error {
 /** The connection has ended in the middle of a message: the other side may have been stopped. */
 export class IncompleteError extends ProtocolError {}
 
+/** A web server has answered: the user has probably given the HTTP port. */
+export class HttpAnswerError extends ProtocolError {}
+
 /** The handshake has failed: one of the two sides has not proven that it belongs to the ring, or TLS has failed. */
 export class HandshakeError extends Error {
   override readonly name = "HandshakeError";

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { findRing, type FoundRing, type KnownRings, type Target } from "../../../lib/cli/connection/find_ring.ts";
 import { readServiceSettings, saveFlags, saveSettings } from "../../../lib/cli/server/server_folder.ts";
 import { type JoinedRing, JoinedRings } from "../../../lib/library/joined_rings.ts";
@@ -7,6 +7,7 @@ import { RingSecrets } from "../../../lib/server/ring_secrets.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 import { needs } from "../../support/permission.ts";
+import { testWithoutSite } from "../owner.ts";
 
 const [kept, last, earlier] = ["kept", "last", "earlier"].map((name) => `the-secret-of-${name}`);
 const loopback = ["127.0.1.1:4043", "127.0.0.1:4043"];
@@ -238,3 +239,17 @@ Deno.test("without a home folder no joined rings are found or saved", () => {
   const rings = new JoinedRings(undefined);
   assertEquals([rings.read(), rings.write(one)], [[], undefined]);
 });
+
+testInDirectory("a service whose data disk is empty is still found, so that the advice names its log", (root) => {
+  const find = () => findRing({}, { ...nothing, service: (port) => readServiceSettings(port, root) });
+  assertEquals(find().isService, undefined);
+  Deno.writeTextFileSync(`${root}/running`, `${root}/disk/ring\n`);
+  assertEquals([find().isService, find().addresses], [true, loopback]);
+});
+
+for (const hasSecret of [true, false]) {
+  testWithoutSite(`a client ${hasSecret ? "with" : "without"} a secret recognises the HTTP port`, async (owner) => {
+    owner.address = new URL(owner.ring.server().web ?? "").host;
+    await assertRejects(() => owner.run("status"), Error, `${owner.address}: this is an HTTP port; use the ring's`);
+  }, { hasSecret });
+}

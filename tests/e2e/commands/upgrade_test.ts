@@ -193,3 +193,13 @@ testOnMachine("ring upgrade restores the old data if the new program fails", asy
   assertEquals(await service.fetch("_ring/files.json"), files);
   assertStringIncludes(await Deno.readTextFile(machine.path("log")), "listening");
 });
+
+testOnMachine("on a computer without a server, ring upgrade says how to install the new version", async (machine) => {
+  await Deno.mkdir(machine.path("bin"));
+  await Deno.writeTextFile(machine.path("bin/systemctl"), "#!/bin/sh\necho LoadState=not-found\n", { mode: 0o755 });
+  const env = { PATH: `${machine.path("bin")}:${Deno.env.get("PATH")}` };
+  const program = ringCommand("upgrade").toSpliced(2, 0, "--allow-run");
+  const { stderr } = await machine.run(["upgrade", "ring-new"], { program, env });
+  assertStringIncludes(stderr, "install the new version like the old one");
+  assertEquals(stderr.includes("--data"), false);
+});

@@ -60,7 +60,6 @@ Deno.test("FrameDecoder checks the length before the rest of the frame arrives",
 
 for (
   const [what, bytes, text] of [
-    ["an answer of HTTP", "HTTP/1.1 400 Bad Request\r\n", "an HTTP client"],
     ["a GET of HTTP", "GET / HTTP/1.1\r\n", "an HTTP client"],
     ["a PUT of HTTP", "PUT /a HTTP/1.1\r\n", "an HTTP client"],
     ["the beginning of TLS", "\x16\x03\x01\x02\x00\x01", "a TLS client"],

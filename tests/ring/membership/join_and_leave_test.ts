@@ -337,7 +337,7 @@ Deno.test("an INSERT with a higher incarnation keeps the position, and changes t
 Deno.test("a server refuses an INSERT from itself", () => {
   const server = inRing("B");
   server.hear(insertOf("A", { incarnation: 2 }));
-  assertStringIncludes(refusalOf(server), "A server cannot be inserted after itself");
+  assertStringIncludes(refusalOf(server), "There is no other server at");
   assertEquals(server.own, memberOf("A"));
 });
 
@@ -346,7 +346,8 @@ Deno.test("a newcomer that tries to join itself stops, and logs the reason", () 
   server.hear(last(server.sent("INSERT")));
   server.hear(last(server.sent("REFUSE")));
   assertEquals(server.effectsOf("stop").map(({ text }) => text), [
-    `A server cannot be inserted after itself: ${addressOf("A")} is this server`,
+    `There is no other server at ${addressOf("A")}: that is this server's own address. ` +
+    "Start the first server without --prev-port and --prev-ip",
   ]);
 });
 
