@@ -9,7 +9,7 @@ export const commandFilesMax = 2_000_000;
 
 /** The reason to refuse a command with more files than `max`. */
 export function tooManyFilesText(max = commandFilesMax): string {
-  return `One command handles at most ${max.toLocaleString("en")} files, so nothing was done: ` +
+  return `One command can handle at most ${max.toLocaleString("en")} files, so nothing was done: ` +
     "take one folder after the other";
 }
 

@@ -134,7 +134,7 @@ function confirmServers(
   { servers, left, isSure }: { servers: readonly ListedMember[]; left: readonly ListedMember[]; isSure: boolean },
 ): void {
   context.warn(`These servers get the new secret: ${namesOf(servers)}. To leave out a stolen one, add --without NAME`);
-  if (left.length > 0) context.warn(`These do not: ${namesOf(left)}`);
+  if (left.length > 0) context.warn(`These servers do not get it: ${namesOf(left)}`);
   if (isSure || agrees("Change the secret? All keys, links and logins end")) return;
   throw new LocalError("The secret was not changed. To change it without a question, add --yes");
 }

@@ -23,7 +23,7 @@ export async function removeEndedAccess(
 ): Promise<EndedAccess> {
   const [keyLines, computers] = [await listKeyLines(client), await listOtherComputers(client, kept)];
   if (keyLines.length > 0) {
-    context.warn("These lines make the keys and links again. Leave out those that you do not know:");
+    context.warn("To make the keys and links again, type these lines. Leave out those that you do not know:");
   }
   for (const line of keyLines) context.warn(`  ${printable(line)}`);
   if (computers.length > 0) context.warn(`These computers have to join again: ${computers.join(", ")}`);

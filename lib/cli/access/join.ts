@@ -58,7 +58,7 @@ computer is lost, \`ring forget NAME\` ends that key. To add a server to the rin
     const invitation = parseKeyInvitation(argument.text) ?? argument.invitation();
     const name = given.value("name")?.text.normalize();
     if (name !== undefined && "secret" in invitation) {
-      throw given.error("--name is for an invitation: a key has its name");
+      throw given.error("--name cannot be given with the password of a key: leave it out");
     }
     if (name !== undefined && !isServerName(name)) throw given.error(`--name must have ${serverNameRule}`);
     return { ...invitation, ...(name !== undefined && { name }) };

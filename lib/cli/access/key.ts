@@ -131,7 +131,9 @@ function keyIn(given: GivenFlags): Omit<AccessKey, "nonce"> {
   const name = given.argument.text;
   const error = keyNameError(name);
   if (error !== undefined) throw new UsageError(error, "ring key");
-  if (computerIn(name) !== undefined) throw new UsageError("Only the keys of computers have such names", "ring key");
+  if (computerIn(name) !== undefined) {
+    throw new UsageError("This name is reserved for the key of a computer: choose another one", "ring key");
+  }
   const write = readRingFolders(given.value("write"));
   const read = readRingFolders(given.value("read"));
   if (given.has("link")) return linkIn(given, { name, write, read });
@@ -165,7 +167,7 @@ async function addKey(client: RingClient, context: CommandContext, given: GivenF
     );
   }
   const password = await storeKey(client, { rights: key, secret, replaces: former?.stamp ?? "" });
-  if (former !== undefined) context.warn(`The former password of ${key.name} works no longer`);
+  if (former !== undefined) context.warn(`The former password of ${key.name} no longer works`);
   context.printAnswer(`name ${key.name}\npassword ${password}`);
   const status = await client.status();
   for (const folder of await findPublic(client, key.read)) {

@@ -50,14 +50,14 @@ export function linkIn(given: GivenFlags, key: NewKey): NewKey {
   const add = readRingFolders(given.value("add-to"));
   const [folder = "", ...others] = new Set([...key.read, ...key.write, ...add]);
   if (key.read.length + key.write.length + add.length === 0 || others.length > 0) {
-    throw fail("A link opens one folder: name it with --read, --add-to or --write");
+    throw fail("A link needs exactly one folder: name it with --read, --add-to or --write");
   }
-  if (isOwnFile(folder)) throw fail("This folder belongs to the ring");
+  if (isOwnFile(folder)) throw fail("This folder is reserved for the ring's internal files: choose another one");
   const [isWriter, hidesPlaces] = [key.write.length > 0, given.has("hide-places")];
-  if (isWriter && hidesPlaces) throw fail("A link that changes files cannot leave out places: use --read or --add-to");
+  if (isWriter && hidesPlaces) throw fail("--hide-places cannot be given with --write: use --read or --add-to");
   const days = given.has("days") ? Number(given.value("days")?.text) : undefined;
   if (days !== undefined && !(Number.isInteger(days) && days > 0 && days <= linkDaysMax)) {
-    throw fail(`--days is a whole number from 1 to ${linkDaysMax}`);
+    throw fail(`--days must be a whole number from 1 to ${linkDaysMax}`);
   }
   return {
     name: key.name,

@@ -114,7 +114,7 @@ export async function listPrivate(client: RingClient, context: CommandContext): 
   for (const name of names) context.print(`${places.get(name)}  ${name}`);
   for (const sentence of describePrivacy(status)) context.warn(sentence);
   if (!status.isPrivate && places.size === 0) {
-    context.remark("Nothing is private by itself: `ring private photos/` makes a folder private");
+    context.remark("No file or folder is marked as private: `ring private photos/` makes a folder private");
   }
   return {
     isRingPrivate: status.isPrivate === true,

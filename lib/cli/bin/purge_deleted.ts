@@ -47,7 +47,7 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
   }
   if (skipped.length > 0) {
     context.warn(`Not purged${namesText(skipped)}`);
-    context.warn("Such a name also has versions of another file, which `ring versions NAME` shows, or is too long");
+    context.warn("Each such name is too long, or also has versions of another file: see `ring versions NAME`");
   }
   const files = purged.map(({ stamp: _, ...file }) => file);
   return { json: { name, ...(dryRun && { dryRun }), files, skipped, others: left.map(deletedJson) } };

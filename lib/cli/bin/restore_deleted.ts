@@ -37,7 +37,10 @@ export async function restoreDeleted(
   const { files, others } = await readBin(context, { command: "restore", prefix, ...optional("since", time) });
   nameOthers(context, { prefix, others });
   if (files.length === 0 && others.length > 0) {
-    throw new RingError("notFound", `Cannot restore ${quoteText(name)}: no deleted file there has a free name`);
+    throw new RingError(
+      "notFound",
+      `Cannot restore ${quoteText(name)}: the names of all its deleted files were used again`,
+    );
   }
   if (files.length === 0) throw await explainNone(context, { name, time });
   const planMs = performance.now() - began;

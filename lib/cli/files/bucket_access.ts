@@ -60,7 +60,7 @@ async function askForKey(): Promise<MountCredentials> {
   const accessKey = mayAsk() ? prompt("Access key of the bucket:")?.trim() : "";
   const secretKey = accessKey ? await readWithoutEcho("Secret key of the bucket: ") : "";
   if (accessKey && secretKey) return { accessKey, secretKey };
-  throw new LocalError(`Put the key of the bucket into $${accessKeyVariable} and $${secretKeyVariable}`);
+  throw new LocalError(`The key of the bucket is missing: put it into $${accessKeyVariable} and $${secretKeyVariable}`);
 }
 
 /** Reads a line from the terminal without showing it. */

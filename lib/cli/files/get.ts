@@ -170,7 +170,7 @@ async function nameAt(
 ): Promise<string> {
   const { steps: [step] } = await client.plan({ prefix: name, at: time, follows: true }, `get ${quoteText(name)}`);
   const then = step?.to?.name ?? name;
-  if (then.normalize() !== name.normalize()) context.remark(`Its name was ${quoteText(then)} then`);
+  if (then.normalize() !== name.normalize()) context.remark(`At that time, its name was ${quoteText(then)}`);
   return then;
 }
 

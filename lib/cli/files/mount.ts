@@ -157,7 +157,7 @@ async function mount(context: CommandContext, { folder, location }: Wanted): Pro
   context.print(`mounted ${folder} at ${formatBucketLocation(location)}`);
   if (habits?.checksConditions === false) {
     context.warn(
-      "This store does not check the conditions of writes. If two people write one file at the same " +
+      "This store does not support conditional writes. If two people write one file at the same " +
         "moment at different servers, both may be confirmed, and only the last write stays",
     );
   }

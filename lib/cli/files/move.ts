@@ -69,7 +69,7 @@ async function readRoute(context: CommandContext, value: FlagValue): Promise<Rou
     return { from: from.slice(0, -1), to: name };
   }
   if (!from.startsWith(to) && !to.startsWith(from)) return { from, to };
-  throw value.error("One of the folders is in the other");
+  throw value.error("Neither folder may be inside the other: choose another destination");
 }
 
 /** Whether the name of a folder, without its slash, is that of a file, and the folder has no files. */

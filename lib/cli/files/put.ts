@@ -74,7 +74,9 @@ function readPut(given: GivenFlags): PutOptions {
     return { ...options, keepsFolderNames: !given.isArgumentOfFlag };
   }
   const [path = "", second] = paths;
-  if (second !== undefined) throw given.error(`--as names one file, but ${argument.flag} has ${paths.length}`);
+  if (second !== undefined) {
+    throw given.error(`--as works only with one file, but ${argument.flag} has ${paths.length}`);
+  }
   return { ...options, name: readNewName(name, path === standardStream ? undefined : basename(path)) };
 }
 
@@ -145,7 +147,7 @@ async function foresee(
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
     if (error.kind !== "unavailable") return reportVerdict(context, { refusal: error.message });
-    context.warn(`The ring has not checked this. ${context.explain(error)}`);
+    context.warn(`Cannot check whether the ring would accept this. ${context.explain(error)}`);
     return {};
   }
 }

@@ -187,7 +187,7 @@ async function confirmChoice(
 ): Promise<void> {
   const other = mayAsk() ? await context.askPast((client) => findCommand(client, rival)) : undefined;
   if (other === undefined) return;
-  context.warn(`Also from this machine is ${rival}, ${formatAgo(Date.now() - other.until)}: ${describeCommand(other)}`);
+  context.warn(`This machine has also run ${rival}, ${formatAgo(Date.now() - other.until)}: ${describeCommand(other)}`);
   if (!asks || confirm(`Take back ${command}?`)) return;
   throw new LocalError(`Nothing was undone. For the other one, type \`ring undo ${rival}\``);
 }
@@ -236,7 +236,7 @@ export async function restoreFiles(
   const json = { name, at: new Date(time) };
   confirmMirrors(context, { prefix, steps, mirrors, asks: mayAsk({ yes, dryRun }) });
   const earlier = steps.find(({ item, to }) => to && to.name.normalize() !== item.normalize())?.to?.name;
-  if (earlier !== undefined) context.remark(`Its name was ${quoteText(earlier)} then`);
+  if (earlier !== undefined) context.remark(`At that time, its name was ${quoteText(earlier)}`);
   if (dryRun) return await printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
   // A database and its logs change together, or not at all.

@@ -27,7 +27,7 @@ It waits until another server has all older versions of files, for \`ring undo\`
     return await context.askPast(async (client) => {
       await client.leave({ safely: !given.has("yes") });
       context.print(`${client.address} leaves the ring`);
-      context.remark("It is reported as a problem until it is back. If it is gone for good: ring forget ADDRESS");
+      context.remark("This server counts as a problem until it is back. If it is gone for good: ring forget ADDRESS");
       return { json: { address: client.address } };
     }, "Waiting until another server has the older versions of files; with --yes, the command does not wait");
   },

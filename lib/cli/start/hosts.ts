@@ -40,7 +40,7 @@ export function parseHostList(text: string): readonly string[] {
   const invalid = hosts.find((host) => !isHost(host));
   if (invalid === undefined) return hosts;
   throw new HostListError(
-    `Cannot read RING_NET: ${JSON.stringify(invalid)} is no host. Write host names, IPv4 addresses ` +
+    `Cannot read RING_NET: ${JSON.stringify(invalid)} is not a host. Write host names, IPv4 addresses ` +
       "or networks such as 203.0.113.0/24, or IPv6 addresses in brackets, separated by commas",
   );
 }

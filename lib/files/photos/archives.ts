@@ -89,7 +89,7 @@ export class Archives {
    * @throws {StatusError} If a name is not valid, or there are no files, or too many.
    */
   async open(places: readonly string[], client: Downloader): Promise<Archive> {
-    if (!isZone(client.zone)) throw new StatusError(400, "The parameter zone is no time zone");
+    if (!isZone(client.zone)) throw new StatusError(400, "The parameter zone must be a time zone");
     const entries: Entry[] = [];
     using opened = new DisposableStack();
     opened.defer(() => this.#openFiles -= entries.length);
@@ -220,7 +220,7 @@ function sharedFolders(entries: readonly Entry[]): string[] {
 function tooMany(ownFiles: number): StatusError {
   const most = archivedFilesMax.toLocaleString("en");
   return ownFiles === archivedFilesMax
-    ? new StatusError(413, `An archive has up to ${most} files: download the folders one by one`)
+    ? new StatusError(413, `An archive may have at most ${most} files: download the folders one by one`)
     : new StatusError(503, "This server is sending other large archives; try again later");
 }
 

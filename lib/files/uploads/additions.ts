@@ -109,14 +109,15 @@ export function wantedName(
   const [folder = ""] = sender.key?.added ?? [];
   const [normal = given] = nameForms(given);
   const name = normal.includes("/") ? normal : folder + normal;
-  const error = nameError(name) ?? (isOwnFile(name) ? "This name belongs to the ring" : undefined);
+  const error = nameError(name) ??
+    (isOwnFile(name) ? "This name is reserved for the ring's internal files: choose another one" : undefined);
   if (error !== undefined) throw new StatusError(400, error);
   if (!name.startsWith(folder)) throw new StatusError(400, `This link adds files only to ${quoteText(folder)}`);
   if (!onlyAdds(sender, name)) return name;
   // Programs hide files that begin with a dot, and read their settings from them.
   const path = name.slice(folder.length);
   if (isHiddenPath(path) || (path.includes("/") && !mayKnow(sender, folder))) {
-    throw new StatusError(400, "The name of the file has a slash or @eaDir, or begins with a dot");
+    throw new StatusError(400, "The name of the file must not have a slash or @eaDir, or begin with a dot");
   }
   return isActiveType(contentTypeOf(name)) && !keepsMarks(backend, name) ? `${name}.txt` : name;
 }

@@ -166,7 +166,7 @@ export class ResumableUploads {
         throw new StatusError(507, "There is no room for parts: send the file in one request");
       }
       if (parts.length >= partsMax) {
-        throw new StatusError(413, `An upload has at most ${partsMax} parts: send larger ones`);
+        throw new StatusError(413, `An upload may have at most ${partsMax} parts: send larger ones`);
       }
       await this.#storeParts(request, { offset, chunks: patch.open(left).chunks() });
       return this.#advance(request, upload);

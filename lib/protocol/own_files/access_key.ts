@@ -58,7 +58,7 @@ const reservedNames: ReadonlySet<string> = new Set(["ring", "localhost"]);
 /** Explains in one sentence why a name is not valid for a key; `undefined` if it is valid. */
 export function keyNameError(name: string): string | undefined {
   if (!/^[A-Za-z][\w-]{0,31}$/.test(name)) {
-    return "The name of a key begins with a letter, and has up to 32 letters, digits, - and _";
+    return "The name of a key must begin with a letter, and may have up to 32 letters, digits, - and _";
   }
   return reservedNames.has(name.toLowerCase()) ? `No key can have the name ${name}` : undefined;
 }

@@ -166,22 +166,24 @@ export class BucketLocationError extends Error {
 export function parseBucketLocation(text: string): BucketLocation {
   const [, scheme = "", rest = ""] = /^(s3|https?):\/\/(.+)$/is.exec(text) ?? [];
   if (rest === "" || !URL.canParse(`http://${rest}`)) {
-    throw new BucketLocationError("The address of a bucket is s3://HOST/BUCKET, such as s3://s3.example.com/films");
+    throw new BucketLocationError(
+      "The address of the bucket must be s3://HOST/BUCKET, such as s3://s3.example.com/films",
+    );
   }
   const url = new URL(`http://${rest}`);
   const { host, hostname, username, password, search, hash } = url;
   if (username !== "" || password !== "") {
     throw new BucketLocationError(
-      "The address of a bucket has no key: put it into $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY",
+      "The address of the bucket must not contain its key: put that into $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY",
     );
   }
   if (search !== "" || hash !== "") {
-    throw new BucketLocationError("The address of a bucket has no ? and no #");
+    throw new BucketLocationError("The address of the bucket must not have a ? or a #: remove that part");
   }
   const [bucket = "", ...folders] = decodePath(url.pathname).split("/");
   if (bucket === "") {
     const sample = `${scheme}://HOST/BUCKET`;
-    throw new BucketLocationError(`${quoteText(text)} has no bucket: the address is ${sample}`);
+    throw new BucketLocationError(`${quoteText(text)} names no bucket: write ${sample}`);
   }
   const path = folders.filter((folder) => folder !== "").join("/");
   const isHere = /^(?:127\.|localhost$|\[::1\]$)/.test(hostname);
@@ -193,7 +195,9 @@ function decodePath(path: string): string {
   try {
     return decodeURIComponent(path.slice(1));
   } catch (cause) {
-    throw new BucketLocationError("The address of the bucket is not percent-encoded UTF-8", { cause });
+    throw new BucketLocationError("The address of the bucket has an invalid % code: write a percent sign as %25", {
+      cause,
+    });
   }
 }
 

@@ -101,7 +101,9 @@ export class LinkEnds implements Job {
     if (!this.#backend.isCurrent) throw failure;
     const link = known.find(record);
     const ended = link && this.#endOf(link);
-    if (link === undefined || ended === undefined) throw new StatusError(409, "This link has not lost its files");
+    if (link === undefined || ended === undefined) {
+      throw new StatusError(409, "This link still has its files, so it cannot be given others");
+    }
     if (place.endsWith("/") !== link.place.endsWith("/")) {
       throw new StatusError(400, "A link to a folder needs a folder, and a link to a file needs a file");
     }

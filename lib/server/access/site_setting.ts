@@ -43,7 +43,9 @@ export function findSiteRefusal(before: Privacy, lines: readonly ListedFile[]): 
     if (named !== undefined && before.site !== undefined && named !== before.site) {
       return refuse(`The site of this ring is ${before.site} already: \`ring site --off\` ends that`);
     }
-    if (named !== undefined && !isTopFolder(named)) return refuse(`${quoteText(named)} is no top folder`);
+    if (named !== undefined && !isTopFolder(named)) {
+      return refuse(`${quoteText(named)} is not a folder at the top of the ring`);
+    }
     if (name === privateRingName && sha256 === undefined) {
       return refuse(`That would show all files to everybody. Visitors read the site's folder, ${site}`);
     }

@@ -299,7 +299,7 @@ export class Session {
     if (switchboard === undefined || this.#access.key !== undefined || (this.isComputer && request.type !== "RELAY")) {
       throw new ProtocolError(unprovenStatus, `${request.type} needs the ring's secret`);
     }
-    if (size !== undefined) throw new ProtocolError(400, `${request.type} has no body`);
+    if (size !== undefined) throw new ProtocolError(400, `${request.type} must not have a body`);
     this.#isMute = false;
     await this.#answers.flush();
     await switchboard.serve(request, { connection, host: this.#client });

@@ -86,7 +86,7 @@ const changeAnswer = { type: "CHANGE", item: changeName } as const;
 
 const onlyOwner = {
   status: 403,
-  error: "Only the ring's secret makes the whole ring private, or opens a part of a private ring",
+  error: "You need the ring's secret to make the whole ring private, or to open a part of a private ring",
 } as const;
 
 /** Dependencies of {@linkcode SiteChanges}. */

@@ -145,7 +145,7 @@ export function errorOfAnswer(reason: StoreReason, { address, accessKey, now }: 
 const reasonLengthMax = 200;
 
 function describeReason({ code, status, message }: StoreReason): string {
-  if (code === undefined) return `status ${status}, without a reason of S3`;
+  if (code === undefined) return `status ${status}, without an S3 error code`;
   return message ? `${code}, ${quoteText(message.slice(0, reasonLengthMax))}` : code;
 }
 

@@ -277,7 +277,7 @@ class OpenConnection {
 
   #expectMove(): void {
     const { idleMs } = this.#options;
-    this.#timer.start(idleMs, `nothing moves for ${idleMs / 1000} s`);
+    this.#timer.start(idleMs, `no data was transferred for ${idleMs / 1000} s`);
   }
 
   /** Waits for another request. */

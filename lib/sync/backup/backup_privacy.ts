@@ -106,7 +106,7 @@ export function planRestoredPrivacy(
     : closes
     ? `The ring is private now, as it was in the backup${except}. ${next}`
     : mayClose && lost.length > 0
-    ? `A restore opens nothing. To publish what the backup did: ring public ${lost.join(" ")}`
+    ? `A restore publishes no folders. To publish those that were public in the backup: ring public ${lost.join(" ")}`
     : undefined;
   return {
     lines: closes ? linesOfPrivacy(before) : [],

@@ -21,7 +21,7 @@ import { backedFile } from "./backup_records.ts";
 /** How often a file is fetched while others change it at the same time. */
 const roundsMax = 5;
 
-const fullSeriesText = "Older backups go only after a complete one, so a lower --keep frees nothing now: " +
+const fullSeriesText = "Older backups are deleted only after a complete one, so a lower --keep frees nothing now: " +
   "delete the oldest dated folders yourself";
 
 /** The options of {@linkcode Downloads}. */

@@ -83,7 +83,7 @@ async function askOthers(context: Remote & Report, { id, members }: StatusAnswer
   const known = standings.flatMap((standing) => "status" in standing ? [standing.status] : []);
   if (known.length < others.length) {
     const addresses = others.filter((other) => !known.some(({ id }) => id === other.id)).map(({ address }) => address);
-    context.remark(`Cannot ask which sites there are at ${addresses.join(", ")}`);
+    context.remark(`Cannot get the list of sites from ${addresses.join(", ")}`);
   }
   return known.flatMap(({ sites = [] }) => sites);
 }

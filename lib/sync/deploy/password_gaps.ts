@@ -126,7 +126,10 @@ async function findGaps(remote: Remote, { headers, folder, files, gone }: Upload
   const passwordOf = readPasswords(files);
   const twins = twinsOf([...pages], names).filter((name) => passwordOf(name) === undefined);
   if (twins.length === 0) return gaps;
-  return [...gaps, `protects a page, but not its twin, which may have the same text${namesText(twins)}. Add a rule`];
+  return [
+    ...gaps,
+    `protects a page, but not a file with a similar name, which may have the same text${namesText(twins)}. Add a rule`,
+  ];
 }
 
 /**

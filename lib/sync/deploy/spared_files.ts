@@ -165,7 +165,7 @@ export function reportSpared(
   report.remarkOnce(
     `Kept ${isWhole ? "" : "at least "}${
       countText(kept.length, ["file that is", "files that are"])
-    } no part of this deploy` +
+    } not part of this deploy` +
       (isVerbose ? "" : "; --verbose lists them") +
       (open.length > 0 && readers.isKnown ? `. ${numberText(open.length)} ${verb} public${namesText(open)}` : ""),
   );

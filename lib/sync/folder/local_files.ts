@@ -182,7 +182,7 @@ async function addPublished(
  */
 export function assertNoPasswords(path: string, names: readonly string[]): void {
   if (!names.some((name) => exclusionReason(name) === "confidential")) return;
-  throw cannotPut(path, `such files can have passwords; ${allHint}`);
+  throw cannotPut(path, `files with this name often contain passwords; ${allHint}`);
 }
 
 /** The name that `cp -r` and rsync keep of a folder: `photos/` for `photos`, none for `photos/` and `.`. */
@@ -203,7 +203,8 @@ async function addPath(
   if (!search.all) assertNoPasswords(path, [...folders, basename(given ?? "")]);
   if (info.isDirectory) {
     if (given !== undefined) {
-      const text = `--as names one file, and ${quoteText(path)} is a folder: use ` + "ring put FOLDER/ --to NAME/";
+      const text = `--as works only with a file, and ${quoteText(path)} is a folder: use ` +
+        "ring put FOLDER/ --to NAME/";
       throw new ArgumentError(text);
     }
     const folder = path.replace(/(.)\/+$/, "$1");

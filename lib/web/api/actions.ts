@@ -137,7 +137,7 @@ async function restoreAll(files: PastFiles, query: URLSearchParams): Promise<Rep
   if (at === undefined) return { status: 400, detail: "Give a time: at=2026-12-19T10:00" };
   const prefix = query.get("folder") ?? "";
   if (prefix !== "" && !prefix.endsWith("/")) {
-    return { status: 400, detail: "The name of a folder ends with a slash" };
+    return { status: 400, detail: "The name of a folder must end with a slash" };
   }
   const ask = (after: string) =>
     files.standIn?.plan({ type: "PLAN", prefix, at, after, partial: true, follows: true }) ??

@@ -41,7 +41,7 @@ export interface FolderQuery {
 /** The reply to a request for a part of a folder. */
 export async function replyWithFolder(backend: Backend, { name, after, isQuick = false }: FolderQuery): Promise<Reply> {
   if (name !== "" && !name.endsWith("/")) {
-    return { status: 400, detail: "The name of a folder ends with a slash" };
+    return { status: 400, detail: "The name of a folder must end with a slash" };
   }
   const listing = await listFolder(backend, { prefix: name, after });
   if (listing === undefined) return incompleteList;

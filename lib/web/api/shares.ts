@@ -169,7 +169,7 @@ function untilIn(query: URLSearchParams): number {
   if (!query.has("days")) return Infinity;
   const days = Number(query.get("days"));
   if (Number.isInteger(days) && days > 0 && days <= linkDaysMax) return Date.now() + days * 86_400_000;
-  throw new StatusError(400, `The number of days is from 1 to ${linkDaysMax}`);
+  throw new StatusError(400, `The number of days must be from 1 to ${linkDaysMax}`);
 }
 
 /** Makes a folder or a file private; or returns why that cannot be done. */
@@ -194,14 +194,14 @@ async function close(backend: Backend, place: string): Promise<Problem | undefin
 function rightsIn(query: URLSearchParams): Partial<Omit<AccessKey, "name" | "nonce">> | string {
   const kind = query.get("kind");
   const fields = kinds.get(kind);
-  if (fields === undefined) return "The kind of a share is read, album, write or add";
+  if (fields === undefined) return "The kind of a share must be read, album, write or add";
   const bytes = query.has("bytes") ? Number(query.get("bytes")) : undefined;
   if (bytes !== undefined && !(kind !== "read" && Number.isSafeInteger(bytes) && bytes > 0)) {
-    return "The parameter bytes is a whole number above 0, and not for the kind read";
+    return "The parameter bytes must be a whole number above 0, and absent for the kind read";
   }
   const places = query.has("hide-places") && { hidesPlaces: true as const };
   // A guest who edits a photo would store it without its place.
-  if (places && kind === "write") return "A link that changes files cannot leave out places";
+  if (places && kind === "write") return "A link that may change files cannot hide where photos were taken";
   const file = query.get("file");
   if (file === null) {
     const folder = query.get("folder");
@@ -220,9 +220,9 @@ export async function setAccess({ backend, secret, query }: ActionContext): Prom
   const [given, asked] = [query.get("folder"), query.get("acl")];
   const folder = given === "/" ? "" : given ?? "";
   const detail = asked !== "private" && asked !== "public"
-    ? "The parameter acl is private or public"
+    ? "The parameter acl must be private or public"
     : given === null
-    ? "The parameter folder is a folder, or / for the whole ring"
+    ? "The parameter folder must be a folder, or / for the whole ring"
     : folderProblem(folder);
   if (detail !== undefined) return { status: 400, detail };
   if (secret === undefined) return noSecret;
@@ -300,8 +300,10 @@ export async function listShares(backend: Backend, { url }: WebRequest): Promise
 /** Why a folder cannot be shared; `undefined` if it can. */
 function folderProblem(folder: string): string | undefined {
   if (folder === "") return undefined;
-  if (!folder.endsWith("/")) return "The name of a folder ends with a slash";
-  return isOwnFile(folder) ? "This folder belongs to the ring" : nameError(folder.slice(0, -1));
+  if (!folder.endsWith("/")) return "The name of a folder must end with a slash";
+  return isOwnFile(folder)
+    ? "This folder is reserved for the ring's internal files: choose another one"
+    : nameError(folder.slice(0, -1));
 }
 
 /** The same for a file. */

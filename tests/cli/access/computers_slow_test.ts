@@ -292,11 +292,11 @@ testWithoutSite(
       using terminal = useTerminal(false);
       assertMatch(
         await ada.type("undo --dry-run"),
-        /^takes back .*ada.txt\nAlso from this machine .*restic: put snapshot/,
+        /^takes back .*ada.txt\nThis machine has also run .*restic: put snapshot/,
       );
       assertMatch(
         (await owner.run("undo --dry-run")).output,
-        /^takes back .*snapshot\nAlso from this machine .*owner.txt/,
+        /^takes back .*snapshot\nThis machine has also run .*owner.txt/,
       );
       await assertRejects(() => ada.type("undo"), Error, "Nothing was undone");
       assertEquals(terminal.questions.length, 1);

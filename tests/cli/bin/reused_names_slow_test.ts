@@ -26,7 +26,7 @@ testAsOwner("list and restore print the download of each deleted file whose name
     assertEquals(texts, ["first", "wedding"]);
   }
   assertEquals(await contents(owner), { "d/free": "second", "d/used": "garden" });
-  await assertRejects(() => owner.run("restore d/used --deleted"), Error, "has a free name");
+  await assertRejects(() => owner.run("restore d/used --deleted"), Error, "were used again");
 });
 
 testAsOwner("a purge of deleted files counts all that it purges, and names what it leaves", async (owner) => {

@@ -103,7 +103,7 @@ Deno.test("a build can add hosts, and can fix its list for all commands", () => 
 });
 
 Deno.test("a RING_NET that is no list of hosts is an error", () => {
-  assertThrows(() => reach("status", { RING_NET: "a b" }), HostListError, '"a b" is no host');
+  assertThrows(() => reach("status", { RING_NET: "a b" }), HostListError, '"a b" is not a host');
 });
 
 Deno.test({

@@ -79,7 +79,7 @@ testOnMachine(
     for (
       const [words, code, message] of [
         [["add", "ada"], 2, /--write photos\//],
-        [["add", "a b", "--write", "/"], 2, /begins with a letter/],
+        [["add", "a b", "--write", "/"], 2, /must begin with a letter/],
         [["add", "ring", "--write", "/"], 2, /No key can have the name ring/],
         [["add", "ada", "--write", "a/", "b/"], 2, /Unexpected argument "b\/"/],
         [["make"], 2, /did you mean ring key add/],

@@ -63,7 +63,7 @@ testOnRing("purged files stay until a download needs their room", async (ring) =
   assertEquals(await a.run("cat .ring/replaced/*/purged.txt | wc -c"), "1800000\n");
   await putText(first, "new.txt", "new".repeat(600_000));
   await a.says(/got new\.txt/);
-  await a.says(/short of room, so a\/.ring\/replaced has given up its oldest 1 file: "purged.txt"/);
+  await a.says(/short of room, so a\/.ring\/replaced no longer keeps its oldest 1 file: "purged.txt"/);
 }, await needsMounts(disks.small));
 
 testOnRing("after a power failure, damaged files come back from the ring", async (ring) => {
@@ -98,7 +98,7 @@ testOnRing("on exFAT, names that differ only by case do not replace each other",
   await using a = await MirroredFolder.start(machine, "a", { server: first, wrapper: mounts.wrapper });
   await b.until(async () => await a.run("cat README Docs/a.txt run.sh || :") === "1\n2\n3\n", "the files");
   b.save({ "readme": "other", "docs/b.txt": "other" });
-  await a.says(/readme stays only in the ring: the disk takes its name for that of another file/);
+  await a.says(/readme stays only in the ring: this disk cannot tell its name from that of another file/);
   await a.says(/docs\/b\.txt stays only in the ring/);
   // Dates are whole seconds here, and all files look executable.
   for (const text of ["4", "5", "6"]) {

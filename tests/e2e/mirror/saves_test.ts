@@ -48,7 +48,7 @@ testOnRing("of two changes at the same time the newer one wins, and both people 
   await b.says(/put plan\.txt/);
   await a.start(first);
   await a.gets({ "plan.txt": "of b" });
-  await a.says(/Conflict in plan\.txt: that of \S+ is newer\. Yours is kept: plan \(conflict .*\)\.txt/);
+  await a.says(/Conflict in plan\.txt: the version of \S+ is newer\. Yours is kept: plan \(conflict .*\)\.txt/);
   assertEquals(await versionsOf(first, "plan.txt"), ["of b", "of a", "first"]);
   await Promise.all([a.stop(), b.stop()]);
   b.save({ "plan.txt": "older" });
@@ -62,8 +62,8 @@ testOnRing("of two changes at the same time the newer one wins, and both people 
   await a.isEqual();
   await b.start(second);
   await b.gets({ "plan.txt": "newest" });
-  await a.says(/Conflict in plan\.txt: yours is newer\. That of \S+ is kept/);
-  await b.says(/Conflict in plan\.txt: that of \S+ is newer\. Yours is kept/);
+  await a.says(/Conflict in plan\.txt: yours is newer\. The version of \S+ is kept/);
+  await b.says(/Conflict in plan\.txt: the version of \S+ is newer\. Yours is kept/);
   assertEquals((await versionsOf(first, "plan.txt")).slice(0, 2), ["newest", "older"]);
   for (let round = 0; round < 6; round++) {
     const texts = [`a ${round}`, `b ${round}`];

@@ -21,7 +21,7 @@ testOnMachine(
       [["--link", "--read", "P/Trip/", "--add-to", "P/Used/"], /one folder/],
       [["--link", "--read", "P/Tirp/"], /There is no folder P\/Tirp\//],
       [["--link", "--read", "P/Trip/", "--days", "0"], /whole number/],
-      [["--link", "--write", "P/Trip/", "--hide-places"], /cannot leave out places/],
+      [["--link", "--write", "P/Trip/", "--hide-places"], /cannot be given with --write/],
       [["--read", "P/Trip/", "--days", "3"], /add --link/],
     ] as const;
     for (const [words, text] of refusals) assertMatch((await ring("key", "add", "Oma", ...words)).stderr, text);

@@ -69,10 +69,10 @@ for (
   const [address, message] of [
     ["films", "s3://HOST/BUCKET"],
     ["ftp://host/films", "s3://HOST/BUCKET"],
-    ["s3://films", "has no bucket"],
+    ["s3://films", "names no bucket"],
     ["s3://key:secret@host/films", "AWS_ACCESS_KEY_ID"],
-    ["s3://host/films?x=1", "no ?"],
-    ["s3://host/%ff", "percent-encoded"],
+    ["s3://host/films?x=1", "must not have a ?"],
+    ["s3://host/%ff", "invalid % code"],
   ] as const
 ) {
   Deno.test(`${address} is refused: ${message}`, () => {

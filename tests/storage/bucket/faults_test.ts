@@ -56,7 +56,7 @@ testWithNet("a request that can never succeed is not repeated", async () => {
       'refused: The access key "me" may not do this in the bucket "films" at HOST (AccessDenied, "No")',
     ],
     [{ status: 403, body: errorXml("QuotaExceeded") }, 'failed: The store at HOST cannot do this: QuotaExceeded, "No"'],
-    [{ status: 501, body: "No" }, "failed: The store at HOST cannot do this: status 501, without a reason of S3"],
+    [{ status: 501, body: "No" }, "failed: The store at HOST cannot do this: status 501, without an S3 error code"],
     ["<html></html>x", "failed: The server at HOST does not answer like an S3 store"],
   ];
   await using store = await startMockStore(answers.map(([answer]) => answer));

@@ -130,7 +130,7 @@ testAsOwner("a key for one folder deploys it with its password", async (owner) =
 
 testAsOwner("the dry run of a put with an inner _headers needs no server", async (owner) => {
   await owner.ring.server().stop();
-  assertStringIncludes(await deploy(owner, site, "put ~/site/ --dry-run"), "The ring has not checked this");
+  assertStringIncludes(await deploy(owner, site, "put ~/site/ --dry-run"), "Cannot check whether the ring");
 });
 
 for (const command of ["sync ~/site/", "put ~/site/ --to www/"]) {

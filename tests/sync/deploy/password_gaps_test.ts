@@ -14,7 +14,7 @@ const sites: readonly [files: string, paths: string, warning: string | undefined
   ["members/a.txt", "/Members/*", "protects no file: /Members/* matches none; did you mean /members/?"],
   ["members/a.txt", "/members", "protects no file: /members matches none"],
   ["café/a.txt", "/caf%C3%A9/*", undefined],
-  ["members.html members.txt", "/members/*", 'its twin, which may have the same text: "members.txt"'],
+  ["members.html members.txt", "/members/*", 'a similar name, which may have the same text: "members.txt"'],
   ["members.html members.txt", "/members/* /members.txt", undefined],
   ["members/index.html members/_payload.json", "/members/", '"members/_payload.json"'],
   ["a/b.html _next/data/x1/a/b.json", "/a/*", '"_next/data/x1/a/b.json"'],

@@ -175,10 +175,10 @@ testInDirectory(
     assertEquals(files.map(({ name }) => name), [".gitignore"]);
     const end = "; add --all if everybody may read it";
     assertEquals(wrong.map(({ error }) => describeFailure(error).message), [
-      `Cannot put "${folder}/.env": such files can have passwords${end}`,
-      `Cannot put "${folder}/.vscode/sftp.json": such files can have passwords${end}`,
+      `Cannot put "${folder}/.env": files with this name often contain passwords${end}`,
+      `Cannot put "${folder}/.vscode/sftp.json": files with this name often contain passwords${end}`,
       `Cannot put "${folder}/tls.key": it contains a private key${end}`,
-      `Cannot put "${folder}/.vscode": such files can have passwords${end}`,
+      `Cannot put "${folder}/.vscode": files with this name often contain passwords${end}`,
     ]);
     assertEquals((await findLocalFiles(paths.slice(0, 4), { all: true })).files.length, 4);
   },

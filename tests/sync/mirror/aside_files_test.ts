@@ -48,7 +48,7 @@ Deno.test("a name keeps its three newest copies, in three folders of a day at mo
   }
   const folders = Array.from(Deno.readDirSync(`${directory.path}/.ring/replaced`), ({ name }) => name).sort();
   assertEquals(folders, ["2026-12-19", "2026-12-20", "2026-12-20 2", "2026-12-20 3"]);
-  assertMatch(aside.takeLines("a").join("\n"), /keeps a copy for 30 days.*\n.*has given up the oldest/);
+  assertMatch(aside.takeLines("a").join("\n"), /keeps a copy for 30 days.*\n.*has deleted the oldest/);
   assertEquals(aside.takeLines("a"), []);
 });
 
@@ -78,7 +78,7 @@ for (const [free, bytes, expected] of rooms) {
     if (bytes === 0) pass(1);
     else aside.makeRoom(bytes);
     assertEquals(asideTexts(directory.path).map(([name]) => name).join(""), expected);
-    const line = 'The disk is short of room, so x/.ring/replaced has given up its oldest 2 files: "a", "b"';
+    const line = 'The disk is short of room, so x/.ring/replaced no longer keeps its oldest 2 files: "a", "b"';
     assertEquals(aside.takeLines("x"), expected === "abc" ? [] : [line]);
   });
 }
@@ -114,7 +114,7 @@ Deno.test("the same bounds end a database with its log, but never one that has c
     aside.makeRoom(0);
     assertEquals(kept(), left);
   }
-  assertMatch(aside.takeLines("a").join(), /databases has given up 1 file.*x\.db/);
+  assertMatch(aside.takeLines("a").join(), /databases no longer keeps 1 file.*x\.db/);
   world.free = 1000;
   pass(1);
   assertEquals(kept(), "1");

@@ -86,7 +86,8 @@ testWithoutSite("a write into a file that the mirror has replaced is kept", asyn
   await mirrors.pass(1000);
   late.writeSync(new TextEncoder().encode(" and more"));
   await mirrors.pass(30_000);
-  const [, copy] = /text\.txt was changed after it was replaced; this is kept: (.*)/.exec(b.output) ?? [];
+  const [, copy] =
+    /text\.txt was changed here after the mirror had replaced it. Your change is kept: (.*)/.exec(b.output) ?? [];
   mirrors.assertTexts({ "b/text.txt": "two", [`b/${copy}`]: "one and more" });
   const versions = await owner.context().ask((client) => Array.fromAsync(client.versions("text.txt")));
   assertEquals(versions.map(({ size }) => size), [3, 12, 3]);

@@ -55,7 +55,7 @@ testWithoutSite("the rules of a .ringignore that git has removed still count", a
     owner.save({ "a/.ringignore": undefined, "a/.ring": undefined, "a/1.txt": "2" });
     await mirror.says(/comparing all files again[^]*equal with the ring/);
   }
-  assertMatch(await owner.mirrorOnce("~/a"), /its rules still count/);
+  assertMatch(await owner.mirrorOnce("~/a"), /its rules still apply/);
   assertEquals(await owner.names(), ["1.txt"]);
   owner.save({ "a/.ringignore": "" });
   await owner.mirrorOnce("~/a");
@@ -69,7 +69,7 @@ testWithoutSite("the rules of a removed .ringignore also count in a subfolder of
   owner.save({ "a/web/public/.ringignore": undefined });
   const output = await owner.mirrorOnce("~/a/web/public");
   assertEquals(await owner.names(), ["1.txt"]);
-  assertMatch(output, /its rules still count/);
+  assertMatch(output, /its rules still apply/);
 });
 
 testWithoutSite("a file that a copy has cut off replaces nothing, but a shorter save does", async (owner) => {

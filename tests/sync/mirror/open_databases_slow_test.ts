@@ -64,7 +64,7 @@ for (const how of ["its mirror runs", "its mirror is off", "its logs are ignored
     const shared = `x.db: sunday ${how.endsWith("ignored") ? "" : "monday "}tuesday`;
     assertEquals(rowsIn(owner, "a"), ["x (conflict).db: sunday monday", shared]);
     assertEquals(rowsIn(owner, "b"), [shared]);
-    assertMatch(a.output, /Conflict in the database x\.db: that of the ring stays/);
+    assertMatch(a.output, /Conflict in the database x\.db: the ring's version stays/);
   });
 }
 

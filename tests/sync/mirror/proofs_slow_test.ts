@@ -74,7 +74,7 @@ for (const [place, to] of [["/", "/"], ["/", "docs/"], ["docs/", "docs/"], ["doc
       await owner.mirrorOnce("~/a");
     });
     await withServer(owner, "backup", async () => {
-      assertMatch(await owner.mirrorOnce("~/a"), /is private again, as the servers had lost that/);
+      assertMatch(await owner.mirrorOnce("~/a"), /is private again: the servers had lost that/);
       const name = `${to}tax/2026.txt`.replace(/^\//, "");
       assert((await owner.names()).includes(name));
       assertEquals(await owner.context().ask((client) => findPublic(client, [name])), []);
@@ -177,7 +177,7 @@ testWithoutSite("a key that only reads gets no versions, so its mirror keeps thr
     await put(text);
     await mirror.says(new RegExp(`got plan.txt ${text.length} B`));
   }
-  await mirror.says(/keeps 3 copies of a name, and has given up the oldest of 1 file: "plan.txt"/);
+  await mirror.says(/keeps 3 copies of a name, so the mirror has deleted the oldest copy of 1 file: "plan.txt"/);
   assertEquals(asideTexts(owner.path("a")), ["plan.txt: 22", "plan.txt: 333", "plan.txt: 4444"]);
 });
 
@@ -216,5 +216,5 @@ testWithoutSite("a private mirror is told when it loses against one of the whole
   owner.save({ "docs/plan.txt": "mine", "all/docs/plan.txt": "newer" });
   Deno.utimeSync(owner.path("all/docs/plan.txt"), new Date(), Date.now() / 1000 + 60);
   for (const folder of ["docs", "all"]) await owner.mirrorOnce(`~/${folder}`);
-  assertMatch(await owner.mirrorOnce("~/docs"), /Conflict in plan\.txt: that of \S+ is newer/);
+  assertMatch(await owner.mirrorOnce("~/docs"), /Conflict in plan\.txt: the version of \S+ is newer/);
 });

@@ -234,7 +234,9 @@ function* findObstacles(
     yield `These names would be too long, so shorten them with \`ring move\`${namesText(tooLong)}`;
   }
   if (2 * moved.length + copied.length + plan.emptyFolders.length + published.length + 5 > listedFilesMax) {
-    yield `One change moves fewer than ${numberText(listedFilesMax / 2)} files: close a large folder with ` +
+    yield `To move in one step, the site must have fewer than ${
+      numberText(listedFilesMax / 2)
+    } files: close a large folder with ` +
       "`ring private FOLDER/`, and publish it afterwards with `ring public FOLDER/`";
   }
   yield* findOtherReaders(survey, plan);

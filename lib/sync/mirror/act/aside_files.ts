@@ -196,10 +196,14 @@ export class AsideFiles {
       ),
       ...line(
         surplus,
-        (files) => `${folder} keeps ${copiesMax} copies of a name, and has given up the oldest of ${files}`,
+        (files) =>
+          `${folder} keeps ${copiesMax} copies of a name, so the mirror has deleted the oldest copy of ${files}`,
       ),
-      ...line(givenUp, (files) => `The disk is short of room, so ${folder} has given up its oldest ${files}`),
-      ...line(databases, (files) => `The disk is short of room, so ${path}/${databasesFolder} has given up ${files}`),
+      ...line(givenUp, (files) => `The disk is short of room, so ${folder} no longer keeps its oldest ${files}`),
+      ...line(
+        databases,
+        (files) => `The disk is short of room, so ${path}/${databasesFolder} no longer keeps ${files}`,
+      ),
     ];
   }
 

@@ -101,7 +101,7 @@ export class ConflictCopies {
   /** Keeps the ring's file that loses against a newer one of the folder, unless it is empty, and tells the user. */
   async keepLoser(name: string, record: FileRecord): Promise<void> {
     const kept = record.size === 0 ? "was empty" : `is kept: ${await this.keepRemote(name, record)}`;
-    this.#parts.notes.warn(`Conflict in ${name}: yours is newer. That of ${writerOf(record)} ${kept}`);
+    this.#parts.notes.warn(`Conflict in ${name}: yours is newer. The version of ${writerOf(record)} ${kept}`);
   }
 
   /** Keeps the current file of the ring, which loses against the file of the folder. */

@@ -423,7 +423,7 @@ export class FolderChanges {
   }
 
   #reportConflict({ name, record }: Get, kept: string): void {
-    this.#parts.report.warn(`Conflict in ${name}: that of ${writerOf(record)} is newer. Yours is kept: ${kept}`);
+    this.#parts.report.warn(`Conflict in ${name}: the version of ${writerOf(record)} is newer. Yours is kept: ${kept}`);
   }
 
   #erase(
@@ -516,5 +516,5 @@ function gotText({ name, record }: Get): string {
 }
 
 function lateWriteText(name: string, copy: string): string {
-  return `${name} was changed after it was replaced; this is kept: ${copy}`;
+  return `${name} was changed here after the mirror had replaced it. Your change is kept: ${copy}`;
 }

@@ -70,7 +70,7 @@ export class DatabaseChanges {
     try {
       const copy = await this.#copies.setDatabaseAside(name);
       if (copy === undefined) return;
-      const what = ring.find(name)?.deleted ? "it was deleted or renamed in the ring" : "that of the ring stays";
+      const what = ring.find(name)?.deleted ? "it was deleted or renamed in the ring" : "the ring's version stays";
       report.warn(`Conflict in the database ${name}: ${what}. Yours is kept: ${copy}`);
     } catch (error) {
       this.#books.postpone(name, error);

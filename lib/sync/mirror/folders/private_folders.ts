@@ -41,7 +41,9 @@ export async function closeLost(parts: MirrorParts): Promise<void> {
     const { steps, change: { status } } = await command.ask((client) => planAccess(client, [name], "private"));
     ring.noteOwnChange();
     await sendAll(command, steps, { mode: "whole", report, status });
-    report.warn(`${name} is private again, as the servers had lost that; to open it: ring public ${shellWord(name)}`);
+    report.warn(
+      `${name} is private again: the servers had lost that setting; to open it: ring public ${shellWord(name)}`,
+    );
   }
   state.noteFact("ringRestored", "");
 }

@@ -80,7 +80,7 @@ export async function placesToClose(
   const [first] = places;
   if (first === undefined) return [];
   notes.warn(
-    `Something private is missing, and may have been renamed. So for an hour, all that is new is stored as private${
+    `Something private is missing, and may have been renamed. So for an hour, new files are stored as private${
       namesText(places)
     }; to open it: ring public ${shellWord(first)}`,
   );

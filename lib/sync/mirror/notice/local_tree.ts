@@ -28,11 +28,11 @@ export type Found = FoundFile | { readonly type: "folder"; readonly inode: strin
 
 /** Why a file of the ring cannot be saved in the folder. */
 export const obstacles = {
-  folder: "the folder has a folder of this name",
-  link: "the folder has a link of this name",
+  folder: "a local folder has this name",
+  link: "a local symbolic link has this name",
   belowLink: "a part of its path is a link or a file here",
   otherDisk: "another disk is mounted at its place",
-  spelling: "the disk takes its name for that of another file",
+  spelling: "this disk cannot tell its name from that of another file",
   reserved: `${system.name} does not allow this name; rename it on another machine`,
   twin: "two names here differ only by the encoding of an accent; rename one of them",
 } as const;

@@ -95,7 +95,7 @@ export class MirroredNames {
     const isKept = found === "" && this.#ignored !== "" && isInRepository(root);
     if (isKept) {
       this.#notes.warn(
-        `${ignoreFileName} is gone, perhaps through git, so its rules still count. To end them, create an empty one`,
+        `${ignoreFileName} is gone, perhaps through git, but its rules still apply. To end them, create an empty one`,
       );
     }
     const version = isKept ? this.#version || "kept" : found;

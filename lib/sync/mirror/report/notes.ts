@@ -87,7 +87,7 @@ export class Notes {
 
   /** Prints the names of links, pipes and devices, each of them once. */
   reportLinks(names: readonly string[]): void {
-    this.#reportOnce(names, (count) => `Left out ${count}, as links and special files are not mirrored`);
+    this.#reportOnce(names, (count) => `Left out ${count}, as symbolic links and special files are not mirrored`);
   }
 
   /** Prints the names of files of the ring that the folder does not get, each of them once. */
