@@ -230,7 +230,7 @@ async function reportOtherFiles(
   return { ...kept, ...missed };
 }
 
-/** Nobody misses system files. A site's `.git` is named only at the first deploy; a private folder may be an archive. */
+/** Nobody misses system files. `.git` is named at the first deploy, and always outside a site. */
 function expectedExclusions({ wanted: { prefix }, seen: { status, listed } }: PlannedSync): readonly ExclusionReason[] {
   const isSite = status.site === undefined ? prefix === "" : isPublished(status, prefix);
   return isSite && listed.length > 0 ? ["system", "versionControl"] : ["system"];

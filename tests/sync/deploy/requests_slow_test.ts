@@ -37,9 +37,8 @@ testAsOwner("a deploy that replaces public pages lists them again only if a _hea
   await deploy("second");
   assertEquals(requests.types.slice(requests.types.indexOf("CHANGE")), ["CHANGE", "STATUS", "PLAN"]);
   owner.save({ "site/_headers": "/club/*\n  Basic-Auth: ada:secret\n" });
-  for (const text of ["third", "fourth"]) {
-    assertStringIncludes((await deploy(text)).output, 'protects 1 file: "www/club/a.html"');
-  }
+  assertStringIncludes((await deploy("third")).output, 'protects 1 file: "www/club/a.html"');
+  assertEquals((await deploy("fourth")).output.includes("protects"), false);
 });
 
 /** Collects the types of all requests of clients, until the result is disposed of. */

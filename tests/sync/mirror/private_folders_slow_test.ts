@@ -162,11 +162,11 @@ testWithoutSite(
   },
 );
 
-testWithoutSite("a private mirror names a link to a folder in it", async (owner) => {
+testWithoutSite("a new private mirror names a link to a folder in it", async (owner) => {
   owner.save({ "a/album/one": "1" });
   await owner.mirrorOnce("~/a --private");
   await owner.addKey({ name: "guest", read: ["a/album/"], write: [], isLink: true });
-  assertMatch(await owner.mirrorOnce("~/a"), /open to the link "guest"/);
+  assertMatch(await owner.mirrorOnce("~/b --private --to a/"), /People with the link "guest" can read files in a\//);
 });
 
 testWithoutSite("a private mirror that has lost its state does not become a public one", async (owner) => {
