@@ -28,7 +28,7 @@ export class OwnFiles {
 
   /** The text of a file, if there is one. */
   async text(name: string): Promise<string | undefined> {
-    return (await this.#read(name))?.text;
+    return (await this.read(name))?.text;
   }
 
   /** The files in a folder, by the rest of their names. */
@@ -58,7 +58,7 @@ export class OwnFiles {
   async change(name: string, change: (text: string | undefined) => string | undefined): Promise<void> {
     const written = await writeIfUnchanged(this.#backend, {
       plan: async () => {
-        const { text: before, stamp: replaces = "" } = await this.#read(name) ?? {};
+        const { text: before, stamp: replaces = "" } = await this.read(name) ?? {};
         const after = change(before);
         if (after === before) return { result: "unchanged" };
         if (after === undefined) return { ask: { type: "DELETE", item: name, replaces } };
@@ -71,7 +71,8 @@ export class OwnFiles {
     throw new ResourceError(written.answer.status, written.answer.error ?? notWritten);
   }
 
-  async #read(name: string): Promise<{ text: string; stamp: Stamp } | undefined> {
+  /** The text of a file with its stamp, if there is one. */
+  async read(name: string): Promise<{ text: string; stamp: Stamp } | undefined> {
     const record = await this.find(name);
     if (record === undefined) return undefined;
     const reader = this.#backend.openBody(record.sha256);

@@ -30,7 +30,7 @@ export class SharedNotes {
   readonly #name: string;
   readonly #now: () => number;
   /** `version` is the stamp of the file, or the minute in which it came from another server. */
-  #read: { readonly version: string | number; readonly fields: Fields } | undefined;
+  #read: { readonly version: string | number; readonly stamp: string; readonly fields: Fields } | undefined;
   /** The last change of each field, until the ring has stored it. */
   readonly #unsaved = new Map<string, Change>();
   #saveAt = -Infinity;
@@ -55,8 +55,10 @@ export class SharedNotes {
     const backend = this.#backend;
     const version = backend.isCurrent ? backend.look(this.#name)?.stamp ?? "" : Math.floor(this.#now() / againMs);
     if (this.#read?.version !== version) {
-      const text = version === "" ? undefined : await new OwnFiles(backend).text(this.#name);
-      this.#read = { version, fields: parseFields(text) };
+      const { text, stamp = "" } = (version === "" ? undefined : await new OwnFiles(backend).read(this.#name)) ?? {};
+      // A full server that is left alone has only its own, older copy.
+      const newer = this.#read !== undefined && this.#read.stamp > stamp && this.#read;
+      this.#read = { stamp, fields: parseFields(text), ...newer, version };
     }
     return this.#withChanges(this.#read.fields);
   }
