@@ -61,7 +61,7 @@ testWithoutSite("a file that a program keeps writing is stuck until it is closed
   await mirror.says(/not sent yet[^]*put app.log[^]*equal with the ring$/m);
 });
 
-testWithoutSite("a database that a program keeps writing is not stuck as soon as another file", async (owner) => {
+testWithoutSite("a database that a program keeps writing is stuck only after an hour", async (owner) => {
   let skipped = 0;
   await using mirror = await owner.mirror("~/a", { clock: { ...systemClock, now: () => performance.now() + skipped } });
   using database = new DatabaseSync(owner.path("a/x.db"));
@@ -74,4 +74,9 @@ testWithoutSite("a database that a program keeps writing is not stuck as soon as
     return /app.log is not sent yet/.test(mirror.output) && skipped > 20_000;
   });
   assert(!/x\.db\S* is not sent yet/.test(mirror.output), mirror.output);
+  await eventually(() => {
+    database.exec("INSERT INTO rows VALUES (1)");
+    skipped += 3_600_000;
+    return /x\.db\S* is not sent yet/.test(mirror.output);
+  });
 });
