@@ -5,6 +5,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Remote } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";
+import { isHidden } from "../../ring/address.ts";
 import type { WebhookState } from "../../ring/health_answer.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { describeOthersFlags } from "../../status/problems.ts";
@@ -54,7 +55,9 @@ export async function printServiceHealth(print: (line: string) => void, options:
     }
     for (const line of testLines(condition?.webhook)) print(line);
     if (health === undefined) return;
-    const lacked = options.hasJoined ? describeOthersFlags(health, status.id) : [];
+    const lacked = options.hasJoined
+      ? describeOthersFlags(health, status.id, { isHidden: isHidden(status.address) })
+      : [];
     for (const line of [...lacked, ...verdictLines(health)]) print(line);
   } catch (error) {
     print(`cannot tell whether all is well: ${describeFailure(error).message}`);
