@@ -41,7 +41,7 @@ export function gone(
   },
 ): Words {
   const whole = others.filter(({ has }) => has === "everything");
-  const states = others.slice(0, namesMax).map(({ name, text }) => `${name}: ${text}.`);
+  const states = others.slice(0, namesMax).map(({ name, text }) => `${name}: ${text.replace("unknown: ", "")}.`);
   const [only] = whole;
   const risk = only === undefined
     ? `Some files may be only on that server. ${states.join(" ")}`
@@ -324,7 +324,7 @@ export function stuckMirror(mirror: ListedMirror): Words {
   return {
     title: `The mirror on ${nameMirror(mirror)} cannot transfer ${countText(mirror.stuckCount, "file")}`,
     risk: `${
-      explainErrors(mirror.stuck.map(({ name, reason }) => reason.replace(name, "")))
+      explainErrors(mirror.stuck.map(({ name, reason }) => reason.replaceAll(name, "")))
     }The folder and the ring differ.`,
     steps: ["The lines `stuck` of `ring status` have the names and the reasons"],
   };

@@ -4,12 +4,12 @@
  */
 
 const reasons: readonly (readonly [error: RegExp, reason: string])[] = [
-  [/no space left|quota exceeded|not enough space/i, "No space is left on its disk"],
+  [/no space left|quota exceeded|not enough space|the disk with .* is full/i, "No space is left on its disk"],
   [/permission denied|not permitted/i, "The system says: permission denied"],
   [/read-only file system/i, "Its disk is read-only"],
   [/input\/output error|stale file handle/i, "Its disk reports errors"],
   [/file too large/i, "A file is too large for its disk"],
-  [/is not mounted/, "Its disk is not mounted"],
+  [/not (be )?mount/, "Its disk is not mounted"],
   [/no such file or folder|is not a folder/, "A file or a folder is missing"],
   [/it has other files/, "Its folder has other files"],
   [/a ring with other servers/, "Its folder has the backup of another ring"],
@@ -22,7 +22,10 @@ const reasons: readonly (readonly [error: RegExp, reason: string])[] = [
   [/may (only read|not write|not change)/, "Its key may not write a file"],
   [/private|password|secret/, "A private file could become readable"],
   [/unfinished download/, "A download is unfinished"],
-  [/of this name|symbolic link|is a link or a file|mirror itself|another disk/, "A link or a folder is in the way"],
+  [
+    /(of|has) this name|symbolic link|is a link or a file|mirror itself|another disk/,
+    "A link or a folder is in the way",
+  ],
   [/\bnames?\b/, "A file's name cannot be used"],
 ];
 

@@ -52,6 +52,8 @@ Deno.test("the reason of an alarm names no file and no folder", () => {
     'Cannot read "no space left.txt": permission denied': "The system says: permission denied. ",
     "The backup stays as it is: it would delete 90 files: ring restore / --from taxes":
       "It would delete most of its files. ",
+    'The disk with "/mnt/usb" is full': "No space is left on its disk. ",
+    "cannot mount /mnt/usb": "Its disk is not mounted. ",
     "the NAS is switched off": "The reason: the NAS is switched off. ",
     "tax.pdf is in the way": "",
   };
