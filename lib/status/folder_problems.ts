@@ -45,7 +45,6 @@ export function findAllClears({ mirrors, backups }: Folders, facts: Circumstance
 
 /** A list without the mirrors and backups that do not run, and that the owner has dismissed. Each returns when it runs. */
 export function withoutDismissed<List extends Folders>(list: List, facts: Circumstances): List {
-  const isRunning = (backup: ListedBackup) => isExpected(backup) && troubleOf(backup, facts.now) !== "late";
   const away = list.mirrors.filter(({ state }) => state === "away");
   const ended = new Set(away.filter((mirror) => isAccepted(absenceIdentity(mirror), facts.isDismissed)));
   for (const group of byComputer(away.filter((mirror) => !ended.has(mirror) && mirror.folderGoneAt === undefined))) {
@@ -58,12 +57,13 @@ export function withoutDismissed<List extends Folders>(list: List, facts: Circum
   return {
     ...list,
     mirrors: list.mirrors.filter((mirror) => !ended.has(mirror)),
-    backups: list.backups.filter((backup) => isRunning(backup) || !isBackupDismissed(backup, facts)),
+    backups: list.backups.filter((backup) => !isBackupDismissed(backup, facts)),
   };
 }
 
-/** Whether a backup has a problem that the owner has dismissed. */
+/** Whether a dismissal has taken a backup off the list. An expected one stays there until it is late. */
 export function isBackupDismissed(backup: ListedBackup, { isDismissed, now }: Circumstances): boolean {
+  if (isExpected(backup) && troubleOf(backup, now) !== "late") return false;
   return findBackup(backup, now).some((found) => isAccepted(found, isDismissed));
 }
 
@@ -82,7 +82,7 @@ function findBackup(backup: ListedBackup, now: number): Found[] {
 
 /** The problem that a mirror has reported. It lasts while the mirror is away, unless a program was only writing. */
 function findMirror(mirror: ListedMirror): Found[] {
-  const { state, path, folder, stuck, stuckCount, busyCount = 0, seenAt, folderGoneAt } = mirror;
+  const { state, path, folder, stuck, stuckCount, busyCount = 0, seenAt, folderGoneAt, worst = mirror } = mirror;
   if (folderGoneAt !== undefined) {
     return [{
       ...absenceIdentity(mirror),
@@ -97,7 +97,7 @@ function findMirror(mirror: ListedMirror): Found[] {
     ...mirrorIdentity(mirror),
     noticedAt: seenAt,
     names: stuck.map(({ name }) => folder + name),
-    mark: hashOf([stuckCount, stuck]),
+    mark: hashOf([worst.stuckCount, worst.stuck]),
     size: stuckCount,
     ...words.stuckMirror(mirror),
   }];

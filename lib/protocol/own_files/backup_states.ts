@@ -88,7 +88,7 @@ export function isSameFolder(a: Folder, b: Folder): boolean {
 /** The fields that a server adds to a message of a backup. */
 export type Received = Pick<ListedBackup, "machine" | "triedAt" | "computerId" | "computer">;
 
-/** Tells whether a backup has a problem that the owner has dismissed. */
+/** Tells whether a dismissal has taken a backup off the list. */
 interface Dismissals {
   readonly isDismissed?: (backup: ListedBackup) => boolean;
 }

@@ -79,6 +79,8 @@ export interface ListedMirror
   readonly seenAt: number;
   /** Stands for the secret that the ring had then (`MirrorKeeper.secretMarks`). */
   readonly secretMark?: string;
+  /** An earlier report that had all its stuck files, and perhaps more. Its dismissal still counts. */
+  readonly worst?: Pick<MirrorReport, "stuck" | "stuckCount">;
 }
 
 /** An event of a mirror. */
@@ -171,6 +173,7 @@ const readMirror = objectOf(
     folderGoneAt: readDate,
     unsent: readUnsent,
     busyCount: readCount,
+    worst: objectOf({ stuck: reported.stuck, stuckCount: readCount }),
     secretMark: readText,
   },
 );
@@ -232,6 +235,17 @@ export function splitEvents<Event extends MirrorEvent>(
 export function folderGoneFields(since: number) {
   const stuck = [{ name: "", reason: "The folder is gone, perhaps with its disk" }];
   return { state: "stuck", folderGoneAt: Math.round(since), waiting: 0, stuck, stuckCount: 1 } as const;
+}
+
+/** A new report with its `worst`, unless another file is stuck now, or the mirror is up to date. */
+export function withWorst(mirror: ListedMirror, listed: readonly ListedMirror[]): ListedMirror {
+  const before = listed.find((other) => other.key === mirror.key && isSameFolder(other, mirror));
+  const { stuck = [], stuckCount = 0 } = before?.worst ?? before ?? {};
+  const isNew = ({ name }: { name: string }) => stuck.length === stuckCount && stuck.every((one) => one.name !== name);
+  const isWorse = mirror.stuckCount > stuckCount || mirror.stuck.some(isNew);
+  return isWorse || stuckCount === 0 || mirror.state === "current"
+    ? mirror
+    : { ...mirror, worst: { stuck, stuckCount } };
 }
 
 /** A mirror whose connection has ended. */

@@ -25,6 +25,7 @@ import {
   mirrorEventsMax,
   type MirrorList,
   mirrorsMax,
+  withWorst,
 } from "../../protocol/own_files/mirror_list.ts";
 import { undoneBy } from "../../protocol/records/command_kind.ts";
 import { originOf } from "../../protocol/records/origin.ts";
@@ -250,7 +251,7 @@ export class MirrorKeeper implements Job {
     this.#writtenAt = [performance.now(), ...this.#writtenAt].slice(0, writesMax);
     await this.#file.change((list) => {
       const others = list.mirrors.map((mirror) => isOwn(mirror) ? asAway(mirror) : mirror);
-      const mirrors = [...connected, ...left, ...others];
+      const mirrors = [...[...connected, ...left].map((mirror) => withWorst(mirror, others)), ...others];
       const kept = withEvents(list.events, events).filter((event) => !this.#isUndone(event));
       return this.#current({ ...list, mirrors, events: kept });
     });

@@ -57,7 +57,7 @@ export async function listMirrors(backend: Backend, isClosed: (name: string) => 
     const now = Date.now();
     const { mirrors, events, backups } = await readShownList(backend);
     return jsonReply<"mirrors.json">({
-      mirrors: mirrors.filter(({ folder }) => !isClosed(folder)).map((mirror) => ({
+      mirrors: mirrors.filter(({ folder }) => !isClosed(folder)).map(({ worst: _, ...mirror }) => ({
         ...mirror,
         stuck: mirror.stuck.filter(({ name }) => !isClosed(mirror.folder + name)),
         ...mirror.unsent &&

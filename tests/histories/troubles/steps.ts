@@ -337,7 +337,8 @@ const backup: TroubleKind<{ readonly isByHand?: boolean }> = {
   plan: ({ isByHand }, { home, actor, status }) =>
     !home.isCalm || home.files.size === 0 ? undefined : async () => {
       const backup = home.backup ??= new BackupModel(!isByHand);
-      const [wasLate, wasDismissed] = [backup.isLate, home.dismissed.has(texts.backup)];
+      const wasLate = backup.isLate;
+      const wasDismissed = home.dismissed.has(texts.backup) && (wasLate || !backup.isExpected);
       const flags = backup.isNightly ? ["--nightly"] : [];
       const { isOk } = await hurry("the backup ends", actor.ring("backup", "nights/", "--yes", ...flags));
       backup.noteRun({ isOk, wasDismissed });

@@ -85,6 +85,17 @@ testWithoutSite("a missing folder is reported, also behind a link, but only that
   assert(!existsSync(owner.path("typo")) && !existsSync(owner.path("disk")));
 });
 
+testWithoutSite("dismissed stuck files are a problem again only when another one is stuck", async (owner) => {
+  const statusWith = async (names: readonly string[], reason: string) => {
+    const stuck = names.map((name) => ({ name, reason }));
+    using _ = await connect(owner, { ...report, stuck, stuckCount: stuck.length });
+    return await untilStatus(owner, new RegExp(reason));
+  };
+  await owner.run(/status --dismiss \w+/.exec(await statusWith(["x", "y"], "9 MB are missing"))?.[0] ?? "");
+  assertMatch(await statusWith(["y"], "3 MB are missing"), /All is well/);
+  assertMatch(await statusWith(["y", "z"], "4 MB are missing"), /^1 problem/m);
+});
+
 testWithoutSite("a mirror with a key is listed, and only the secret opens the list", async (owner) => {
   const key = await owner.addKey({ name: "ada", write: [""], read: [] });
   owner.logIn(key);
