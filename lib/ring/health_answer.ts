@@ -167,6 +167,8 @@ export interface Problem {
   readonly id?: string;
   /** Present if its ID also changes for other reasons. It has become worse only if this number has grown. */
   readonly size?: number;
+  /** Other keys under which it may have been sent: by an older release, or together with other folders. */
+  readonly formerKeys?: readonly string[];
 }
 
 /** The sentence for the end of the problem with this key. */

@@ -2,7 +2,7 @@
 import { isExpected, type ListedBackup, troubleOf } from "../protocol/own_files/backup_states.ts";
 import type { ListedMirror, MirrorList } from "../protocol/own_files/mirror_list.ts";
 import { type AllClear, lostNamesMax } from "../ring/health_answer.ts";
-import { type Found, hashOf, type Identity, isAccepted, keyOf } from "./found_problem.ts";
+import { type Found, hashOf, type Identity, isAccepted, keyOf, keysOf } from "./found_problem.ts";
 import { nameMirror } from "./mirrors.ts";
 import * as words from "./problem_words.ts";
 
@@ -23,11 +23,14 @@ export interface Circumstances {
 
 /** The problems of a list, also the dismissed ones. */
 export function findFolderProblems({ mirrors, backups }: Folders, facts: Circumstances): Found[] {
-  return [
+  const found = [
     ...backups.flatMap((backup) => findBackup(backup, facts.now)),
     ...mirrors.flatMap(findMirror),
-    ...byComputer(mirrors.filter((mirror) => isAbsent(mirror, facts))).flatMap((group) => findAbsence(group, facts)),
+    ...byComputer(mirrors.filter((mirror) => isAbsent(mirror, facts))).flatMap((group) =>
+      findAbsence(group, { ...facts, all: mirrors })
+    ),
   ];
+  return found.map((one) => ({ formerKeys: keysOf(one), ...one }));
 }
 
 /** The problems that the last reports rule out. A mirror that still has work may get stuck again. */
@@ -104,12 +107,17 @@ function findMirror(mirror: ListedMirror): Found[] {
 }
 
 /** The one problem of the absent mirrors of a computer. */
-function findAbsence(mirrors: readonly ListedMirror[], facts: Circumstances): Found[] {
+function findAbsence(
+  mirrors: readonly ListedMirror[],
+  facts: Circumstances & { all: readonly ListedMirror[] },
+): Found[] {
   const [first, last] = [mirrors.at(0), mirrors.at(-1)];
   if (first === undefined || last === undefined) return [];
   return [{
     ...absenceIdentity(first, last),
+    formerKeys: facts.all.flatMap((one) => nameMirror(one) === nameMirror(first) ? keysOf(absenceIdentity(one)) : []),
     since: last.seenAt,
+    size: mirrors.length,
     names: mirrors.slice(0, lostNamesMax).map(({ path }) => path),
     ...lacksSecret(last, facts) ? words.mirrorWithoutSecret(last) : words.silentMirror(last, facts.now),
   }];

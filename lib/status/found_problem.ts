@@ -5,7 +5,7 @@ import type { ListedMember } from "../ring/status_answer.ts";
 import type { Words } from "./problem_words.ts";
 
 /** A problem before it has its key, its date and its ID. */
-export interface Found extends Words, Pick<Problem, "size"> {
+export interface Found extends Words, Pick<Problem, "size" | "formerKeys"> {
   readonly kind: ProblemKind;
   /** A server, or a text that tells problems of one kind apart. */
   readonly about: { readonly member: ListedMember } | string;
@@ -36,8 +36,16 @@ export function idOf(found: Identity): string {
 
 /** Whether the owner has dismissed a problem. */
 export function isAccepted(found: Identity, isDismissed: (id: string) => boolean = () => false): boolean {
-  return found.mark !== undefined &&
-    [found, { ...found, about: found.formerly ?? found.about }].map(idOf).some(isDismissed);
+  return found.mark !== undefined && withFormer(found).map(idOf).some(isDismissed);
+}
+
+/** The keys of a problem in all releases. */
+export function keysOf(found: Identity): string[] {
+  return withFormer(found).map(keyOf);
+}
+
+function withFormer(found: Identity): Identity[] {
+  return [...new Set([found.about, found.formerly ?? found.about])].map((about) => ({ ...found, about }));
 }
 
 /** Eight hexadecimal digits that stand for some values. */

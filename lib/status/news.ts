@@ -62,12 +62,13 @@ export class ProblemNews {
   }
 
   /**
-   * Returns the news, and what has been sent after them. Returns the same object `told` if nothing has changed.
+   * Returns the news, and what has been sent after them. Returns the object `before` if nothing has changed.
    *
    * @param clocks in milliseconds: a monotonic clock, and since 1970
    */
-  look(health: Health, told: Told, { now, date }: { now: number; date: number }): { states: State[]; told: Told } {
+  look(health: Health, before: Told, { now, date }: { now: number; date: number }): { states: State[]; told: Told } {
     const { problems } = health;
+    const told = withPresentKeys(before, problems);
     const over = Object.entries(told).flatMap(([key, sent]) => {
       const end = endOf({ ...sent, key }, { health, date });
       return end === undefined ? [] : { key, kind: sent.kind, ...end };
@@ -107,6 +108,16 @@ export class ProblemNews {
   #after(time = Infinity, times = 1): number {
     return time + times * this.#settleMs;
   }
+}
+
+/** Gives the problems that were sent under former keys their present ones. */
+function withPresentKeys(before: Told, problems: readonly Problem[]): Told {
+  return problems.reduce((told, { key, id, formerKeys = [] }) => {
+    const former = formerKeys.find((one) => one in told && problems.every(({ key }) => key !== one));
+    if (former === undefined || key in told) return told;
+    const { [former]: sent, ...others } = told;
+    return { ...others, ...(sent && { [key]: { ...sent, ...(id && { id }) } }) };
+  }, before);
 }
 
 /** The first message to a webhook. */

@@ -119,6 +119,21 @@ Deno.test("a stuck mirror is sent once, and again only if more files are stuck",
   assertEquals(play(phase("away", 1, { busyCount: 1 })), [], "the lid was closed during a recording");
 });
 
+Deno.test("a holiday begins and ends once, although the laptop gets a name, and its mirrors return one by one", () => {
+  const phase = (back: readonly string[], more = {}) => {
+    const idle = { machine: "laptop", folder: "", state: "away", waiting: 0, stuck: [], stuckCount: 0 } as const;
+    const mirrors = ["/a", "/b"].map((path) => ({
+      ...idle,
+      ...more,
+      path,
+      seenAt: back.includes(path) ? Date.now() : 0,
+    }));
+    return [well, 100_000, { mirrors }] as const;
+  };
+  const named = [[], ["/a"], ["/a", "/b"]].map((back) => phase(back, { computer: "ada" }));
+  assertEquals(play(phase([]), ...named).slice(1), ["300030: The mirror on ada is back"]);
+});
+
 Deno.test("the manual has each kind of problem, with the time after which it is sent", needs("read"), () => {
   const unitMs: Record<string, number> = { s: 1000, min: 60_000, hour: 3_600_000, day: 86_400_000 };
   const rows = [...readPage("docs/reference/monitoring.md").matchAll(/^\| `(\w+)` +\|.*\| (\d+) (\w+) +\|/gm)];
