@@ -29,7 +29,7 @@ import {
 } from "../../protocol/own_files/mirror_list.ts";
 import { undoneBy } from "../../protocol/records/command_kind.ts";
 import { originOf } from "../../protocol/records/origin.ts";
-import type { MemberId } from "../../ring/membership/member.ts";
+import { isLive, type MemberId } from "../../ring/membership/member.ts";
 import type { BackupReport, InstalledBackup, MirrorReport, MissingFolder } from "../../ring/request.ts";
 import { type Circumstances, isBackupDismissed, withoutDismissed } from "../../status/folder_problems.ts";
 import { MirrorFile } from "../../web/api/mirror_file.ts";
@@ -72,6 +72,8 @@ export class MirrorKeeper implements Job {
   /** The mirrors that have left, and the events, until they are stored. The newest are the first. */
   #left: readonly ListedMirror[] = [];
   #events: readonly ListedEvent[] = [];
+  /** The backups that have reported while a member was away. That one may write the list, too, and its version may win. */
+  #unshared: readonly ListedBackup[] = [];
   /** The times of the last `writesMax` writes, in milliseconds of `performance.now()`. The newest is the first. */
   #writtenAt: readonly number[] = [];
   /** The count of changes of the ring's own files when the list had no mirror of this server, and nothing to undo. */
@@ -138,6 +140,7 @@ export class MirrorKeeper implements Job {
   /** @throws {ResourceError} if the ring cannot store the list. */
   handleInstallation(report: InstalledBackup, reporter: Origin): Promise<void> {
     const installed = this.#received(report, reporter);
+    this.#unshared = this.#unshared.filter(({ path }) => path !== report.replaces);
     return this.#changeBackups((backups) => withInstallation(backups, installed, { isDismissed: this.#isDismissed }));
   }
 
@@ -164,8 +167,25 @@ export class MirrorKeeper implements Job {
     return { ...report, machine: report.machine ?? client, triedAt: Date.now(), ...this.#computerFields(computerId) };
   }
 
-  #changeBackups(change: (backups: readonly ListedBackup[]) => readonly ListedBackup[]): Promise<void> {
-    return this.#file.change((list) => this.#current({ ...list, backups: change(list.backups) }));
+  /** `change` puts the backup that has reported first. */
+  async #changeBackups(change: (backups: readonly ListedBackup[]) => readonly ListedBackup[]): Promise<void> {
+    let backups: readonly ListedBackup[] = [];
+    await this.#file.change((list) => this.#current({ ...list, backups: backups = change(list.backups) }));
+    const others = this.#unshared.filter((one) => backups.findIndex((other) => isSameFolder(one, other)) > 0);
+    this.#unshared = this.#backend.status().members.every(isLive) ? others : [...backups.slice(0, 1), ...others];
+  }
+
+  /** Stores the unshared backups again that the list has lost, and forgets those with a later report. */
+  async #restoreBackups({ backups }: MirrorList): Promise<void> {
+    const listedAt = (one: ListedBackup) => backups.find((other) => isSameFolder(one, other))?.triedAt ?? 0;
+    const changed = this.#unshared.filter((one) => listedAt(one) !== one.triedAt);
+    const lost = changed.filter((one) => listedAt(one) < one.triedAt);
+    if (lost.length > 0) {
+      await this.#file.change((list) =>
+        this.#current({ ...list, backups: [...lost, ...list.backups].sort((a, b) => b.triedAt - a.triedAt) })
+      );
+    }
+    this.#unshared = this.#unshared.filter((one) => !changed.includes(one));
   }
 
   get #circumstances(): Circumstances {
@@ -241,6 +261,7 @@ export class MirrorKeeper implements Job {
     const isOwn = ({ server }: ListedMirror) => server === this.#self;
     const { ownFiles } = this.#backend.activity;
     const stored = await this.#file.read();
+    await this.#restoreBackups(stored);
     const listed = stored.mirrors.filter(isOwn);
     const isOlder = !stored.isLasting && stored.mirrors.length + stored.backups.length > 0;
     const undoable = stored.events.filter(({ command }) => command !== undefined);

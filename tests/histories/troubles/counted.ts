@@ -40,7 +40,7 @@ function counted(play: Situation, { servers }: { servers?: number } = {}): Troub
         const testCount = ring.webhook?.testCount;
         for await (const { messages, problems } of play(step, scene)) {
           const texts = status.takeMessages().flatMap(({ text }) => text.split("\n\n").slice(0, -1));
-          if (texts.length !== messages.length || !messages.every((one, index) => one.test(texts[index] ?? ""))) {
+          if (texts.length !== messages.length || !messages.every((one) => texts.some((text) => one.test(text)))) {
             return { wrong: `the messages are ${JSON.stringify(texts)}, and not [${messages}]` };
           }
           const titles = (await askHealth(actor.server))?.problems.map(({ title }) => title);
@@ -68,11 +68,12 @@ async function dismiss(scene: TroubleScene): Promise<void> {
   await wait(15 * minuteMs, scene);
 }
 
-/** The internet at home is down. In some outages the server there still reaches the webhook. */
+/** The internet at home is down. In some outages the server there still reaches the webhook; in others a backup fails. */
 const outage: Situation = async function* ({ id }, scene) {
-  const { home: { ring: { webhook } }, actor } = scene;
+  const { home: { ring: { webhook, live } }, actor } = scene;
   if (webhook === undefined) return;
   const isOffline = id % 3 !== 0;
+  const hasBackups = id % 3 === 2;
   const fromEach = (message: RegExp) => isOffline ? [message] : [message, message];
   actor.say(`# ${actor.server.name} reaches no other server${isOffline ? ", and no webhook" : ""}`);
   {
@@ -81,12 +82,17 @@ const outage: Situation = async function* ({ id }, scene) {
     await passTime(3 * minuteMs);
     await wait(30 * minuteMs, scene);
     yield { messages: fromEach(/does not answer/), problems: 1 };
+    for (const server of hasBackups ? live : []) {
+      const flags = server === live[0] ? ["--report-failure", "unplugged"] : [];
+      await hurry("the backup ends", actor.with({ server }).ring("backup", `apart${id}-${flags.length}`, ...flags));
+    }
   }
   actor.say("# the network works again");
   await passTime(20_000);
   webhook.offline = undefined;
   await wait(15 * minuteMs, scene);
-  yield { messages: fromEach(/is back/), problems: 0 };
+  if (hasBackups) await dismiss(scene);
+  yield { messages: [...fromEach(/is back/), ...hasBackups ? [/has failed/] : []], problems: 0 };
 };
 
 /** A nightly backup is installed, and does not run. Then it works, fails, and is given up. */

@@ -146,4 +146,11 @@ export const statusBugs: readonly PlantedBug[] = [
     find: "Map.groupBy(sorted, nameMirror)",
     replace: "Map.groupBy(sorted, ({ path }) => path)",
   },
+  {
+    name: "a partition loses the failure of a backup",
+    rule: "status",
+    file: "lib/server/news/mirror_keeper.ts",
+    find: "await this.#restoreBackups(stored);",
+    replace: "",
+  },
 ];
