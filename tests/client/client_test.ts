@@ -60,15 +60,18 @@ testWithNet("an answer about another file is refused", async () => {
 });
 
 testWithNet("an answer from a server that is not a ring is refused with one sentence", async () => {
-  const script: Script = async (connection, conn) => {
-    await connection.receive();
-    await conn.write(bytes("HTTP/1.1 400 Bad Request\r\n\r\n"));
-  };
-  await withClient(script, async (client) => {
-    const error = await failure(client.status());
-    assertEquals(error.kind, "unavailable");
-    assertStringIncludes(error.message, "its answer is invalid");
-  });
+  const answers = { "HTTP/1.1 400 Bad Request": "this is an HTTP port", "SSH-2.0": "its answer is invalid" };
+  for (const [answer, reason] of Object.entries(answers)) {
+    const script: Script = async (connection, conn) => {
+      await connection.receive();
+      await conn.write(bytes(`${answer}\r\n\r\n`));
+    };
+    await withClient(script, async (client) => {
+      const error = await failure(client.status());
+      assertEquals(error.kind, "unavailable");
+      assertStringIncludes(error.message, reason);
+    });
+  }
 });
 
 testWithNet("list() fetches all pages", async () => {

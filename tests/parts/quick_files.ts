@@ -228,6 +228,7 @@ export const quickFiles = {
   "simulator/seeds_test.ts": () => import("../simulator/seeds_test.ts"),
   "simulator/shrink_test.ts": () => import("../simulator/shrink_test.ts"),
   "simulator/simulation_test.ts": () => import("../simulator/simulation_test.ts"),
+  "status/folder_problems_test.ts": () => import("../status/folder_problems_test.ts"),
   "status/health_test.ts": () => import("../status/health_test.ts"),
   "status/members_test.ts": () => import("../status/members_test.ts"),
   "status/problem_news_test.ts": () => import("../status/problem_news_test.ts"),

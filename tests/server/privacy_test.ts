@@ -85,7 +85,7 @@ Deno.test("a key neither publishes its folder nor opens the ring", permissions, 
   const ada = await connect(clientSecretIn(passwordOf(secret, key)));
   for (const place of ["", "www/"]) {
     const lines = privacyLines(await ada.status(), place, "public-read");
-    await assertRejects(() => ada.change(lines), Error, "only the ring's secret");
+    await assertRejects(() => ada.change(lines), Error, "you need the ring's secret");
   }
 });
 

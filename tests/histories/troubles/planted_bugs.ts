@@ -112,8 +112,8 @@ export const statusBugs: readonly PlantedBug[] = [
   {
     name: "an alarm from one side of a partition gets no all-clear",
     rule: "status",
-    file: "lib/server/news/notifier.ts",
-    find: "if (courier !== undefined) await this.#shareSent();",
+    file: "lib/server/news/sent_log.ts",
+    find: "|| objectIn(fields.told)[key]",
     replace: "",
   },
   {
