@@ -48,7 +48,8 @@ Deno.test(
     ];
     const script: Script = {
       setup: { servers: 3, mirrors: "private", hasWebhook: true },
-      steps: steps.map((step, index) => ({ id: index + 1, ...step })),
+      // Each backup has a new folder, so none may have --nightly (`isNightly`).
+      steps: steps.map((step, index) => ({ id: 2 * index + 1, ...step })),
     };
     await using player = new Player();
     const { played, played: { transcript } } = await player.run({ type: "replay", script });

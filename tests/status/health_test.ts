@@ -103,9 +103,9 @@ Deno.test("when a server dies, the other one has every file only if it says so",
   assertEquals(riskWith({}), ["a:4043 has every file, and is the only full copy.", 1]);
   assertEquals(riskWith({ files: 393, completeness: lacks("b", 207) }), [`${only} has only 393 of about 600.`, 0]);
   assertEquals(riskWith({ condition: { since, lost } }), [`${only} has lost 30 files.`, 0]);
-  assertEquals(riskWith({ isOlder: true }), [`${only} unknown: an older release.`, undefined]);
+  assertEquals(riskWith({ isOlder: true }), [`${only} an older release.`, undefined]);
   assertEquals(riskWith({ completeness: lacks("b", 0) }), [
-    `${only} unknown: has not compared with a server that is gone.`,
+    `${only} has not compared with a server that is gone.`,
     undefined,
   ]);
 });

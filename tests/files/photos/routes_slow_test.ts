@@ -114,7 +114,7 @@ Deno.test("an archive of too many files is refused, and then counts no more", as
   const [archives, list] = [new Archives(), files.list];
   const client = { files, mayRead: () => true, hidesGps: false, zone: "UTC" };
   files.list = ({ limit }) => Promise.resolve(Array(limit).fill(file));
-  await assertRejects(() => archives.open([""], client), Error, "up to 100,000 files");
+  await assertRejects(() => archives.open([""], client), Error, "at most 100,000 files");
   files.list = list;
   (await archives.open([""], client)).close();
 });
