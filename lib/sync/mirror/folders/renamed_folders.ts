@@ -124,10 +124,11 @@ export class RenamedFolders {
     if (!others.every((name) => canLeave(name) || canFollow(name))) return undefined;
     const leaving = new Set(others.filter(canLeave));
     // A move must not create the new name of another renamed folder, nor meet a file that has come with one.
+    // A new file under the old name would move along.
     const entersRenamed = ({ type, name }: FolderStep) =>
       type === "get" &&
       foldersOf(name).some((to) =>
-        to === renaming.to || (entered.has(to) && (tree.isFree(to) || tree.findFacts(name)))
+        to === renaming.to || to === renaming.from || (entered.has(to) && (tree.isFree(to) || tree.findFacts(name)))
       );
     const { first = [], within = [] } = Object.groupBy(
       this.#planned.plan.folder.filter((step) => leaving.has(step.type === "get" ? step.from ?? "" : step.name)),
