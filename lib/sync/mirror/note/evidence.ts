@@ -21,6 +21,7 @@ import { LocalError } from "../../local_error.ts";
 import { namesText } from "../../words.ts";
 import { doubtFolders } from "../folders/empty_folders.ts";
 import { MirroredFolder } from "../notice/mirrored_folder.ts";
+import { versionAtStart } from "../notice/mirrored_names.ts";
 import type { Doubt, FolderStep } from "../plan.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { firstMerge, isSameFile } from "./state.ts";
@@ -213,7 +214,7 @@ export class Evidence {
     }
     if (!left.delete("noState")) state.noteFact("restored", firstMerge.done);
     if (left.size > 0) return;
-    state.noteFact("trusted", JSON.stringify(this.#seen));
+    state.noteFact("trusted", JSON.stringify({ ...this.#seen, rules: versionAtStart(this.#seen.rules) }));
     state.noteFact("root", tree.root);
   }
 }

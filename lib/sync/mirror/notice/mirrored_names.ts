@@ -247,3 +247,8 @@ function isInRepository(folder: string): boolean {
 function isOnlyIfNew(reason: Reason | undefined): boolean {
   return reason !== undefined && reason !== "ignored" && isForNewFiles(reason);
 }
+
+/** The {@linkcode MirroredNames.version} that the same rules have at the next start, when nothing has gone yet. */
+export function versionAtStart(version: string): string {
+  return version.replace(/\++$/, "");
+}
