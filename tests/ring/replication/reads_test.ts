@@ -2,7 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { resendMs } from "../../../lib/ring/circulation/broadcasts.ts";
 import { findTimeoutMs, lookUpsPerSecond, TokenBucket } from "../../../lib/ring/replication/reads.ts";
 import type { FileAnswer } from "../../../lib/ring/request.ts";
-import { envelope, inRing, last, Server } from "../harness.ts";
+import { envelope, inRing, inRingWith, last, Server } from "../harness.ts";
 import {
   addressOf,
   idOf,
@@ -97,6 +97,17 @@ Deno.test("GET of a file whose write may have been interrupted sends the write a
     for (const other of ["B", "C"] as const) report(server, other);
     assertEquals(server.answerTo(request)?.status, 200);
   }
+});
+
+Deno.test("GET is answered if the server's own disk refuses the write that it sends again", () => {
+  const server = inRingWith({ stored: { incarnation: 0, members: [], highestStamp: stampAt(100_000) } }, "B", "C");
+  const record = recordOf("a", "text", { stamp: stampAt(90_000) });
+  server.disk.add(record);
+  server.disk.write = () => ({ outcome: "full" });
+  const request = server.ask({ type: "GET", item: "a", asksAll: true });
+  comeBack(server, { visited: everywhere, found: { record, holder: idOf("A") } });
+  for (const other of ["B", "C"] as const) report(server, other);
+  assertEquals([server.answerTo(request)?.status, server.own?.status], [200, "alive"]);
 });
 
 Deno.test("GET fetches a file that only another server has, stores it, and returns it", () => {
