@@ -29,8 +29,7 @@ export class SharedNotes {
   readonly #backend: Backend;
   readonly #name: string;
   readonly #now: () => number;
-  /** `version` is the stamp of the file, or the minute in which it came from another server. */
-  #read: { readonly version: string | number; readonly stamp: string; readonly fields: Fields } | undefined;
+  #read: { readonly version: string; readonly stamp: string; readonly fields: Fields } | undefined;
   /** The last change of each field, until the ring has stored it. */
   readonly #unsaved = new Map<string, Change>();
   #saveAt = -Infinity;
@@ -52,8 +51,7 @@ export class SharedNotes {
    */
   async read(): Promise<Fields> {
     await this.#save();
-    const backend = this.#backend;
-    const version = backend.isCurrent ? backend.look(this.#name)?.stamp ?? "" : Math.floor(this.#now() / againMs);
+    const [backend, version] = [this.#backend, this.#version];
     if (this.#read?.version !== version) {
       const { text, stamp = "" } = (version === "" ? undefined : await new OwnFiles(backend).read(this.#name)) ?? {};
       // A full server that is left alone has only its own, older copy.
@@ -61,6 +59,13 @@ export class SharedNotes {
       this.#read = { stamp, fields: parseFields(text), ...newer, version };
     }
     return this.#withChanges(this.#read.fields);
+  }
+
+  /** Changes whenever the file may have changed, also if this server could not store that. Empty if there is no file. */
+  get #version(): string {
+    const backend = this.#backend;
+    const stamp = backend.look(this.#name)?.stamp ?? "";
+    return backend.isCurrent ? stamp : `${stamp} ${backend.unstoredWrites} ${Math.floor(this.#now() / againMs)}`;
   }
 
   /** Changes a field, and perhaps others with it. `change` may be called several times. */
