@@ -6,6 +6,7 @@ import { optional } from "../protocol/field.ts";
 import { commandId } from "../protocol/records/command_id.ts";
 import { printable } from "../protocol/records/name.ts";
 import { shortenWhat } from "../protocol/records/origin.ts";
+import { HttpAnswerError } from "../protocol/wire/protocol_error.ts";
 import { Route } from "../protocol/wire/stall.ts";
 import { standInsOf } from "../protocol/wire/stand_ins.ts";
 import { type Address, isHidden } from "../ring/address.ts";
@@ -269,7 +270,7 @@ export class Remote {
     } catch (error) {
       if (!(error instanceof RingError && error.kind === "unavailable")) throw error;
       const hint = hintFor?.(addresses.length);
-      if (hint === undefined) throw error;
+      if (hint === undefined || error.cause instanceof HttpAnswerError) throw error;
       throw new RingError(error.kind, `${error.message}; ${hint}`, { cause: error });
     }
   }

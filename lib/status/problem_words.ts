@@ -303,7 +303,7 @@ export function backup(
     steps: [
       failure === undefined
         ? "Check that the machine is on, and look at its timer: `systemctl status ring-backup ring-backup.timer`"
-        : "Remove the cause, and run the backup again. `ring status` has the whole error",
+        : "Run the backup by hand to see its error, and remove the cause",
     ],
   };
 }

@@ -110,7 +110,7 @@ export function reportVerdict(
   const opened = mergeFiles(verdict.opened, opensNew ? verdict.added : undefined);
   if (opened.count > 0) report.warn(`Everybody could then read ${filesText(opened)}`);
   if (closed) report.remark(`This would close ${filesText(closed)}`);
-  if (addedWithPassword) report.remark(`This would set a password for ${filesText(addedWithPassword)}`);
+  if (addedWithPassword) report.remark(`Visitors would need a password for ${filesText(addedWithPassword)}`);
   if (otherPasswords) report.warn(`This would change the passwords of ${filesText(otherPasswords)}`);
   return {
     ...reportGains(report, verdict, { isDone: false }),

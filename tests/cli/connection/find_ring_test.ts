@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { findRing, type FoundRing, type KnownRings, type Target } from "../../../lib/cli/connection/find_ring.ts";
 import { readServiceSettings, saveFlags, saveSettings } from "../../../lib/cli/server/server_folder.ts";
+import { Remote } from "../../../lib/client/remote.ts";
 import { type JoinedRing, JoinedRings } from "../../../lib/library/joined_rings.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { RingSecrets } from "../../../lib/server/ring_secrets.ts";
@@ -253,3 +254,13 @@ for (const hasSecret of [true, false]) {
     await assertRejects(() => owner.run("status"), Error, `${owner.address}: this is an HTTP port; use the ring's`);
   }, { hasSecret });
 }
+
+testWithoutSite("a client at the HTTP port is not told to start a server", async (owner) => {
+  const remote = new Remote({
+    addresses: [new URL(owner.ring.server().web ?? "").host],
+    readOptions: () => Promise.resolve({ secret: "s".repeat(32), timeoutMs: 60_000 }),
+    hintFor: () => "start a server",
+  });
+  const { message } = await assertRejects(() => remote.connect(), Error, "this is an HTTP port");
+  assertEquals(message.includes("start a server"), false);
+});

@@ -23,7 +23,7 @@ testAsOwner("the refusal of passwords without a path advises one that protects a
 });
 
 testAsOwner("the dry run of a first deploy says what will have a password", async (owner) => {
-  const line = 'This would set a password for 1 file: "www/members/a.html"\n';
+  const line = 'Visitors would need a password for 1 file: "www/members/a.html"\n';
   for (const command of ["sync ~/site/ --dry-run", "put ~/site/ --to www/ --dry-run", "sync ~/site/ --preview"]) {
     assertStringIncludes(await deploy(owner, site, command), line);
   }
