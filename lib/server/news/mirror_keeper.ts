@@ -18,6 +18,7 @@ import {
 import {
   asAway,
   currentList,
+  emptyMirrorList,
   fitText,
   folderGoneFields,
   type ListedEvent,
@@ -74,6 +75,8 @@ export class MirrorKeeper implements Job {
   #events: readonly ListedEvent[] = [];
   /** The backups that have reported while a member was away. That one may write the list, too, and its version may win. */
   #unshared: readonly ListedBackup[] = [];
+  /** The list that the last run has written. While this server lacks files, its own copy may be older. */
+  #written = emptyMirrorList;
   /** The times of the last `writesMax` writes, in milliseconds of `performance.now()`. The newest is the first. */
   #writtenAt: readonly number[] = [];
   /** The count of changes of the ring's own files when the list had no mirror of this server, and nothing to undo. */
@@ -250,7 +253,8 @@ export class MirrorKeeper implements Job {
   isDue(): boolean {
     const isLimited = performance.now() - (this.#writtenAt[writesMax - 1] ?? -Infinity) < 1000;
     const hasNone = this.#connected.size + this.#left.length + this.#events.length === 0;
-    return !(hasNone && this.#backend.activity.ownFiles === this.#cleanAt) && !isLimited && this.#backend.isWorking;
+    const { isCurrent, isStopping, activity } = this.#backend;
+    return !isLimited && !isStopping && (!hasNone || (isCurrent && activity.ownFiles !== this.#cleanAt));
   }
 
   async run(): Promise<void> {
@@ -259,9 +263,9 @@ export class MirrorKeeper implements Job {
       if (Math.abs(now - mirror.seenAt) >= renewMs) this.#connected.set(session, { ...mirror, seenAt: now });
     }
     const isOwn = ({ server }: ListedMirror) => server === this.#self;
-    const { ownFiles } = this.#backend.activity;
-    const stored = await this.#file.read();
-    await this.#restoreBackups(stored);
+    const { isCurrent, activity: { ownFiles } } = this.#backend;
+    const stored = isCurrent ? await this.#file.read() : this.#written;
+    if (isCurrent) await this.#restoreBackups(stored);
     const listed = stored.mirrors.filter(isOwn);
     const isOlder = !stored.isLasting && stored.mirrors.length + stored.backups.length > 0;
     const undoable = stored.events.filter(({ command }) => command !== undefined);
@@ -270,12 +274,14 @@ export class MirrorKeeper implements Job {
     const [connected, left, events] = [[...this.#connected.values()], this.#left, this.#events];
     if (!isOutdated && left.length + events.length === 0 && summaryOf(listed) === summaryOf(connected)) return;
     this.#writtenAt = [performance.now(), ...this.#writtenAt].slice(0, writesMax);
+    let written = stored;
     await this.#file.change((list) => {
       const others = list.mirrors.map((mirror) => isOwn(mirror) ? asAway(mirror) : mirror);
       const mirrors = [...[...connected, ...left].map((mirror) => withWorst(mirror, others)), ...others];
       const kept = withEvents(list.events, events).filter((event) => !this.#isUndone(event));
-      return this.#current({ ...list, mirrors, events: kept });
+      return written = this.#current({ ...list, mirrors, events: kept });
     });
+    this.#written = written;
     this.#left = this.#left.filter((mirror) => !left.includes(mirror));
     this.#events = this.#events.filter((event) => !events.includes(event));
   }
