@@ -55,6 +55,8 @@ export class BinModel {
       this.#deleted.add(version);
       if (kind === "race" || this.#mayBeSave(version)) this.unknown.add(version.name);
     }
+    // A race may delete a file just before its upload replaces it.
+    for (const { name, content } of kind === "race" ? writes : []) if (content === undefined) this.unknown.add(name);
     for (const [name, version] of after) this.#last.set(name, version);
   }
 

@@ -150,7 +150,11 @@ function dueAt(played: Played, { guest, from, follows }: { guest: Person; from: 
   const isBack = ({ name, content }: Write) =>
     after.files.get(name)?.content === content && before.files.get(name)?.content !== content;
   if (["undo", "restore", "undelete"].includes(step.do) && missedAt(played, { guest, place }).some(isBack)) {
-    return false;
+    // An upload that has raced with the link's end may have come first.
+    const end = played.model.steps.get(guest.endedBy ?? -1);
+    const hasRaced = ({ name, source }: Write) =>
+      end?.do === "race" && end.after.get(name) === source && end.before.get(name) !== source;
+    return missedAt(played, { guest, place }).filter(isBack).every(hasRaced) && "race";
   }
   if (grant === undefined) return dueAfterEnd(played, { guest, isSamePlace: place === from });
   if (follows) return true;
