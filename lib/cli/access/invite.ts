@@ -16,7 +16,7 @@ const validRange = { min: 60_000, max: invitedMsMax };
 /** `ring invite`. */
 export const inviteCommand: Command = {
   usage: `\
-  ring invite                      run this in the folder where you started a server
+  ring invite                      run this in a server's folder, or after ring join
   ring server --join INVITATION    on the other machine: add a server to the ring
   ring join INVITATION             or there: only use the files of the ring
 `,

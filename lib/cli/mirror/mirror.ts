@@ -73,7 +73,7 @@ export const mirrorCommand: Command<MirrorFlags> = {
 What you save in the folder is in the ring, and in its other mirrors, within a second. If
 two people change a file at the same time, the newer change wins, and the other one is
 kept beside it: "a (conflict ...).txt". Many files that change together are one change,
-which \`ring undo ID\` takes back. If all files are gone, they come back from the ring.
+which \`ring undo ID\` takes back. If all of ten or more files are gone, they come back.
 To have only some folders here, list the others in FOLDER/.ringignore, such as /videos/.
 `,
   flags: [
