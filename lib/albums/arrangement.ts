@@ -7,7 +7,7 @@
  */
 import { groupBy } from "../runtime/group_by.ts";
 import { isRawPhoto, type PhotoFacts } from "../protocol/photo_facts.ts";
-import { isFilm, isFolder, isPicture, isShot, type Listed, stemOf } from "./file_kind.ts";
+import { isFilm, isFolder, isPicture, isShot, type Listed, type Named, stemOf } from "./file_kind.ts";
 
 /** The longest film of a Live Photo, in seconds. */
 const liveSecondsMax = 6;
@@ -66,15 +66,9 @@ export function arrange<Entry extends Listed>(
 ): Arrangement<Entry> {
   const companions = new Map<string, Entry[]>();
   for (const files of groupBy(entries.filter(isShot), stemOf).values()) {
-    const main = files.find((file) => isPicture(file) && !isRawPhoto(file.name));
+    const main = files.find(isMainPhoto);
     if (main === undefined || files.length === 1) continue;
-    const others = files.filter((file) => {
-      // Two phones give the same names to different photos.
-      const apartMs = Math.abs((times.get(file.name) ?? NaN) - (times.get(main.name) ?? NaN));
-      const isApart = apartMs > dayMs || (apartMs + shotMs) % zoneStepMs > 2 * shotMs;
-      const isLive = isFilm(file) && (facts.get(file.name)?.seconds ?? Infinity) <= liveSecondsMax;
-      return (isLive || isRawPhoto(file.name)) && !isApart;
-    });
+    const others = files.filter((file) => isCompanion(file, { main, facts, times }));
     if (others.length > 0) companions.set(main.name, others);
   }
   const joined = new Set([...companions.values()].flat());
@@ -95,6 +89,23 @@ export function arrange<Entry extends Listed>(
   const others = tiles.filter((entry) => !isFolder(entry) && !isShot(entry));
   if (others.length > 0) headings.set(folders.length + photos.length, othersHeading);
   return { tiles: [...folders, ...photos.map(({ entry }) => entry), ...others], companions, headings };
+}
+
+/** Whether a file is a photo that can have a film or a raw file. */
+export function isMainPhoto(file: Named): boolean {
+  return isPicture(file) && !isRawPhoto(file.name);
+}
+
+/** Whether a file is the film or the raw file of the photo `main`, which has the same stem. */
+export function isCompanion(
+  file: Named,
+  { main, facts, times }: { main: Named; facts: ReadonlyMap<string, PhotoFacts>; times: ReadonlyMap<string, number> },
+): boolean {
+  // Two phones give the same names to different photos.
+  const apartMs = Math.abs((times.get(file.name) ?? NaN) - (times.get(main.name) ?? NaN));
+  const isApart = apartMs > dayMs || (apartMs + shotMs) % zoneStepMs > 2 * shotMs;
+  const isLive = isFilm(file) && (facts.get(file.name)?.seconds ?? Infinity) <= liveSecondsMax;
+  return (isLive || isRawPhoto(file.name)) && !isApart;
 }
 
 /** For example `Sun 14 Jul 2024`. */

@@ -39,7 +39,12 @@ export function isShot(file: Named): boolean {
 
 /** The part of a name that the files of one shot share. */
 export function stemOf({ name }: Named): string {
-  return name.replace(/\.[^./]*$/, "").toLowerCase();
+  return withoutEnding(name).toLowerCase();
+}
+
+/** For example `trip/IMG_1` for `trip/IMG_1.jpg`. */
+export function withoutEnding(name: string): string {
+  return name.replace(/\.[^./]*$/, "");
 }
 
 export function isFolder({ name }: Named): boolean {

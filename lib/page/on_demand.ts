@@ -3,6 +3,8 @@
  * {@linkcode loadOnDemand} in `load_on_demand.ts` loads it.
  */
 export { bringBack } from "./history/bring_back.ts";
+export { findBundles } from "./files/bundles.ts";
+export { deleteFiles } from "./files/deletion.ts";
 export { refusalOf, startDownload } from "./files/download.ts";
 export { confirmLostPasswords, prepareUpload } from "./files/destination.ts";
 export { Gallery } from "./photos/gallery.ts";

@@ -9,7 +9,6 @@ import { home, lacksFiles, publicUrl, ringUrl } from "./addresses.ts";
 import { announce } from "./controls/announcer.ts";
 import { Circle } from "./servers/circle.ts";
 import { type Done, noteClock, takeLinkNews } from "./command.ts";
-import { deleteFiles } from "./files/deletion.ts";
 import { startDropZone } from "./uploads/drop_zone.ts";
 import { chooseFiles, type NamedFile, placeFiles, withDates } from "./uploads/dropped.ts";
 import { find, setAttributes, setText } from "./shared/element.ts";
@@ -26,7 +25,7 @@ import { link } from "./login/link.ts";
 import { LoginMenu, lostLogin } from "./login/login_menu.ts";
 import { isIp, type Member, stateOf } from "../status/members.ts";
 import { askNewFolder, askNewName, askTarget } from "./files/name_questions.ts";
-import { lastPart, overlap, parentOf } from "./files/names.ts";
+import { overlap, parentOf } from "./files/names.ts";
 import { Panel } from "./controls/panel.ts";
 import type { Context } from "./files/renaming.ts";
 import { enterLink, followLink, isAdder, isGuest, leaveIfEnded, mayChange, showRights } from "./login/rights.ts";
@@ -78,7 +77,7 @@ const files: FileList = new FileList(selection, {
     },
     mayDelete: (names) =>
       files.past === undefined && names.every((name) => mayChange(ring.status, name) || uploads?.canTakeBack(name)),
-    onDelete: (names) => names.every((name) => mayChange(ring.status, name)) ? remove(names) : uploads?.takeBack(names),
+    onDelete: (names) => names.every((name) => mayChange(ring.status, name)) ? remove(names) : takeBack(names),
   },
 });
 const ring = new Ring({
@@ -115,7 +114,7 @@ const panel = new Panel();
 const filePanel = new FilePanel(panel, ring, {
   onRename: rename,
   onShare: ({ name, isPrivate = false }) => share({ name, isPrivate }),
-  onDelete: (names) => remove(names.flatMap((name) => selection.filesOfTile(name))),
+  onDelete: remove,
   onBringBack: bringBack,
 });
 const loginMenu = new LoginMenu(() => {
@@ -439,13 +438,23 @@ function showElsewhere(): void {
   link.href = properHref;
 }
 
-/** @param names of files and folders to delete */
-async function remove(names: readonly string[]): Promise<void> {
-  const hasRules = names.some((name) => lastPart(name) === "_headers");
-  if (hasRules && !await (await loadParts())?.confirmLostPasswords(names, { verb: "Delete", ring })) return;
+/** Deletes a photo that this page has added for a guest, with those of its files that came from here, too. */
+async function takeBack(chosen: readonly string[]): Promise<void> {
+  const found = await (await loadOnDemand()).findBundles(chosen, { files });
+  if ("error" in found) return toast.show(`Not taken back: ${found.error}`);
+  await uploads?.takeBack(found.bundles.flat());
+}
+
+/** @param chosen files and folders to delete */
+async function remove(chosen: readonly string[]): Promise<void> {
+  const parts = await loadParts();
+  if (parts === undefined || !await parts.confirmLostPasswords(chosen, { verb: "Delete", ring })) return;
+  const found = await parts.findBundles(chosen, { files });
+  if ("error" in found) return toast.show(`Not deleted: ${found.error}`);
+  const names = found.bundles.flat();
   const { undoBytes, mounts = [] } = ring.status ?? {};
   const inBucket = overlap(names, mounts) ? "The ring keeps no older versions of files in a bucket" : "";
-  const done = await deleteFiles(names, {
+  const done = await parts.deleteFiles(found, {
     // Guests can neither undo nor purge.
     bytes: isGuest(ring.status) ? 0 : names.reduce((sum, name) => sum + (files.entryOf(name)?.size ?? 0), 0),
     loss: undoBytes === undefined ? "The servers keep no older versions" : inBucket,

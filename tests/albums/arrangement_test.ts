@@ -2,7 +2,7 @@
 /** The tiles of an album: their order, their days, their lines, and the files that share one. */
 import { assertEquals } from "@std/assert";
 import { linesOf } from "../../lib/page/files/list_layout.ts";
-import { sideMovesOf } from "../../lib/page/photos/side_files.ts";
+import { followerName, groupByShot, withFollowers } from "../../lib/albums/shot_files.ts";
 import { lookOf } from "../../lib/albums/file_kind.ts";
 import { arrange, formatLength, timesOf } from "../../lib/albums/arrangement.ts";
 import { contentTypeOf } from "../../lib/protocol/records/content_type.ts";
@@ -86,11 +86,35 @@ Deno.test("a folder has covers if most of its entries are albums, but not at the
   assertEquals(lookOf([album], { folder: "", isShared: false }), "rows");
 });
 
-Deno.test("side files follow their photo to its new name, unless another photo still needs them", () => {
-  const targets = (names: string) => {
-    const listed = names.split(" ").map((name) => ({ name, contentType: name.endsWith("jpg") ? "image/jpeg" : "" }));
-    return sideMovesOf([{ from: "a.jpg", to: "x/b.jpg" }], listed).map(({ to }) => to);
-  };
-  assertEquals(targets("a.jpg a.AAE a.jpg.xmp a.txt aa.xmp y/a.xmp"), ["x/b.AAE", "x/b.jpg.xmp"]);
-  assertEquals(targets("a.jpg a.nef a.xmp a.jpg.xmp"), ["x/b.jpg.xmp"]);
+Deno.test("a film and edits follow their photo, unless another photo still needs them", () => {
+  const facts = new Map<string, PhotoFacts>([
+    ["a.jpg", { taken: "2024-07-14T10:00:00" }],
+    ["A.MOV", { seconds: 2 }],
+    ["a.mp4", { seconds: 60 }],
+    ["a.mov", { seconds: 2, taken: "2023-01-01T10:00:00Z" }],
+  ]);
+  const cases: [chosen: string, others: string, along: string, isCopy?: boolean][] = [
+    ["a.jpg", "a.AAE A.JPG.xmp a.txt aa.xmp y/a.xmp", "a.AAE A.JPG.xmp"],
+    ["a.jpg", "a.mov.XMP a.xmp A.MOV", "A.MOV a.mov.XMP a.xmp"],
+    ["a.jpg", "a.nef a.xmp a.jpg.xmp a.nef.xmp", "a.jpg.xmp"],
+    ["a.jpg a.nef", "a.xmp a.nef.xmp", "a.xmp a.nef.xmp"],
+    ["a.jpg", "a.heic A.MOV a.aae", ""],
+    ["a.jpg", "a.heic A.MOV a.aae", "A.MOV a.aae", true],
+    ["a.jpg", "a.mp4 a.mov", ""],
+    ["A.MOV", "a.jpg a.xmp", ""],
+    ["a.xmp", "a.jpg A.MOV", ""],
+  ];
+  for (const [chosen, others, along, isCopy = false] of cases) {
+    const files = `${chosen} ${others}`.split(" ").map((name) => ({ name, contentType: contentTypeOf(name) }));
+    const options = { chosen: new Set(chosen.split(" ")), facts, isCopy };
+    const going = groupByShot(files).flatMap((group) => withFollowers(group, options));
+    assertEquals(going.join(" "), `${chosen} ${along}`.trim(), others);
+  }
+});
+
+Deno.test("the files of a renamed photo get its stem, and keep their endings", () => {
+  const names = ["a.jpg", "A.MOV", "a.AAE", "A.JPG.xmp", "a.nef.xmp"];
+  const renamed = (to: string) => names.map((name) => followerName(name, { from: "a.jpg", to }));
+  assertEquals(renamed("b.1.jpeg"), ["b.1.jpeg", "b.1.MOV", "b.1.AAE", "b.1.jpeg.xmp", "b.1.nef.xmp"]);
+  assertEquals(renamed("a.jpg"), names);
 });

@@ -24,7 +24,7 @@ export class Dates {
 
   /**
    * The dates of the files directly in a `folder` whose names follow `after`. `files` are those that the client may
-   * read.
+   * read. The page also passes the beginning of a name as `folder`, to get the dates of one shot.
    */
   async pageOf(
     files: Backend,

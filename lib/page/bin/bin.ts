@@ -2,7 +2,8 @@
 import type { Replies } from "../../protocol/http_replies.ts";
 import { isWithin } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
-import { isShot, stemOf } from "../../albums/file_kind.ts";
+import { isShot } from "../../albums/file_kind.ts";
+import { groupByShot } from "../../albums/shot_files.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
 import { formatSize } from "../../status/units.ts";
 import { home, ringUrl } from "../addresses.ts";
@@ -151,12 +152,13 @@ class BinDialog {
     return error || done;
   }
 
-  /** Adds the film of a Live Photo and the raw file, if the same command has deleted them: they were one tile. */
+  /** Adds the film, the raw file and the edits of a photo, if the same command has deleted them. */
   #withCompanions(name: string): string[] {
-    const shots = this.#files.filter((file) => !file.isOther && isShot(file));
-    const shot = shots.find((file) => file.name === name);
+    const files = this.#files.filter((file) => !file.isOther);
+    const shot = files.find((file) => file.name === name && isShot(file));
     if (shot?.id === undefined) return [name];
-    return shots.filter((file) => file.id === shot.id && stemOf(file) === stemOf(shot)).map((file) => file.name);
+    const group = groupByShot(files.filter(({ id }) => id === shot.id)).find((group) => group.includes(shot));
+    return group?.map((file) => file.name) ?? [name];
   }
 
   /** Purges the files that the dialog has listed. */

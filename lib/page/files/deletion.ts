@@ -5,6 +5,7 @@ import { countText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl } from "../addresses.ts";
 import { beginCommand, send } from "../command.ts";
+import { type Bundles, describeBundles } from "./bundles.ts";
 import { lastPart } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
 import { ask } from "../controls/question.ts";
@@ -16,29 +17,32 @@ const namesMax = 5;
 /**
  * Deletes files and folders from all servers.
  *
- * @param names names of files, and of folders with a slash at their end
  * @param options `loss` is the reason why this cannot be undone; empty if it can. `bytes` is the known size of the
  * files
  * @returns what was done, and the ID of the command for Undo; `undefined` if the user has cancelled
  */
 export async function deleteFiles(
-  names: readonly string[],
+  found: Bundles,
   { loss, bytes, onProgress }: { loss: string; bytes: number; onProgress: (text: string) => void },
 ): Promise<{ text: string; command?: string } | undefined> {
+  const names = found.bundles.flat();
   if (loss !== "" && await confirm(names, loss) === undefined) return undefined;
   const { id, headers } = beginCommand(`delete ${names[0]}${names.length > 1 ? " …" : ""}`);
   const failures: string[] = [];
   let [done, reason] = [0, ""];
-  await forEachAtOnce(names, {
+  await forEachAtOnce(found.bundles, {
     atOnce: parallelMax,
-    async act(name) {
-      const answer = await send(fileUrl(name), { method: "DELETE", headers });
-      // 404: another client has already deleted it.
-      if ("error" in answer && answer.status !== 404) {
-        failures.push(name);
+    async act(bundle) {
+      for (const [index, name] of bundle.entries()) {
+        const answer = await send(fileUrl(name), { method: "DELETE", headers });
+        // 404: another client has already deleted it.
+        if (!("error" in answer) || answer.status === 404) continue;
+        // A photo that stays keeps its film and its edits.
+        failures.push(...bundle.slice(index));
         reason = answer.error;
+        break;
       }
-      done++;
+      done += bundle.length;
       if (names.length > 1) onProgress(`Deleted ${done} of ${names.length.toLocaleString("en")}`);
     },
   });
@@ -51,7 +55,8 @@ export async function deleteFiles(
   const kept = loss === "" && bytes >= largeDeletionBytes
     ? `. ${formatSize(bytes)} stay for Undo; Empty under Deleted files frees the room`
     : "";
-  return { text: `${describe(names)} deleted from all servers${kept}`, ...command };
+  const note = describeBundles(found);
+  return { text: `${describe(names)} deleted from all servers${kept}${note && `. ${note}`}`, ...command };
 }
 
 function confirm(names: readonly string[], loss: string): Promise<string | undefined> {

@@ -13,7 +13,7 @@ import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl, isOutsideSite } from "../addresses.ts";
 import { type Answer, call, send } from "../command.ts";
 import { ask, whenFree } from "../controls/question.ts";
-import { lastPart, overlap, parentOf } from "./names.ts";
+import { lastPart, listNames, overlap, parentOf } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
 import { readJson } from "../read_json.ts";
 import { nameAll } from "../../status/state.ts";
@@ -120,11 +120,15 @@ export async function prepareUpload(
 /**
  * Prepares moves or copies into one folder.
  *
- * @param options `isPrivate` tells what the list shows about a name
+ * @param options `isPrivate` tells what the list shows about a name. `along` are the files that follow a photo
  */
 export async function prepareMoves(
   moves: readonly Move[],
-  { verb, isPrivate, ...options }: Options & { verb: string; isPrivate: (name: string) => boolean },
+  { verb, isPrivate, along, ...options }: Options & {
+    verb: string;
+    along: readonly string[];
+    isPrivate: (name: string) => boolean;
+  },
 ): Promise<Prepared> {
   const { ring } = options;
   if (!knowsReaders(ring)) return { note: "" };
@@ -137,7 +141,8 @@ export async function prepareMoves(
         if (!opens && await wouldOpen({ from, to, ...(verb === "Copy" && { copy: "" }) })) opens = true;
       },
     });
-    const text = "This publishes private files: everybody who knows their addresses can then read them.";
+    const text = "This publishes private files: everybody who knows their addresses can then read them." +
+      (along.length === 0 ? "" : ` That includes ${listNames(along)}, which may say where a photo was taken.`);
     const folders = new Set(moves.map(({ to }) => isTop(to) ? to : parentOf(to)));
     const asks = opens ? { text, confirm: `${verb} and publish` } : undefined;
     const prepared = await prepareFolders(folders, { ...options, asks });

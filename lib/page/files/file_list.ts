@@ -113,8 +113,13 @@ export class FileList {
   }
 
   /** The same with those that the list leaves out. */
-  get entries(): Entry[] {
+  get #entries(): Entry[] {
     return [...this.#folder.entries.values()];
+  }
+
+  /** The further files of the tiles, by the names of the tiles. */
+  get companions(): ReadonlyMap<string, readonly Entry[]> {
+    return this.#rows.view.companions;
   }
 
   get #tiles(): Entry[] {
@@ -234,7 +239,7 @@ export class FileList {
 
   #render(): void {
     const sign = this.#isDescending ? -1 : 1;
-    const sorted = this.entries.filter((entry) => !isOfSystem(entry)).sort((a, b) =>
+    const sorted = this.#entries.filter((entry) => !isOfSystem(entry)).sort((a, b) =>
       Number(isFolder(b)) - Number(isFolder(a)) || sign * this.#compare(a, b) || collator.compare(a.name, b.name)
     );
     const { tiles, companions } = this.#rows.view = this.#gallery.arrange(sorted, {

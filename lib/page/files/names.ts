@@ -1,5 +1,8 @@
 /** Names of files and folders. The name of a folder ends with a slash. */
 
+/** The most names in one sentence. */
+const listedMax = 5;
+
 /** The folder that a file or a folder is in: empty, or with a slash at its end. */
 export function parentOf(name: string): string {
   return name.slice(0, name.lastIndexOf("/", name.length - 2) + 1);
@@ -22,6 +25,12 @@ export function overlap(names: readonly string[], folders: readonly string[]): b
   return names.some((name) =>
     folders.some((folder) => name.startsWith(folder) || (name.endsWith("/") && folder.startsWith(name)))
   );
+}
+
+/** For example `a.mov, a.xmp and 3 more`. */
+export function listNames(names: readonly string[]): string {
+  const more = names.length > listedMax ? [`${names.length - listedMax} more`] : [];
+  return new Intl.ListFormat("en-GB").format([...names.slice(0, listedMax).map(lastPart), ...more]);
 }
 
 /** A name as the path of a URL. */

@@ -17,8 +17,9 @@ import {
 import { mayWrite } from "../login/log_in.ts";
 import { lastPart, parentOf } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
-import { sideMovesOf } from "../photos/side_files.ts";
-import type { FileList } from "./file_list.ts";
+import { followerName } from "../../albums/shot_files.ts";
+import { type ChosenIn, describeBundles, findBundles, notListed } from "./bundles.ts";
+import { readNames } from "./folder_names.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 
@@ -34,7 +35,7 @@ const notesMax = 3;
 /** The parts of the page's first script. */
 export interface Context {
   ring: Ring;
-  files: Pick<FileList, "entries">;
+  files: ChosenIn;
   /** Whether the list shows a file or a folder as private. */
   isPrivate: (name: string) => boolean;
 }
@@ -49,23 +50,28 @@ export async function rename(
   context: Context,
 ): Promise<{ command: string; note: string } | { error: string } | undefined> {
   if (!await logIn(context) || !await confirmLostPasswords([from], { ...context, verb: "Move" })) return undefined;
+  const found = await findBundles([from], context);
+  if ("error" in found) return found;
+  const change = { from: lastPart(from), to: lastPart(to) };
+  const moves = movesOf(found.bundles.flat(), (name) => parentOf(to) + followerName(name, change));
+  const taken = await readTaken(parentOf(to), [moves]);
+  if (taken === undefined) return notListed;
   const { id, headers } = beginCommand(`rename ${from} to ${to}`);
   // With a site folder, the name of a top folder decides who reads it.
   const stays = parentOf(to) === parentOf(from) && (parentOf(to) !== "" || context.ring.status?.site === undefined);
-  const prepared = stays ? { note: "" } : await prepareMoves([{ from, to }], { ...context, headers, verb: "Move" });
+  const prepared = stays
+    ? { note: "" }
+    : await prepareMoves(moves, { ...context, along: found.along, headers, verb: "Move" });
   if (prepared === undefined || "error" in prepared) return prepared;
   const notes = [
     prepared.note,
-    await describeNewReaders([{ from, to }], context),
+    await describeNewReaders(moves, context),
     await describeMirrors([from], context),
   ];
-  const sideMoves = sideMovesOf([{ from, to }], context.files.entries);
-  const failure = await transfer("MOVE", { from, to, headers });
-  if (failure !== undefined) return failure;
-  for (const move of sideMoves) {
-    const { error } = await transfer("MOVE", { ...move, headers }) ?? {};
-    if (error !== undefined) notes.push(`${lastPart(move.from)} stays: ${error}.`);
-  }
+  const { arrived, error } = await transferBundle(moves, { method: "MOVE", headers, taken });
+  if (error !== undefined && arrived.length === 0) return { error };
+  if (error !== undefined) notes.unshift(`${error}.`);
+  notes.push(describeBundles({ ...found, along: arrived.slice(1).map(({ from }) => from) }));
   return { command: id, note: notes.filter(Boolean).join(" ") };
 }
 
@@ -106,41 +112,46 @@ export async function moveTo(
   const [method, verb, past] = isCopy ? ["COPY", "Copy", "copied"] as const : ["MOVE", "Move", "moved"] as const;
   const what = `${names[0]}${names.length > 1 ? " …" : ""}`;
   const { id, headers } = beginCommand(`${verb.toLowerCase()} ${what} to ${folder || "/"}`);
-  const moves = names.map((from) => ({ from, to: folder + lastPart(from), headers })).filter(({ from, to }) =>
-    from !== to
-  );
   const place = folder === "" ? "all files" : folder;
-  if (moves.length === 0) return { text: `Already in ${place}` };
+  if (names.every((name) => parentOf(name) === folder)) return { text: `Already in ${place}` };
   if (!await logIn(context) || (!isCopy && !await confirmLostPasswords(names, { ...context, verb }))) return undefined;
-  const prepared = await prepareMoves(moves, { ...context, headers, verb });
+  const found = await findBundles(names.filter((name) => parentOf(name) !== folder), { ...context, isCopy });
+  if ("error" in found) return { text: `Not ${past}: ${found.error}` };
+  const bundles = found.bundles.map((bundle) => movesOf(bundle, (name) => folder + name));
+  const moves = bundles.flat();
+  // A copy leaves its source complete, and may find a shared `.xmp` from an earlier copy.
+  const taken = await readTaken(folder, isCopy ? [] : bundles);
+  if (taken === undefined) return { text: `Not ${past}: ${notListed.error}` };
+  const prepared = await prepareMoves(moves, { ...context, along: found.along, headers, verb });
   if (prepared === undefined) return undefined;
   if ("error" in prepared) return { text: `Not ${past}: ${prepared.error}` };
   const errors: string[] = [];
-  const arrived = new Set<string>();
-  const sideMoves = sideMovesOf(moves, context.files.entries).map((move) => ({ ...move, headers }));
+  const moved = new Set<string>();
   const notes = [
     prepared.note,
     await describeNewReaders(moves, context),
     isCopy ? "" : await describeMirrors(moves.map(({ from }) => from), context),
   ];
-  const carryOut = async (move: typeof moves[number]) => {
-    const answer = await transfer(method, move);
-    if (answer !== undefined) return void errors.push(answer.error);
-    arrived.add(move.from);
-    notes.push(await closeMoved(move.to, { ...context, headers }));
+  const carryOut = async (bundle: readonly Move[]) => {
+    const { arrived, error } = await transferBundle(bundle, { method, headers, taken });
+    if (error !== undefined) errors.push(error);
+    for (const { from, to } of arrived) {
+      moved.add(from);
+      notes.push(await closeMoved(to, { ...context, headers }));
+    }
   };
-  const [first, ...others] = moves;
+  const [first, ...others] = bundles;
   // The first one makes the folder if there is none.
   if (first !== undefined) await carryOut(first);
   await forEachAtOnce(others, { atOnce: parallelMax, act: carryOut });
-  await forEachAtOnce(sideMoves.filter(({ photo }) => arrived.has(photo)), { atOnce: parallelMax, act: carryOut });
-  const done = arrived.size;
+  const done = moved.size;
   const [error] = errors;
   const results = [
     ...(done === 0 ? [] : [`${countText(done, "file")} ${past} to ${place}`]),
-    ...(error === undefined ? [] : [`${countText(errors.length, "file")} not ${past}: ${error}`]),
+    ...(error === undefined ? [] : [`${countText(moves.length - done, "file")} not ${past}: ${error}`]),
   ];
-  const note = done === 0 ? "" : notes.filter(Boolean).slice(0, notesMax).join(" ");
+  const followers = describeBundles({ ...found, along: found.along.filter((name) => moved.has(name)) });
+  const note = done === 0 ? "" : [...notes.filter(Boolean).slice(0, notesMax), followers].join(" ").trim();
   const text = [...results, note].filter(Boolean).join(". ");
   return { text, command: id, names: moves.flatMap(({ from, to }) => [from, to]) };
 }
@@ -163,6 +174,38 @@ async function logIn({ ring }: Context): Promise<boolean> {
   return true;
 }
 
+/** @param targetOf gets a name without its folder */
+function movesOf(names: readonly string[], targetOf: (name: string) => string): Move[] {
+  return names.map((from) => ({ from, to: targetOf(lastPart(from)) })).filter(({ from, to }) => from !== to);
+}
+
+/** Reads the names in the target folder if a taken one could split a bundle; `undefined` if that fails. */
+async function readTaken(folder: string, bundles: readonly Move[][]): Promise<Set<string> | undefined> {
+  const listed = bundles.some(({ length }) => length > 1) ? await readNames(folder) : [];
+  return listed && new Set(listed.map(({ name }) => name));
+}
+
+/** Moves or copies the files of one shot. All stay if one of their names is taken, or if the first one fails. */
+async function transferBundle(
+  moves: readonly Move[],
+  { method, headers, taken }: { method: "MOVE" | "COPY"; headers: Record<string, string>; taken: ReadonlySet<string> },
+): Promise<{ arrived: Move[]; error: string | undefined }> {
+  const [arrived, errors]: [Move[], string[]] = [[], []];
+  const blocked = moves.find(({ to }) => taken.has(to));
+  if (blocked !== undefined) return { arrived, error: describeTaken(blocked.to) };
+  for (const move of moves) {
+    const { error } = await transfer(method, { ...move, headers }) ?? {};
+    if (error === undefined) arrived.push(move);
+    else if (arrived.length === 0) return { arrived, error };
+    else errors.push(`${lastPart(move.from)} stayed (${error})`);
+  }
+  return { arrived, error: errors.join(", ") || undefined };
+}
+
+function describeTaken(name: string): string {
+  return `there is already a file named ${name.replace(/\/$/, "")}`;
+}
+
 /** Moves or copies one file or folder, and never replaces another one. Returns an error if it was not done. */
 async function transfer(
   method: "MOVE" | "COPY",
@@ -178,7 +221,7 @@ async function transfer(
   }
   if (!("error" in answer)) return undefined;
   const isTaken = answer.status === 412;
-  return { error: isTaken ? `there is already a file named ${to.replace(/\/$/, "")}` : answer.error };
+  return { error: isTaken ? describeTaken(to) : answer.error };
 }
 
 async function makeFolders(folder: string, headers: Record<string, string>): Promise<void> {

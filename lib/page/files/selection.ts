@@ -54,14 +54,9 @@ export class Selection {
     ];
   }
 
-  /** The files that an action on one row is about: the selection if the row is in it, or else those of the row. */
+  /** The files that an action on one row is about: the selection if the row is in it, or else that row. */
   namesWith(name: string): string[] {
-    return this.has(name) ? this.names : this.filesOfTile(name);
-  }
-
-  /** A file, and those that share its tile. */
-  filesOfTile(name: string): string[] {
-    return [name, ...this.#companions.get(name)?.map(({ name }) => name) ?? []];
+    return this.has(name) ? this.names : [name];
   }
 
   has(name: string): boolean {

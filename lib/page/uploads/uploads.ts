@@ -157,8 +157,11 @@ export class Uploads {
         method: "DELETE",
         headers: { ...headers, "Ring-Receipt": receipt },
       });
-      text = `${lastPart(row.name)} was ${"error" in answer ? `not taken back: ${answer.error}` : "taken back"}.`;
-      if ("error" in answer) break;
+      if ("error" in answer) {
+        text = `${lastPart(row.name)} was not taken back: ${answer.error}.`;
+        break;
+      }
+      text ||= `${lastPart(row.name)} was taken back.`;
       this.#receipts.delete(name);
       if (row.root.contains(document.activeElement)) this.#close.focus();
       row.root.remove();

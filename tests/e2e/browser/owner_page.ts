@@ -27,7 +27,7 @@ export async function openAsOwner(browser: Browser, album: Awaited<ReturnType<ty
   /** Moves or copies a file or a folder with the dialog. */
   async function transfer(name: string, { target, isCopy }: { target: string; isCopy?: boolean }): Promise<void> {
     await go(parentOf(name));
-    await page.getByLabel(`Select ${lastPart(name)}`).check();
+    await page.getByLabel(`Select ${lastPart(name)}`, { exact: true }).check();
     await page.click("#selection-move");
     await answer(target, isCopy ? "other" : "confirm");
   }

@@ -1,0 +1,81 @@
+/** The files of one photo stay together on the page. */
+import { assertEquals } from "@std/assert";
+import { film, jpeg } from "../../files/photos/samples.ts";
+import { startAlbum } from "./album.ts";
+import { needsBrowser, openBrowser } from "./browser.ts";
+import { openAsOwner } from "./owner_page.ts";
+
+Deno.test({
+  name: "a photo keeps its film and its edits",
+  ...needsBrowser(),
+  async fn({ step }) {
+    await using album = await startAlbum(["--site", "www/"]);
+    const browser = await openBrowser();
+    await using owner = await openAsOwner(browser, album);
+    const { page, watched } = owner;
+    const live = ["A.MOV", "a.AAE", "a.JPG.xmp", "a.jpg"];
+    const put = async (folder: string, names = live) => {
+      for (const name of names) {
+        await album.ask(`PUT ${folder}${name}`, /jpe?g$/.test(name) ? jpeg() : /MOV$/.test(name) ? film() : "SECRET");
+      }
+    };
+    const namesIn = async (folder: string) =>
+      (await album.filesIn(folder)).map(({ name }) => name.slice(folder.length));
+    const said = (text: string) => watched.waitForText("#toast-text", text);
+    const rename = async (name: string, typed: string) => {
+      await owner.go(name);
+      await page.click("#panel [aria-label='Rename or move']");
+      await owner.answer(typed);
+    };
+
+    await step("in a rename, and in its undo", async () => {
+      await put("rows/");
+      await rename("rows/a.jpg", "other/b.jpg");
+      await said("A.MOV, a.AAE and a.JPG.xmp went along.");
+      assertEquals(await namesIn("other/"), ["b.AAE", "b.MOV", "b.jpg", "b.jpg.xmp"]);
+      await page.click("#toast-action");
+      await watched.waitForText("#panel h2", "a.jpg");
+      assertEquals([await namesIn("rows/"), await namesIn("other/")], [live, []]);
+    });
+
+    await step("if one of the names is taken, or the length of the film is unknown", async () => {
+      await put("taken/", ["A.MOV"]);
+      await rename("rows/a.jpg", "taken/a.jpg");
+      await said("Not renamed: there is already a file named taken/A.MOV");
+      await page.route(/taken\.json/, (route) => route.abort(), { times: 1 });
+      await page.click("#panel [aria-label=Delete]");
+      await said("Not deleted");
+      await owner.transfer("rows/a.jpg", { target: "taken" });
+      await said("4 files not moved");
+      assertEquals(await namesIn("rows/"), live);
+    });
+
+    await step("when it is deleted in the results of a search, and restored", async () => {
+      await owner.go("");
+      await page.fill("#files-search", "a.jpg");
+      await page.press("tr[data-name='rows/a.jpg'] td.name a", "Delete");
+      await said("4 files deleted");
+      assertEquals(await namesIn("rows/"), []);
+      await owner.go("rows/");
+      await page.click("#bin-open");
+      await page.click("[aria-label='Restore rows/a.jpg']");
+      await said("4 files restored");
+    });
+
+    await step("a tile takes its raw file, and leaves the film that another photo needs", async () => {
+      await put("tiles/", [...live, "a.jpeg", "a.nef"]);
+      await owner.go("tiles/");
+      await watched.waitForText("a[title='a.jpeg'] .badge", "Live");
+      await owner.transfer("tiles/a.jpeg", { target: "other" });
+      await said("a.nef went along. A.MOV, a.AAE, a.JPG.xmp and a.jpg stayed.");
+      assertEquals(await namesIn("tiles/"), live);
+    });
+
+    await step("the question before a public folder names them", async () => {
+      await owner.transfer("tiles/a.jpg", { target: "www" });
+      await watched.waitForText("#question-text", "A.MOV, a.AAE and a.JPG.xmp, which may say where");
+      await page.click("#question-confirm");
+      await said("4 files moved to www/");
+    });
+  },
+});
