@@ -13,7 +13,6 @@ import { startDropZone } from "./uploads/drop_zone.ts";
 import { chooseFiles, type NamedFile, placeFiles, withDates } from "./uploads/dropped.ts";
 import { find, setAttributes, setText } from "./shared/element.ts";
 import { factsOf } from "./servers/facts.ts";
-import { isFolder } from "../albums/file_kind.ts";
 import { FileList } from "./files/file_list.ts";
 import { FilePanel } from "./files/file_panel.ts";
 import { Hops } from "./servers/hops.ts";
@@ -146,7 +145,7 @@ find("selection-download", HTMLButtonElement).addEventListener("click", () => {
 find("selection-delete", HTMLButtonElement).addEventListener("click", () => remove(selection.names));
 find("selection-move", HTMLButtonElement).addEventListener("click", async () => {
   const { names } = selection;
-  const target = await askTarget(names, files.shown.filter(isFolder).map(({ name }) => name));
+  const target = await askTarget(names, ring.status);
   if (target !== undefined) await move(names, target);
 });
 find("new-folder", HTMLButtonElement).addEventListener("click", async () => {
@@ -471,7 +470,7 @@ async function remove(chosen: readonly string[]): Promise<void> {
 
 /** @param name of the open file or folder */
 async function rename(name: string): Promise<void> {
-  const to = await askNewName(name);
+  const to = await askNewName(name, ring.status);
   if (to === undefined) return;
   const renamed = await (await loadParts())?.rename({ from: name, to }, moving);
   if (renamed === undefined) return;

@@ -12,8 +12,6 @@ interface Question {
   input?: string;
   /** The part of the text that is selected. */
   selected?: [number, number];
-  /** Texts that the field suggests. */
-  choices?: readonly string[];
 }
 
 /**
@@ -34,7 +32,7 @@ export async function whenFree(): Promise<void> {
 
 /** Like {@linkcode ask}, for a question with two buttons. `isOther` tells whether the second one was pressed. */
 export function choose(
-  { title, text, confirm, other = "", input, selected, choices = [] }: Question,
+  { title, text, confirm, other = "", input, selected }: Question,
 ): Promise<{ text: string; isOther: boolean } | undefined> {
   const dialog = find("question", HTMLDialogElement);
   const field = find("question-input", HTMLInputElement);
@@ -48,7 +46,6 @@ export function choose(
   field.hidden = input === undefined;
   field.value = input ?? "";
   field.setAttribute("aria-label", title);
-  find("question-choices", HTMLElement).replaceChildren(...choices.map((text) => new Option(text)));
   dialog.returnValue = "";
   // No submit button: Enter would press it, as it comes first.
   find("question-other", HTMLElement).addEventListener("click", () => dialog.close("other"), { signal });

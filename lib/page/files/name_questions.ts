@@ -3,47 +3,57 @@
  * no typed letter is lost. Each returns `undefined` if the user has cancelled.
  */
 import { countText } from "../../runtime/counts.ts";
-import { lastPart, parentOf } from "./names.ts";
+import { commonFolder, lastPart, overlap, parentOf, resolveName } from "./names.ts";
 import { ask, choose } from "../controls/question.ts";
+import type { OwnStatus } from "../../protocol/http_replies.ts";
+import { loadOnDemand } from "../load_on_demand.ts";
+import { element, find } from "../shared/element.ts";
+import type { Picking } from "./folder_picker.ts";
 
 /** Asks for another name of a file or a folder, with the folder that it is in. */
-export async function askNewName(whole: string): Promise<string | undefined> {
+export async function askNewName(whole: string, status: OwnStatus | undefined): Promise<string | undefined> {
   const old = withoutSlashes(whole);
   const end = whole.slice(old.length);
   const dot = end === "" ? old.lastIndexOf(".") : -1;
   const start = parentOf(old).length;
-  const wanted = await ask({
+  const asked = ask({
     title: "Rename or move",
-    text: `A slash makes a folder. ${
+    text: `Type a name, or choose a folder. ${
       end === "" ? "The old address stops" : "Its links follow it, but the old addresses of its files stop"
     } working.`,
     confirm: "Rename",
     input: old,
     selected: [start, dot > start ? dot : old.length],
   });
-  const name = withoutSlashes(wanted);
-  return name === "" || name === old ? undefined : name + end;
+  addPicker(asked, {
+    folderOf: (text) => parentOf(resolveName(text, whole)),
+    textFor: (folder, text) => (folder || "/") + withoutSlashes(lastPart(resolveName(text, whole))),
+    isOffered: (folder) => folder !== whole && leadsToOwn(folder, status),
+  });
+  const name = resolveName(await asked ?? "", whole);
+  return name === whole ? undefined : name;
 }
 
-/**
- * Asks for the folder that files and folders are moved or copied to.
- *
- * @param folders those to suggest
- */
+/** Asks for the folder that files and folders are moved or copied to. */
 export async function askTarget(
   names: readonly string[],
-  folders: readonly string[],
+  status: OwnStatus | undefined,
 ): Promise<{ folder: string; isCopy: boolean } | undefined> {
   const [first = ""] = names;
   const what = names.length === 1 ? lastPart(first) : countText(names.length, "file");
-  const answer = await choose({
+  const asked = choose({
     title: `Move or copy ${what}`,
-    text: "To this folder, which is made if there is none. Leave it empty for all files.",
+    text: "Choose a folder, or type a new one. An empty field means All files.",
     confirm: "Move",
     other: "Copy",
     input: parentOf(first),
-    choices: folders.filter((folder) => !names.includes(folder)),
   });
+  addPicker(asked, {
+    folderOf: (text) => text.replace(/^\/+|[^/]+$/g, ""),
+    textFor: (folder) => folder,
+    isOffered: (folder) => !names.includes(folder) && leadsToOwn(folder, status),
+  });
+  const answer = await asked;
   const name = withoutSlashes(answer?.text);
   return answer && { folder: name === "" ? "" : `${name}/`, isCopy: answer.isOther };
 }
@@ -53,6 +63,28 @@ export async function askNewFolder(parent: string): Promise<string | undefined> 
   const text = parent === "" ? "Its name:" : `Its name, in ${parent}:`;
   const name = withoutSlashes(await ask({ title: "New folder", text, confirm: "Make", input: "" }));
   return name === "" ? undefined : `${parent}${name}/`;
+}
+
+/** Shows a picker of folders below the field until the question is answered. */
+async function addPicker(asked: Promise<unknown>, picking: Picking): Promise<void> {
+  const root = element("div", { id: "folder-picker", role: "group" });
+  // Its script and its style sheet load later, and must not move the buttons.
+  root.style.height = "min(250px, 32vh)";
+  find("question-input", HTMLElement).after(root);
+  const end = new AbortController();
+  loadOnDemand().then(
+    ({ showFolderPicker }) => showFolderPicker(root, { ...picking, signal: end.signal }),
+    () => root.append("The server did not answer."),
+  );
+  await asked;
+  end.abort();
+  root.remove();
+}
+
+/** Whether this user may change a folder, or has to pass it to get from one such folder to another. */
+function leadsToOwn(folder: string, { rights }: OwnStatus = {}): boolean {
+  const own = rights?.write ?? [""];
+  return folder.startsWith(commonFolder(own)) && (folder === "" || overlap([folder], own));
 }
 
 function withoutSlashes(typed: string = ""): string {

@@ -13,6 +13,17 @@ export function lastPart(name: string): string {
   return name.slice(parentOf(name).length);
 }
 
+/**
+ * The full name that a user means by a new name for `old`. A bare name stays in its folder, and a path begins at the
+ * top. A file keeps its name if the text ends with a slash.
+ */
+export function resolveName(typed: string, old: string): string {
+  const end = old.endsWith("/") ? "/" : "";
+  const path = end === "" && typed.endsWith("/") ? typed + lastPart(old) : typed.replace(/\/+$/, "");
+  if (path === "") return old;
+  return (path.includes("/") ? path.replace(/^\/+/, "") : parentOf(old) + path) + end;
+}
+
 /** The innermost folder that has all these files, and has or is each of these folders. */
 export function commonFolder(names: readonly string[]): string {
   let folder = names[0]?.replace(/[^/]+$/, "") ?? "";

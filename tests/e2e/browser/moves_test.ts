@@ -77,5 +77,27 @@ Deno.test({
       await page.click("#question-confirm");
       await said("4 files moved to www/");
     });
+
+    await step("the picker chooses a folder by keys and by clicks, and a bare name stays in its folder", async () => {
+      await put("rows/inner/", ["note.txt"]);
+      await owner.go("rows/");
+      await page.check("[aria-label='Select a.jpg']");
+      await page.click("#selection-move");
+      await watched.waitForText("#folder-picker", "Up to All filesinner");
+      await watched.assertAccessible();
+      for (const key of ["ArrowDown", "ArrowDown", "Enter", "Tab", "Tab", "Tab", "Enter"]) {
+        await page.keyboard.press(key);
+      }
+      await said("4 files moved to rows/inner/");
+      await owner.go("rows/inner/");
+      await page.click("#rename-folder");
+      await owner.answer("Rome");
+      await said("Renamed to rows/Rome/");
+      await owner.go("rows/Rome/note.txt");
+      await page.click("#panel [aria-label='Rename or move']");
+      for (const folder of ["rows/", ""]) await page.click(`#folder-picker [data-folder='${folder}']`);
+      await page.click("#question-confirm");
+      await said("Renamed to note.txt");
+    });
   },
 });

@@ -1,0 +1,88 @@
+/**
+ * The folders below the field of a question. A click writes a folder into the field, and the list always shows the
+ * folder that the field names.
+ */
+import { isFolder, isOfSystem, type Named } from "../../albums/file_kind.ts";
+import { icon } from "../controls/icon.ts";
+import { element, find } from "../shared/element.ts";
+import { readNames } from "./folder_names.ts";
+import { lastPart, parentOf } from "./names.ts";
+
+/** The most folders in the list. */
+const foldersMax = 2000;
+
+const collator = new Intl.Collator("en", { numeric: true });
+
+/** The meaning of the field's text, and the folders to choose from. */
+export interface Picking {
+  readonly folderOf: (text: string) => string;
+  /** The text of the field after a click on a folder. */
+  readonly textFor: (folder: string, text: string) => string;
+  readonly isOffered: (folder: string) => boolean;
+}
+
+/** Shows the picker in `root` until `signal` is aborted. */
+export function showFolderPicker(
+  root: HTMLElement,
+  { folderOf, textFor, isOffered, signal }: Picking & { signal: AbortSignal },
+): void {
+  const field = find("question-input", HTMLInputElement);
+  let shown: string | undefined;
+
+  async function show(): Promise<void> {
+    const folder = folderOf(field.value.trim());
+    if (folder === shown || signal.aborted) return;
+    shown = folder;
+    const above = parentOf(folder);
+    const up = folder !== "" && isOffered(above)
+      ? [buttonFor(above, { symbol: "back", label: `Up to ${lastPart(above).slice(0, -1) || "All files"}` })]
+      : [];
+    // The pressed button disappears. The focus avoids the field, which would open the keyboard of a phone.
+    if (root.contains(document.activeElement)) root.focus();
+    root.setAttribute("aria-label", `Folders in ${folder || "All files"}`);
+    const waiting = note("Loading…");
+    root.replaceChildren(...up, waiting);
+    const listed = await readNames(folder);
+    // Has no effect if the list shows another folder by now.
+    waiting.replaceWith(...listed === undefined ? [note("This folder cannot be listed.")] : rowsOf(listed));
+  }
+
+  function rowsOf(listed: readonly Named[]): HTMLElement[] {
+    const folders = listed.filter((entry) => isFolder(entry) && !isOfSystem(entry)).map(({ name }) => name)
+      .filter(isOffered).sort(collator.compare);
+    if (folders.length === 0) return [note("No folders in here.")];
+    const rows = folders.slice(0, foldersMax)
+      .map((folder) => buttonFor(folder, { symbol: "folder", label: lastPart(folder).slice(0, -1) }));
+    return folders.length > foldersMax ? [...rows, note("There are more folders: type the name.")] : rows;
+  }
+
+  function buttonFor(folder: string, { symbol, label }: { symbol: string; label: string }): HTMLElement {
+    const attributes = { type: "button", class: "quiet", tabindex: -1, "data-folder": folder };
+    const button = element("button", attributes, icon(symbol), element("span", {}, label));
+    button.addEventListener("click", () => {
+      field.value = textFor(folder, field.value.trim());
+      field.scrollLeft = field.scrollWidth;
+      show();
+    });
+    return button;
+  }
+
+  /** The arrow keys move through the folders, so that Tab leaves a long list in one step. */
+  function handleKey(event: KeyboardEvent): void {
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (step === undefined) return;
+    event.preventDefault();
+    const buttons = [...root.querySelectorAll("button")];
+    const index = buttons.findIndex((button) => button === event.target) + step;
+    (index < 0 ? field : buttons[index])?.focus();
+  }
+
+  root.tabIndex = 0;
+  for (const part of [root, field]) part.addEventListener("keydown", handleKey, { signal });
+  field.addEventListener("input", show, { signal });
+  show();
+}
+
+function note(text: string): HTMLElement {
+  return element("p", { class: "soft" }, text);
+}
