@@ -126,11 +126,10 @@ export class FileList {
     return this.#rows.view.tiles;
   }
 
-  /** The names that stand for the whole list: that of the folder, unless the list has one entry, or leaves some out. */
+  /** The names for "Download all": the folder, or its only entry, or all that a search has found. */
   get wholeList(): string[] {
-    const { name, search, entries, isPartial } = this.#folder;
-    const isAll = search === "" && (isPartial || this.shown.length === entries.size);
-    return isAll && entries.size > 1 ? [name] : this.shown.map(({ name }) => name);
+    const { name, search, entries } = this.#folder;
+    return search === "" && entries.size !== 1 ? [name] : [...entries.keys()];
   }
 
   /** Whether only people with a login or a link can read the folder that is shown. */
