@@ -178,7 +178,6 @@ document.addEventListener("click", async ({ target }) => {
   const said = anchor instanceof HTMLAnchorElement && await (await loadOnDemand()).refusalOf(anchor.href);
   if (said) toast.show(said);
 });
-startDropZone((chosen) => addFiles(chosen, files.folder));
 openInbox(ringUrl(home));
 addEventListener("hashchange", showRoute);
 find("skip", HTMLElement).addEventListener("click", (event) => {
@@ -206,6 +205,8 @@ showRing();
 showRoute();
 showForGuest();
 ring.start();
+// After the route, as files that are chosen already go into its folder.
+startDropZone((chosen) => addFiles(chosen, files.folder));
 confirmStart();
 receiveShared();
 startOwnerParts();

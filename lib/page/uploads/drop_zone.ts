@@ -43,10 +43,13 @@ function startPicker(id: string, onFiles: (files: NamedFile[]) => void): void {
     const isLoggedOut = !find("log-in", HTMLElement).hidden;
     if (!isLoggedOut || await mayWrite()) input.click();
   });
-  input.addEventListener("change", () => {
-    if (input.files !== null) onFiles(readChoice(input.files));
+  const takeChoice = () => {
+    if (input.files?.length) onFiles(readChoice(input.files));
     input.value = "";
-  });
+  };
+  input.addEventListener("change", takeChoice);
+  // The page is shown before this script runs, so the event may have passed.
+  takeChoice();
 }
 
 function hasFiles({ dataTransfer }: DragEvent): boolean {

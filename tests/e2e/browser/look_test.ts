@@ -4,7 +4,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { film, jpeg } from "../../files/photos/samples.ts";
 import { eventually } from "../../support/eventually.ts";
-import { phone, startAlbum } from "./album.ts";
+import { chosenFile, phone, startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { openAsOwner, showChange } from "./owner_page.ts";
 import { WatchedPage } from "./watched_page.ts";
@@ -129,6 +129,17 @@ Deno.test({
       const row = await showChange(page, "deleted 2 files in Photos/Alps/");
       assertEquals((await row.locator("small a").allTextContents()).sort(), ["live.jpg", "live.mov"]);
       await watched.assertAccessible();
+    });
+
+    await step("files that are chosen before the script has loaded are added to the album", async () => {
+      await using guest = await WatchedPage.open(browser, "about:blank");
+      const script = Promise.withResolvers<void>();
+      await guest.page.route("**/page.js", (route) => script.promise.then(() => route.continue()));
+      await guest.page.goto(await share("folder=Photos/Trip2/&kind=album"), { waitUntil: "commit" });
+      await guest.page.setInputFiles("#choose-files-input", chosenFile("early.txt", "early"));
+      script.resolve();
+      await guest.waitForText("#toast-text", "1 file added");
+      assertEquals((await album.filesIn("Photos/Trip2/early")).length, 1);
     });
   },
 });
