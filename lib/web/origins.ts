@@ -13,7 +13,7 @@ import type { ReplyFields } from "../files/problem.ts";
 import type { Backend } from "../files/server_backend.ts";
 import { isPublished } from "../protocol/own_files/privacy.ts";
 import { encodeReference } from "../protocol/records/name.ts";
-import { sandboxFor } from "./files/guest_fields.ts";
+import { dataPolicyFor } from "./files/guest_fields.ts";
 import { redirect, type Reply, withFields } from "./http/reply.ts";
 import { forwardedFields, originFor, pathAt, type WebRequest } from "./http/request.ts";
 import type { WebOptions } from "./web_options.ts";
@@ -78,6 +78,6 @@ export function guardFields({ headers: { cookie, authorization } }: WebRequest):
 /** A reply with a stored file, in which nothing runs. A 304 keeps the policy that the browser has stored. */
 export function asData(reply: Reply): Reply {
   if ("detail" in reply || reply.status === 304) return reply;
-  const policy = sandboxFor(reply.headers?.["Content-Type"] ?? "");
+  const policy = dataPolicyFor(reply.headers?.["Content-Type"] ?? "");
   return withFields(reply, { "Content-Security-Policy": policy });
 }

@@ -175,7 +175,7 @@ testWithNet("a server without room for a guest's file sends it as data", async (
 testWithNet("a guest's script is plain text, and photos, films and PDFs keep their types", async () => {
   await using site = await start();
   const { ring, guest, owner, visitor } = site;
-  await owner.put("_headers", "/*.css\n  Content-Type: text/css\n");
+  await owner.put("_headers", "/*.css\n  Content-Type: text/css\n/*.pdf\n  Content-Type: text/html\n");
   const text = "text/plain; charset=utf-8";
   const cases = [
     ["app.3f9a2c1b.js", text, "sandbox"],
@@ -184,7 +184,7 @@ testWithNet("a guest's script is plain text, and photos, films and PDFs keep the
     ["feed.xsl", text, "sandbox"],
     ["a.svg", "image/svg+xml", "sandbox"],
     ["a.jpg", "image/jpeg", "sandbox"],
-    ["a.pdf", "application/pdf", "sandbox"],
+    ["a.pdf", "application/pdf", "script-src 'none'"],
     ["a.mp4", "video/mp4", "sandbox allow-same-origin"],
   ];
   for (const [name, ...fields] of cases) {

@@ -22,6 +22,7 @@ import { compareName } from "../../storage/store_rules.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { compareStamps } from "../../storage/versions/version_rules.ts";
 import { formatHttpDate } from "../files/conditional.ts";
+import { dataPolicyFor } from "../files/guest_fields.ts";
 import { incompleteList } from "../files/listing.ts";
 import { representStored } from "../files/representation.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
@@ -273,13 +274,13 @@ async function replyWithFile({ backend, standIn }: PastFiles, request: WebReques
     return { status: 503, detail: "This server has lost the content of this version; ask another" };
   }
   const start = body.bytes ?? await readStart(body);
-  const { headers } = representStored(file, { start, cacheControl: "private, no-store" });
+  const { headers, contentType } = representStored(file, { start, cacheControl: "private, no-store" });
   return {
     headers: {
       ...headers,
       "Accept-Ranges": undefined,
       // At this port, scripts in files would have the permissions of the ring's page.
-      "Content-Security-Policy": "sandbox",
+      "Content-Security-Policy": dataPolicyFor(contentType),
       "Memento-Datetime": formatHttpDate(stampMillis(file.stamp)),
       "Link": `<${originFor(request, backend.files)}${encodeName(file.name)}>; rel="original"`,
     },

@@ -5,13 +5,18 @@
  * - A page is shown in a sandbox: without scripts, forms and cookies.
  * - A script or a style is sent as plain text. With `nosniff`, browsers then refuse to load it into a page, as a
  *   worker, or as a service worker. A sandbox alone does not prevent this.
+ * - A PDF has no sandbox, as WebKit's viewer stays blank in one. With `nosniff`, browsers never read it as a page.
  */
 import type { ReplyFields } from "../../files/problem.ts";
 import { contentTypeOf } from "../../protocol/records/content_type.ts";
-import { isCodeType, isPageType, plainTextType } from "../../protocol/records/guest_files.ts";
+import { isCodeType, isPageType, isPdfType, plainTextType } from "../../protocol/records/guest_files.ts";
+
+/** The policy of a PDF. The browser's viewer has an origin of its own, where this policy does not apply. */
+const pdfPolicy = "script-src 'none'";
 
 /** The `Content-Security-Policy` that lets no script of a file run. */
-export function sandboxFor(contentType: string): string {
+export function dataPolicyFor(contentType: string): string {
+  if (isPdfType(contentType)) return pdfPolicy;
   // Chromium's player requests the file again, and sends the login only if the origin stays.
   const isPlayed = /^(?:audio|video)\/[\w.-]+$/.test(contentType);
   return isPlayed ? "sandbox allow-same-origin" : "sandbox";
@@ -29,17 +34,17 @@ export function guestTypeOf(file: { readonly name: string; readonly contentType:
 }
 
 /**
- * The header fields of a site, as far as they apply to a reply. If that has a sandbox, they can add another policy, and
+ * The header fields of a site, as far as they apply to a reply. If that is only data, they can add another policy, and
  * cannot change the content type.
  */
 export function limitSiteFields(fields: ReplyFields, reply: ReplyFields = {}): ReplyFields {
-  const sandbox = reply["Content-Security-Policy"];
-  if (!sandbox?.startsWith("sandbox")) return fields;
+  const dataPolicy = reply["Content-Security-Policy"];
+  if (dataPolicy !== pdfPolicy && !dataPolicy?.startsWith("sandbox")) return fields;
   const { "Content-Type": _, "Content-Security-Policy": policy, ...others } = fields;
   return {
     ...others,
     // Browsers enforce each policy in a list.
-    "Content-Security-Policy": policy ? `${sandbox}, ${policy}` : sandbox,
+    "Content-Security-Policy": policy ? `${dataPolicy}, ${policy}` : dataPolicy,
     "X-Content-Type-Options": "nosniff",
   };
 }

@@ -117,6 +117,28 @@ testWithNet("a new ring has its page at the ring's port, and the site ignores it
   assertEquals((await first.client.status()).files, 3);
 });
 
+testWithNet("only a file that browsers read as a PDF has no sandbox, also as an older version", async () => {
+  await using server = await startWithFiles();
+  const { page } = server;
+  const cases = [
+    ["a.pdf", "text/html", "script-src 'none'"],
+    ["scan", "Application/PDF; version=1.4", "script-src 'none'"],
+    ["a.pdf.html", "application/pdf", "sandbox"],
+    ["two", "application/pdf, text/html", "sandbox"],
+    ["parameter", "application/pdf; a=b, text/html", "sandbox"],
+    ["xml", "application/pdf+xml", "sandbox"],
+  ] as const;
+  for (const [name, type, policy] of cases) {
+    await page(`PUT /tax/${name}`, { ...bearer, "Content-Type": type }, "<script>alert(1)</script>");
+    const [{ written }] = JSON.parse((await page(`GET /_ring/versions.json?name=tax/${name}`, bearer)).text).versions;
+    for (const path of [`/tax/${name}`, `/_ring/at/${written}/tax/${name}`]) {
+      const answer = await page(`GET ${path}`, bearer);
+      const fields = [answer.header("content-security-policy"), answer.header("x-content-type-options")];
+      assertEquals(fields, [policy, "nosniff"], path);
+    }
+  }
+});
+
 testWithNet("the page's origin sends large files both ways, as data without the site's rules", async () => {
   await using server = await startWithFiles();
   const { site, page } = server;
