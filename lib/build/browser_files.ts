@@ -13,6 +13,7 @@ import baseCss from "../page/shared/base.css" with { type: "text" };
 import pageCss from "../page/page.css" with { type: "text" };
 import ringCss from "../page/servers/ring.css" with { type: "text" };
 import filesCss from "../page/files/files.css" with { type: "text" };
+import previewCss from "../page/files/preview.css" with { type: "text" };
 import photosCss from "../page/photos/photos.css" with { type: "text" };
 import binCss from "../page/bin/bin.css" with { type: "text" };
 import historyCss from "../page/history/history.css" with { type: "text" };
@@ -38,7 +39,7 @@ const makers = {
   // Without indentation, which is a fifth of the page.
   "page.html": () => Promise.resolve(pageHtml.replace(/^\s+/gm, "")),
   "page.css": () => joinStyles([baseCss, pageCss, ringCss, filesCss, narrowCss, photosCss]),
-  "on_demand.css": () => joinStyles([historyCss, serversCss, onDemandCss]),
+  "on_demand.css": () => joinStyles([historyCss, serversCss, previewCss, onDemandCss]),
   "bin.css": () => joinStyles([binCss]),
   "page.js": () => bundleForBrowsers("page/page.ts", "esm"),
   "on_demand.js": () => bundleForBrowsers("page/on_demand.ts", "esm"),

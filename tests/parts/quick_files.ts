@@ -79,6 +79,7 @@ export const quickFiles = {
   "page/folder_test.ts": () => import("../page/folder_test.ts"),
   "page/history_test.ts": () => import("../page/history_test.ts"),
   "page/join_command_test.ts": () => import("../page/join_command_test.ts"),
+  "page/note_text_test.ts": () => import("../page/note_text_test.ts"),
   "page/page_test.ts": () => import("../page/page_test.ts"),
   "page/photo_dates_test.ts": () => import("../page/photo_dates_test.ts"),
   "page/reach_test.ts": () => import("../page/reach_test.ts"),

@@ -120,9 +120,10 @@ export class FilePanel {
   #past(version: Version): HTMLDivElement[] {
     const back = element("button", { type: "button", class: "primary" }, icon("back"), "Bring this one back");
     back.addEventListener("click", () => this.#actions.onBringBack(this.#name, version));
+    const url = versionUrl(this.#name, version);
     return [
-      previewOf({ ...version, name: version.name ?? this.#name, url: versionUrl(this.#name, version) }),
-      element("div", { class: "buttons" }, back),
+      previewOf({ ...version, name: version.name ?? this.#name, url }),
+      element("div", { class: "buttons" }, openButton(url), back),
     ];
   }
 
@@ -142,18 +143,20 @@ export class FilePanel {
 
   #buttons(file: Entry): HTMLDivElement {
     const { name } = file;
-    const href = tabUrl(name, this.#ring.status);
-    const open = { class: "button", href, target: "_blank", rel: "noopener" };
     return element(
       "div",
       { class: "buttons" },
-      element("a", open, icon("out"), "Open"),
+      openButton(tabUrl(name, this.#ring.status)),
       element("a", { class: "button", ...downloadAttributes(name) }, icon("down"), "Download"),
       actionButton({ label: "Share this file", name: "share", users: "owners" }, () => this.#actions.onShare(file)),
       actionButton({ label: "Rename or move", name: "pen" }, () => this.#actions.onRename(name)),
       actionButton({ label: "Delete", name: "bin" }, () => this.#actions.onDelete([name])),
     );
   }
+}
+
+function openButton(href: string): HTMLAnchorElement {
+  return element("a", { class: "button", href, target: "_blank", rel: "noopener" }, icon("out"), "Open");
 }
 
 /** @param button it shows the first word of its label; `name` is that of its icon, and `users` are those who see it */

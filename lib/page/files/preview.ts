@@ -1,15 +1,17 @@
-/** The preview of a file: a picture, a rendered page, or the beginning of a text. Scripts in a page do not run. */
+/** The preview of a file: a picture, a PDF, a rendered page, or the beginning of a text. Scripts do not run. */
+import { isPdfType } from "../../protocol/records/guest_files.ts";
 import { element } from "../shared/element.ts";
 import { fileIcon } from "../controls/icon.ts";
 import { lastPart } from "./names.ts";
+import { decodeNote, noteBytesMax } from "./note_text.ts";
 import { replaceWhileBlank } from "../photos/film.ts";
 import { canShow, pictureUrl, type Source } from "../photos/pictures.ts";
 
 /** The width of the viewport of a previewed page, in pixels. */
 const pageWidth = 1024;
 
-/** How much of a text is shown, in bytes. */
-const textBytesMax = 1500;
+/** The largest PDF with a preview, for which browsers download the whole file. */
+const pdfBytesMax = 20_000_000;
 
 /** The content types of texts, including those that do not begin with `text/`. */
 const textType = /^text\/|^application\/(?:json|xml|javascript|yaml|toml)\b|\+(?:json|xml)\b/;
@@ -33,9 +35,13 @@ export function showPreview(host: HTMLElement, file: Source): void {
   } else if (contentType.startsWith("audio/")) {
     host.append(element("audio", { src: url, controls: true, preload: "metadata" }));
   } else if (contentType.startsWith("text/html")) host.append(pageAt(url, name));
-  else {
+  else if (isPdfType(contentType)) {
+    host.append(element("a", { href: url, target: "_blank", rel: "noopener" }, fileIcon(contentType), "Read this PDF"));
+    // Without a viewer, as on Android, a frame would download the file.
+    if (navigator.pdfViewerEnabled && (file.size ?? 0) <= pdfBytesMax) showPdf(host, file).catch(ignoreNetworkError);
+  } else {
     host.append(fileIcon(contentType));
-    if (textType.test(contentType)) showText(host, url);
+    if (textType.test(contentType)) showText(host, url).catch(ignoreNetworkError);
   }
 }
 
@@ -53,15 +59,24 @@ function pageAt(url: string, name: string): HTMLIFrameElement {
   return frame;
 }
 
+/** Shows the browser's viewer. It does not work in a frame with a sandbox, so the reply has to be a PDF. */
+async function showPdf(host: HTMLElement, { url, name }: Source): Promise<void> {
+  // If the page shares its origin with the site, `_headers` and `_redirects` can change the reply.
+  const { ok, headers } = await fetch(url, { method: "HEAD", redirect: "manual" });
+  const isInline = /^inline/i.test(headers.get("Content-Disposition") ?? "inline");
+  if (!ok || !isInline || !isPdfType(headers.get("Content-Type") ?? "")) return;
+  host.replaceChildren(element("iframe", { src: `${url}#toolbar=0&view=FitH`, title: `Preview of ${lastPart(name)}` }));
+}
+
 async function showText(host: HTMLElement, url: string): Promise<void> {
-  try {
-    const answer = await fetch(url, { headers: { "Range": `bytes=0-${textBytesMax - 1}` } });
-    // The server refuses the range for an empty file, as it has no first byte.
-    if (answer.ok) {
-      host.replaceChildren(element("pre", {}, (await answer.text()).slice(0, textBytesMax)));
-    }
-  } catch (error) {
-    // The server did not answer; the icon stays.
-    if (!(error instanceof TypeError)) throw error;
-  }
+  const answer = await fetch(url, { headers: { "Range": `bytes=0-${noteBytesMax - 1}` } });
+  // The server refuses the range for an empty file, as it has no first byte.
+  if (!answer.ok) return;
+  const text = decodeNote(new Uint8Array(await answer.arrayBuffer()), answer.headers.get("Content-Type") ?? "");
+  host.replaceChildren(element("pre", {}, text));
+}
+
+/** The icon stays if the server does not answer. */
+function ignoreNetworkError(error: unknown): void {
+  if (!(error instanceof TypeError)) throw error;
 }

@@ -1,0 +1,60 @@
+/** Notes and PDFs on a phone. `../three_browsers/walk.ts` checks that each engine draws a PDF. */
+import { assert, assertEquals } from "@std/assert";
+import { eventually } from "../../support/eventually.ts";
+import { greenPdf } from "../three_browsers/pdf.ts";
+import { needsBrowser } from "./browser.ts";
+import { withRealScene } from "./real_scene.ts";
+
+Deno.test({
+  name: "notes, PDFs and the history can be read on a phone",
+  ...needsBrowser(),
+  fn: (test) =>
+    withRealScene(async ({ origins: [origin = ""], watched }) => {
+      const { page } = watched;
+      const send = async (name: string, request: RequestInit) => {
+        const answer = await fetch(`${origin}/${name}`, { method: "PUT", ...request });
+        assert(answer.ok, await answer.text());
+      };
+      const show = async (name: string, body: BodyInit) => {
+        await send(name, { body });
+        await page.evaluate(`location.hash = "#/files/${name}"`);
+        await watched.waitForText("#panel h2", name);
+      };
+      await page.setViewportSize({ width: 390, height: 800 });
+
+      await test.step("a note from an old Windows is decoded and wrapped", async () => {
+        await show("note.txt", Uint8Array.from("Grüße aus Köln. ".repeat(20), (letter) => letter.charCodeAt(0)));
+        await watched.waitForText("#panel pre", "Grüße aus Köln");
+        assertEquals(await page.locator("#panel pre").evaluate((note) => note.scrollWidth - note.clientWidth), 0);
+        await watched.assertAccessible();
+      });
+      await test.step("a file that _headers turns into a page gets no frame", async () => {
+        await send("_headers", { body: "/page.pdf\n  Content-Type: text/html\n" });
+        const asked = page.waitForResponse(/page\.pdf\?content/);
+        await show("page.pdf", "<script>top.hasRun = true</script>");
+        assertEquals((await asked).headers()["content-type"], "text/html");
+        await watched.assertAccessible();
+        assertEquals(await page.evaluate("[frames.length, 'hasRun' in window]"), [0, false]);
+      });
+      await test.step("a PDF is in a frame, and in a browser without a viewer it is a link", async () => {
+        await show("a.pdf", greenPdf("A"));
+        await page.waitForSelector(".preview iframe");
+        await watched.assertAccessible();
+        await eventually(async () => {
+          await page.keyboard.press("Tab");
+          return await page.locator("#panel a:focus", { hasText: "Open" }).count() === 1;
+        }, { what: "the focus to pass the frame" });
+        await page.evaluate(`Object.defineProperty(navigator, "pdfViewerEnabled", { value: false }), 0`);
+        await show("b.pdf", greenPdf("B"));
+        await watched.waitForText(".preview a[href*='b.pdf']", "Read this PDF");
+        await watched.assertAccessible();
+        await watched.waitForCount(".preview iframe", 0);
+      });
+      await test.step("the text of the history has most of the width", async () => {
+        await page.evaluate(`location.hash = "#/history"`);
+        const box = await page.locator("#history-list li:has(> button) > div").first().boundingBox();
+        assert(box !== null && box.width > 0.75 * 390, `${box?.width}`);
+        await watched.assertAccessible();
+      });
+    }),
+});
