@@ -14,6 +14,7 @@ import { Machine } from "../ring_process.ts";
 import { startHttp2Site } from "../web/http2_site.ts";
 import { pageOrigin } from "../web_front.ts";
 import { type Driver, openChromium, openFirefox, openWebKit, type Point } from "./drivers.ts";
+import { greenPdf, showsGreenPage } from "./pdf.ts";
 
 const ip = "10.71.0.1";
 const withinMs = 60_000;
@@ -69,6 +70,9 @@ Deno.test({
         await openForwarded(tab, addresses);
         await renameAlbum(tab, { origin, guest, photo: late });
         await endLogin(tab, { origin, secret, photo: late });
+        await machine.run(["private", "Taxes/", ...server.clientFlags, "--secret-file", "secret"]);
+        await readPdf(tab, { origin, secret });
+        await openDisguisedPages(tab, { origin, secret });
         await Deno.writeTextFile(clock, "+8d");
         await openBookmark(guest, addresses.album);
         await takeFirstLesson(tab, origin);
@@ -251,6 +255,59 @@ async function endLogin(
   await tab.assertNoError();
 }
 
+/** The address of the page's origin, and the owner's password. */
+interface Login {
+  readonly origin: string;
+  readonly secret: string;
+}
+
+async function putFile({ origin, secret }: Login, file: { name: string; body: string; type?: string }): Promise<void> {
+  const headers = { "Authorization": `Bearer ${secret}`, "Content-Type": file.type ?? "application/pdf" };
+  const answer = await fetch(`${origin}/${file.name}`, { method: "PUT", headers, body: file.body });
+  assertEquals(answer.ok, true, await answer.text());
+}
+
+/** Reads a private PDF in its preview and behind "Open", and then its older version. */
+async function readPdf(tab: Tab, login: Login): Promise<void> {
+  const name = "Taxes/2025/Tax return.pdf";
+  for (const text of ["Draft", "Tax return"]) await putFile(login, { name, body: greenPdf(text) });
+  await tab.open(`${login.origin}/_ring/#/files/Taxes/2025/`);
+  await tab.click(`tr[data-name='${name}'] .name a`);
+  await tab.waitForPdf("the preview");
+  await tab.shoot("pdf");
+  const openAddress = `all(".preview + .buttons a")[0].href`;
+  const current = await tab.value(openAddress);
+  await tab.click(".versions button");
+  await tab.waitUntil(`${openAddress}.includes("/_ring/at/")`);
+  await tab.assertNoError();
+  // A click would open another tab, and a driver has only one.
+  for (const address of [current, await tab.value(openAddress)]) {
+    await tab.driver.go("about:blank");
+    await tab.driver.go(`${address}`);
+    await tab.waitForPdf(`${address}`);
+    // A public file would open on the site, with other header fields.
+    assertEquals(await tab.value("location.href"), address);
+  }
+}
+
+/** Opens HTML and SVG files that have the name or the type of a PDF. Their scripts must not run. */
+async function openDisguisedPages(tab: Tab, login: Login): Promise<void> {
+  const script = "<script>localStorage.ran = location.pathname</script>";
+  const [html, svg] = [`<!DOCTYPE html>${script}`, `<svg xmlns="http://www.w3.org/2000/svg">${script}</svg>`];
+  const files = [
+    { name: "Odd/html.pdf", body: html, type: "text/html" },
+    { name: "Odd/svg.pdf", body: svg, type: "image/svg+xml" },
+    { name: "Odd/two-types", body: html, type: "application/pdf; a=b, text/html" },
+    { name: "Odd/a.pdf.svg", body: svg },
+  ];
+  for (const file of files) {
+    await putFile(login, file);
+    await tab.driver.go(`${login.origin}/${file.name}`);
+  }
+  await tab.open(`${login.origin}/_ring/`);
+  assertEquals(await tab.value("localStorage.ran"), null);
+}
+
 /** Opens a bookmark, which has the former name of the album, when the session in the cookie is over. */
 async function openBookmark(tab: Tab, bookmark: string): Promise<void> {
   await tab.driver.go("about:blank");
@@ -316,6 +373,11 @@ class Tab {
 
   waitFor(selector: string): Promise<void> {
     return this.waitUntil(`all("${selector}").length`);
+  }
+
+  /** Waits until a `greenPdf` is on the screen. Scripts cannot look into a browser's viewer. */
+  async waitForPdf(what: string): Promise<void> {
+    await eventually(async () => showsGreenPage(await this.driver.screenshot()), { what, withinMs });
   }
 
   /** Clicks the middle of an element. Aims again if that has moved away while a slow driver moved the mouse. */
