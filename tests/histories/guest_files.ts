@@ -65,7 +65,8 @@ function isSentAsData(answer: { readonly head: string }): boolean {
   const field = (name: string) => fieldsIn(answer, name).join();
   // Browsers only save an archive.
   if (field("content-type").includes("application/zip")) return true;
-  return field("content-security-policy").trim() === "sandbox" &&
+  const policy = field("content-type").trim() === "application/pdf" ? "script-src 'none'" : "sandbox";
+  return field("content-security-policy").trim() === policy &&
     field("x-content-type-options").trim() === "nosniff" &&
     !field("content-type").includes("javascript");
 }

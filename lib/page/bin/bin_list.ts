@@ -92,7 +92,7 @@ export class BinList {
     const words = element(
       "p",
       {},
-      shownName,
+      element("a", { href: versionUrl(name, { written }), target: "_blank", rel: "noopener" }, shownName),
       element("small", { class: "soft" }, facts.filter(Boolean).join(" · ")),
     );
     const link = { href: versionUrl(name, { written }), download: lastPart(name), "aria-label": `Download ${name}` };

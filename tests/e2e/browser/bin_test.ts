@@ -28,6 +28,8 @@ Deno.test({
       await watched.waitForCount(".deleted-file", 2);
       await page.waitForSelector(".deleted-picture img[src]");
       assertEquals(await page.locator(".bin h3").allTextContents(), ["trip/", "This folder"]);
+      const deleted = await page.getAttribute(".deleted-file a[target]:text('a.txt')", "href");
+      await waitForFile(`${deleted}`, "a");
       await watched.assertAccessible();
       await page.click("[aria-label='Restore docs/a.txt']");
       await watched.waitForText("#question-text", "Everybody can then read 1 file");
