@@ -203,6 +203,13 @@ const listDoors: readonly (Door<string, readonly string[]> & { readonly isDeep?:
     ask: async ({ server, person }) => namesIn(await server.get(person, "_ring/files.json?search=.")),
   },
   {
+    name: "a search by words",
+    isDeep: true,
+    isExact: true,
+    // Without a word it finds every file, so it has to agree with the list.
+    ask: async ({ server, person }) => namesIn(await server.get(person, "_ring/files.json?words=")),
+  },
+  {
     name: "the list at the ring's port",
     isDeep: true,
     isExact: true,

@@ -94,6 +94,7 @@ export const quickFiles = {
   "protocol/records/hashed_name_test.ts": () => import("../protocol/records/hashed_name_test.ts"),
   "protocol/records/name_test.ts": () => import("../protocol/records/name_test.ts"),
   "protocol/records/origin_test.ts": () => import("../protocol/records/origin_test.ts"),
+  "protocol/records/word_search_test.ts": () => import("../protocol/records/word_search_test.ts"),
   "protocol/s3/object_key_test.ts": () => import("../protocol/s3/object_key_test.ts"),
   "protocol/short_checks_test.ts": () => import("../protocol/short_checks_test.ts"),
   "protocol/wire/connection_send_test.ts": () => import("../protocol/wire/connection_send_test.ts"),

@@ -7,6 +7,7 @@ import { differencesFormat } from "../../lib/storage/database/schema.ts";
 import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { reserveBytes } from "../../lib/storage/space/disk_space.ts";
+import { filterByWords } from "../../lib/protocol/records/word_search.ts";
 import { type SearchPage, StoreOpenError } from "../../lib/storage/store.ts";
 import { needs } from "../support/permission.ts";
 import { changeOf, putStaged } from "./change_suite.ts";
@@ -355,6 +356,18 @@ testInDirectory("DiskStore.search() finds the same files as a scan", (directory)
         assertEquals(found, expected.map(({ name }) => name));
         assert(parts <= 2 + found.length / 1000, `${parts} parts for ${found.length} files`);
       }
+      const found: string[] = [];
+      for (let after: string | undefined = ""; after !== undefined;) {
+        const page: SearchPage | undefined = store.search({
+          text: "",
+          filter: filterByWords("jpg boat"),
+          prefix,
+          after,
+        });
+        found.push(...page?.files.map(({ name }) => name) ?? []);
+        after = page?.next;
+      }
+      assertEquals(found, names.slice(1).filter((name) => name.startsWith(prefix) && name.includes("B")).sort());
     }
   });
 });

@@ -162,6 +162,7 @@ const lists: readonly HttpRequest[] = [
   { target: "/_ring/files.json" },
   { target: "/_ring/files.json?prefix=_ring/locks/" },
   { target: "/_ring/files.json?search=lip" },
+  { target: "/_ring/files.json?words=lip" },
   { target: "/_ring/folder.json?name=vault/" },
   { target: "/_ring/locks.json" },
   { target: "/_ring/log.json" },

@@ -175,9 +175,12 @@ testWithNet("a link to a file shows that file, and nothing beside it", async () 
   assertEquals((await ask("/holiday/a.txt", "DELETE")).status, 403);
   assertEquals((await ask("/_ring/versions.json?name=holiday/a.txt")).status, 403);
   const lists = await Promise.all([
-    ...["/_ring/files.json", "/_ring/files.json?search=t", "/_ring/folder.json?name=holiday/"].map((target) =>
-      ask(target)
-    ),
+    ...[
+      "/_ring/files.json",
+      "/_ring/files.json?search=t",
+      "/_ring/files.json?words=t",
+      "/_ring/folder.json?name=holiday/",
+    ].map((target) => ask(target)),
     ask("/holiday/", "PROPFIND"),
   ]);
   for (const { text } of lists) {

@@ -3,7 +3,7 @@
  * are missing wherever lists are shown: in HTML pages, JSON, WebDAV, and the page of the ring.
  */
 import { isListedUnder, type Subject, subjectOf } from "../../protocol/own_files/own_files.ts";
-import { foldersAbove, foldersOf, quoteText } from "../../protocol/records/name.ts";
+import { foldersOf, isOwnFile, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { SearchOptions, SearchPage } from "../../storage/store.ts";
 import { Turns } from "../../runtime/turn.ts";
@@ -73,22 +73,23 @@ export async function searchVisible(
   options: SearchOptions,
   mayRead: MayRead,
 ): Promise<SearchPage | undefined> {
-  const page = backend.search(options);
+  // Only a list knows who may see the ring's own files.
+  const page = isOwnFile(options.prefix) ? undefined : backend.search(options);
   if (page === undefined) return undefined;
+  const findClosed = closedFinder(options.prefix, mayRead);
   const files: FileRecord[] = [];
   const turns = new Turns();
+  let closed: string | undefined;
   for (const record of page.files) {
+    if (closed?.endsWith("/") && record.name.startsWith(closed)) continue;
     await turns.share();
-    // The folder that is searched may be a public folder inside a protected one.
-    const folders = foldersAbove(record.name).filter((folder) => folder.length > options.prefix.length);
-    if (await areAll([...folders, record.name], mayRead)) files.push(record);
+    closed = await findClosed(record.name);
+    if (closed === undefined) files.push(record);
   }
-  return { ...page, files };
-}
-
-async function areAll(names: readonly string[], mayRead: MayRead): Promise<boolean> {
-  for (const name of names) if (!await mayRead(name)) return false;
-  return true;
+  const { next } = page;
+  if (next === undefined) return { files };
+  // Skips the rest of a closed folder, which may have millions of files.
+  return { files, next: isOwnFile(next) ? next : endOf(await findClosed(next) ?? next) };
 }
 
 /** The older versions of the files that `mayRead` accepts. */
@@ -112,15 +113,13 @@ export function withMembers<Target extends object>(target: Target, members: Part
   });
 }
 
-async function listVisible(
-  backend: Backend,
-  query: ListQuery,
-  mayUse: MayRead,
-): Promise<readonly ClientFile[] | undefined> {
-  const { prefix = "", limit } = query;
+/**
+ * Returns a function that finds what hides a file from a list under this prefix: the outermost folder that the client
+ * may not read, or else the file itself.
+ */
+function closedFinder(prefix: string, mayUse: MayRead): (name: string) => Promise<string | undefined> {
   const folders = new Set<string>();
-  /** The outermost folder that the client may not read, if the file is in one, or else the file itself. */
-  const findClosed = async (name: string): Promise<string | undefined> => {
+  return async (name) => {
     // Locks, markers and properties have the names of the files and folders that they are about.
     const { type, name: path } = subjectOf(name);
     const own = name.slice(0, name.length - path.length);
@@ -133,6 +132,15 @@ async function listVisible(
     }
     return isListedUnder(name, prefix) && await mayUse(name) ? undefined : name;
   };
+}
+
+async function listVisible(
+  backend: Backend,
+  query: ListQuery,
+  mayUse: MayRead,
+): Promise<readonly ClientFile[] | undefined> {
+  const { prefix = "", limit } = query;
+  const findClosed = closedFinder(prefix, mayUse);
   const visible: ClientFile[] = [];
   const turns = new Turns();
   for (let { after } = query;;) {

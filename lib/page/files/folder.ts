@@ -149,7 +149,7 @@ export class Folder {
           onAccess: (isPrivate) => this.isPrivate = isPrivate,
           onEarlier: (name) => this.earlier = name,
         })
-        : readFiles({ search: this.search, prefix: this.name }, signal);
+        : readFiles({ words: this.search, prefix: this.name }, signal);
       for await (const entry of entries) {
         if (entry === "pause") {
           if (!this.isLoaded && found.size > this.entries.size) this.#show(found);
@@ -190,13 +190,12 @@ export class Folder {
     if (this.at !== undefined) return;
     if (!name.startsWith(this.name)) return;
     this.#newer?.push(record);
-    const rest = name.slice(this.name.length);
-    if (this.search === "" && rest.includes("/")) {
+    // The server counts the files in subfolders, and decides whether a new file matches the search.
+    if (this.search === "" ? name.includes("/", this.name.length) : !deleted && !this.entries.has(name)) {
       this.#reloading ??= setTimeout(() => this.load(), this.#recountMs);
       return;
     }
-    const isFound = rest.toLowerCase().includes(this.search.toLowerCase());
-    if (deleted || !isFound) {
+    if (deleted) {
       if (!this.entries.delete(name)) return;
     } else if (this.entries.size < entriesMax) {
       const { size, contentType, sha256, stamp, modified = stampMillis(stamp) } = record;
@@ -288,7 +287,7 @@ async function* readFolder(
 
 /** Reads the files of a folder and of all its subfolders. Yields `"pause"` after each page of the list. */
 export async function* readFiles(
-  query: { prefix: string; search?: string; limit?: string },
+  query: { prefix: string; words?: string; limit?: string },
   signal?: AbortSignal,
 ): AsyncGenerator<Entry | "pause"> {
   let after: string | undefined = "";

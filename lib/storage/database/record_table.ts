@@ -97,7 +97,7 @@ const countQuery = `
 const searchedNames = 20_000;
 const foundFiles = 1000;
 
-/** How many names it reads if it needs their rows, too. */
+/** How many names it reads if it needs their rows, too, and how many it passes to a filter at once. */
 const searchedRows = 2000;
 
 /** The last name that one step of a search reads. */
@@ -115,6 +115,20 @@ const searchQuery = `
   WHERE ${namesFrom} AND name <= ifnull(?4, ${prefixEnd})
     AND instr(lower(name), ?3) AND deleted = 0 AND (?6 IS NULL OR instr(more, ?6) OR instr(more, ?7))
   ORDER BY name LIMIT ?5 + 0`;
+
+/** The next ?3 names, from the index alone. One text with a line for each is much faster to read than many rows. */
+const linesQuery = `
+  SELECT CAST(group_concat(name, char(10)) AS BLOB) AS bytes, count(*) AS count FROM (
+    SELECT name FROM records INDEXED BY records_by_name
+    WHERE ${namesFrom} AND name < ${prefixEnd} ORDER BY name LIMIT ?3 + 0
+  )`;
+
+const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** The first ?2 files whose names are in the JSON array ?1. */
+const namedQuery = `
+  SELECT ${columns} FROM records INDEXED BY records_by_name
+  WHERE name IN (SELECT value FROM json_each(?1)) AND deleted = 0 ORDER BY name LIMIT ?2 + 0`;
 
 /** The records after a sort key and name, and before another sort key. */
 export const sortKeysQuery = `
@@ -207,6 +221,8 @@ export class RecordTable {
   readonly #count: StatementSync;
   readonly #lastName: StatementSync;
   readonly #search: RecordQuery;
+  readonly #lines: StatementSync;
+  readonly #named: RecordQuery;
   readonly #sortKeys: RecordQuery;
   readonly #tombstones: RecordQuery;
   readonly #page: RecordQuery;
@@ -258,6 +274,8 @@ export class RecordTable {
     this.#count = database.prepare(countQuery);
     this.#lastName = database.prepare(lastNameQuery);
     this.#search = new RecordQuery(database, searchQuery);
+    this.#lines = database.prepare(linesQuery);
+    this.#named = new RecordQuery(database, namedQuery);
     this.#sortKeys = new RecordQuery(database, sortKeysQuery);
     this.#tombstones = new RecordQuery(database, tombstonesQuery);
     this.#page = new RecordQuery(database, pageQuery);
@@ -346,13 +364,30 @@ export class RecordTable {
   }
 
   /** See {@linkcode Store.search}. */
-  search({ text, prefix, after, moreWith, limit = foundFiles }: SearchOptions): SearchPage {
-    const count = Math.min(limit, foundFiles);
-    const end = this.#lastName.get(after, prefix, moreWith ? searchedRows : searchedNames)?.name ?? null;
-    const rows = this.#search.all(after, prefix, text, end, count, ...moreWith ?? [null, null]);
+  search(options: SearchOptions): SearchPage {
+    const count = Math.min(options.limit ?? foundFiles, foundFiles);
+    const { rows, end } = this.#searchRows(options, count);
     const [, lastName] = rows.at(-1) ?? [];
     const last = rows.length === count ? lastName : end;
     return { files: rows.flatMap((row) => decodeRecord(row) ?? []), ...(typeof last === "string" && { next: last }) };
+  }
+
+  /** Finds up to `count` rows among the next names. `end` is the last of these names, if more may follow. */
+  #searchRows({ text, filter, prefix, after, moreWith }: SearchOptions, count: number) {
+    if (filter === undefined) {
+      const end = this.#lastName.get(after, prefix, moreWith ? searchedRows : searchedNames)?.name ?? null;
+      return { rows: this.#search.all(after, prefix, text, end, count, ...moreWith ?? [null, null]), end };
+    }
+    const names: string[] = [];
+    let end: string | null = after;
+    for (let read = 0; end !== null && read < searchedNames / 2 && names.length < count; read += searchedRows) {
+      const row: Row = this.#lines.get(end, prefix, searchedRows);
+      // Decodes text other than ASCII faster than `node:sqlite` does.
+      const lines: string = row?.bytes instanceof Uint8Array ? utf8.decode(row.bytes) : "";
+      names.push(...filter(lines));
+      end = row?.count === searchedRows ? lines.slice(lines.lastIndexOf("\n") + 1) : null;
+    }
+    return { rows: this.#named.all(JSON.stringify(names), count), end };
   }
 
   /** Reads records of a bucket in the order of their sort keys. */

@@ -17,8 +17,6 @@ import {
   isVisitorTicket,
 } from "../../protocol/wire/token.ts";
 import { modifiedAt } from "../../ring/file_record.ts";
-import type { SearchOptions, SearchPage } from "../../storage/store.ts";
-import { nextTurn } from "../../runtime/turn.ts";
 import { Locks } from "../dav/locks.ts";
 import { FileTree } from "../files/file_tree.ts";
 import { incompleteList } from "../files/listing.ts";
@@ -28,18 +26,10 @@ import type { WebOptions } from "../web_options.ts";
 import { EventStream } from "./event_stream.ts";
 import { replyWithFolder } from "./folder.ts";
 import { metricsText, metricsType, type RingReports } from "./metrics.ts";
+import { byPiece, byWords, searchFiles, type SearchHere } from "./search.ts";
 
 /** The most files in one reply to `files.json`, and the default. */
 const filesMax = 1000;
-
-/** A part of the files, and the name after which to continue. */
-interface FoundNames {
-  readonly files: readonly ClientFile[];
-  readonly next?: string;
-}
-
-/** How many parts of the names a search reads before it replies. */
-const partsMax = 20;
 
 /** The most locks in one reply to `locks.json`. */
 const locksMax = 1000;
@@ -56,8 +46,7 @@ export interface ControlOptions extends Pick<WebOptions, "secret" | "takesInvita
   readonly listeners: Admission;
   /** Whether the events of this file are withheld from clients. */
   readonly isClosed?: (name: string) => boolean;
-  /** A fast search. It must return only files that the client may see. */
-  readonly searchHere?: (options: SearchOptions) => SearchPage | undefined | Promise<SearchPage | undefined>;
+  readonly searchHere?: SearchHere;
 }
 
 /** Answers requests for one server. */
@@ -158,55 +147,17 @@ export class Control {
       return { status: 400, detail: `The limit must be a whole number from 1 to ${filesMax}` };
     }
     const options = { prefix: query.get("prefix") ?? "", after: query.get("after") ?? "" };
-    const text = query.get("search");
-    if (text !== null) return await this.#search({ ...options, text, limit });
+    const [words, piece] = [query.get("words"), query.get("search")];
+    const condition = words !== null ? byWords(words) : piece !== null ? byPiece(piece, options.prefix) : undefined;
+    if (condition !== undefined) {
+      const sources = { backend: this.#backend, searchHere: this.#searchHere };
+      const found = await searchFiles(condition, { ...sources, ...options, limit });
+      return found === undefined ? incompleteList : filesReply(found.files, found.next);
+    }
     const found = await this.#backend.list({ ...options, limit: limit + 1 });
     if (found === undefined) return incompleteList;
     const files = found.slice(0, limit);
-    const next = found.length > limit ? files.at(-1)?.name : undefined;
-    return jsonReply<"files.json">({ files: files.map(fileJson), ...(next === undefined ? {} : { next }) });
-  }
-
-  /**
-   * Finds files whose names contain a text, ignoring case. Each request reads only a part of the names, so there may be
-   * a `next` even if nothing was found.
-   */
-  async #search(
-    { text, limit, prefix, after }: {
-      readonly text: string;
-      readonly limit: number;
-      readonly prefix: string;
-      readonly after: string;
-    },
-  ): Promise<Reply> {
-    const wanted = text.normalize().toLowerCase();
-    const files: ClientFile[] = [];
-    let next: string | undefined = after;
-    for (let parts = 0; next !== undefined && parts < partsMax; parts++) {
-      const part: FoundNames | undefined = await this.#readPart({ prefix, after: next, wanted });
-      if (part === undefined) return incompleteList;
-      const found = part.files.filter(({ name }) =>
-        name.slice(prefix.length).normalize().toLowerCase().includes(wanted)
-      );
-      const shown = found.slice(0, limit - files.length);
-      files.push(...shown);
-      next = shown.length < found.length ? shown.at(-1)?.name : part.next;
-      if (files.length === limit) break;
-      await nextTurn();
-    }
-    return jsonReply<"files.json">({ files: files.map(fileJson), ...(next === undefined ? {} : { next }) });
-  }
-
-  /** Reads the next part of the names. It has at least all names that contain the text. */
-  async #readPart(
-    { prefix, after, wanted }: { prefix: string; after: string; wanted: string },
-  ): Promise<FoundNames | undefined> {
-    const isAscii = /^[\x20-\x7e]+$/.test(wanted);
-    const found = isAscii ? await this.#searchHere?.({ text: wanted, prefix, after }) : undefined;
-    if (found !== undefined) return found;
-    const files = await this.#backend.list({ prefix, after, limit: filesMax });
-    const last = files?.length === filesMax ? files.at(-1) : undefined;
-    return files && { files, ...(last && { next: last.name }) };
+    return filesReply(files, found.length > limit ? files.at(-1)?.name : undefined);
   }
 
   async folder({ url }: WebRequest): Promise<Reply> {
@@ -273,6 +224,10 @@ function limitOf(text: string | null): number | undefined {
   if (text === null) return filesMax;
   const limit = /^[0-9]{1,6}$/.test(text) ? Number(text) : 0;
   return limit >= 1 && limit <= filesMax ? limit : undefined;
+}
+
+function filesReply(files: readonly ClientFile[], next: string | undefined): Reply {
+  return jsonReply<"files.json">({ files: files.map(fileJson), ...(next === undefined ? {} : { next }) });
 }
 
 function fileJson(record: ClientFile) {

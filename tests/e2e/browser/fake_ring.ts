@@ -2,6 +2,7 @@
  * A fake ring: servers that send only the events that a test chooses, for states that are rare in a real ring. Each
  * server listens at its own port, and serves the page like a real server.
  */
+import { filterByWords } from "../../../lib/protocol/records/word_search.ts";
 import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -222,8 +223,10 @@ export class FakeServer {
     const prefix = url.searchParams.get("prefix") ?? "";
     const after = url.searchParams.get("after") ?? "";
     const limit = Number(url.searchParams.get("limit") ?? 1000);
-    const text = url.searchParams.get("search") ?? "";
-    const found = this.#ring.files.filter(({ name }) => name.startsWith(prefix) && name > after && name.includes(text));
+    const filter = filterByWords(url.searchParams.get("words") ?? "");
+    const found = this.#ring.files.filter(({ name }) =>
+      name.startsWith(prefix) && name > after && filter(name).length > 0
+    );
     const files = found.slice(0, limit).map((file) => ({ ...file, modified: new Date(file.modified) }));
     const next = found.length > limit ? { next: files.at(-1)?.name } : {};
     response.writeHead(200, { "Content-Type": "application/json" });

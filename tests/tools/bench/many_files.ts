@@ -68,6 +68,7 @@ function requestsOf(client: RingClient, web: string): ReadonlyMap<string, Ask> {
     ["GET of a folder", http("/flat/")],
     ["folder.json", http("/_ring/folder.json?name=folders/")],
     ["files.json?search", http("/_ring/files.json?search=9")],
+    ["files.json?words", http("/_ring/files.json?words=txt+9999")],
     ["log.json", http("/_ring/log.json")],
     ["metrics", http("/_ring/metrics")],
     ["PROPFIND", http("/flat/", { method: "PROPFIND", headers: { Depth: "1" } })],

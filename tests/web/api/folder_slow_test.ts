@@ -102,3 +102,29 @@ Deno.test({
     assertEquals([names, searches], [["a.txt", "d/e.txt"], 1]);
   },
 });
+
+Deno.test({
+  name: "a search never names a hidden file as the place to continue, and skips the rest of a closed folder",
+  ...needs("net"),
+  fn: async () => {
+    const hidden = Object.fromEntries(Array.from({ length: 50 }, (_, index) => [`hidden/tax ${index}`, ""]));
+    const files = { "_headers": "/hidden/*\n  Basic-Auth: ann:secret\n", "a/Tax": "", ...hidden, "z/tax": "" };
+    await using site = await openSite({}, files);
+    let steps = 0;
+    site.backend.search = ({ prefix, after }) => {
+      steps++;
+      const files = site.backend.store.scan({ prefix, after, limit: 3, tombstones: false });
+      return { files, ...files[2] && { next: files[2].name } };
+    };
+    for (const query of ["search=tax", "words=TÄX"]) {
+      const find = async (more: string) => {
+        const { files, next } = JSON.parse((await site.ask(encodeURI(`/_ring/files.json?${query}${more}`))).text);
+        return [...files.map(({ name }: { name: string }) => name), next];
+      };
+      steps = 0;
+      assertEquals([await find(""), steps], [["a/Tax", "z/tax", undefined], 2]);
+      assertEquals(await find("&limit=1"), ["a/Tax", "a/Tax"]);
+      assertEquals(await find("&prefix=hidden/"), [undefined]);
+    }
+  },
+});

@@ -1,0 +1,83 @@
+/**
+ * The search by words. A name matches if its path has every word of the query.
+ *
+ * A word may be any piece of the path, as Chinese has no spaces. It may span separators only from the start of a word:
+ * "email" finds `e-mail`, but "2012" does not find `2020-12`.
+ *
+ * Each word becomes a regular expression with all forms of its letters. That is several times as fast as removing the
+ * case and the accents from every name.
+ */
+
+/** A search uses this many words of a query, and this many letters of each word. */
+const wordsMax = 16;
+const wordLettersMax = 32;
+
+/** Letters that Unicode does not split into a plain letter and an accent. */
+const plainLetters: Readonly<Record<string, string>> = { Ø: "O", Æ: "AE", Œ: "OE", Ł: "L", Đ: "D", Ð: "D", Þ: "TH" };
+
+/** Accents, Hebrew and Arabic vowel points, and invisible characters. Other marks, as in Thai, are parts of letters. */
+const accents = "\u0300-\u036f\u05b0-\u05c2\u064b-\u065f\xad\u200b-\u200f\ufe0f";
+
+/** Spaces and punctuation. All characters with a meaning in a regular expression are among them. */
+const separators = "\\s!-/:-@[-`{-~¡«´·»¿ʼ‐-‧、。〈-〟・！-／＿";
+
+/** Returns the names that match, in their order. It takes them as the lines of one text, which is much faster. */
+export type NameFilter = (lines: string) => string[];
+
+/** The characters that {@linkcode fold} changes. */
+interface Alphabet {
+  /** The other forms of each folded letter: `aàÀ…` for `A`. */
+  readonly forms: ReadonlyMap<string, string>;
+  /** Replaces the characters that stand for several letters, such as ß. */
+  readonly expand: (text: string) => string;
+}
+
+/** Made at the first search. */
+let alphabet: Alphabet | undefined;
+
+/** The filter for a query. A query without any word, such as `#`, has to be a piece of the name. */
+export function filterByWords(query: string): NameFilter {
+  const words = fold(query).match(new RegExp(`[^${separators}]+`, "g"));
+  if (words === null) return (lines) => lines.split("\n").filter((name) => name.includes(query.trim()));
+  const { forms, expand } = alphabet ??= makeAlphabet();
+  // The longest word comes first, as it probably excludes the most names.
+  const patterns = words.sort((a, b) => b.length - a.length).slice(0, wordsMax).map((word) => patternOf(word, forms));
+  const matches = (text = "") => patterns.every((pattern) => pattern.test(text));
+  return (lines) => {
+    const expanded = expand(lines);
+    if (!matches(expanded)) return [];
+    const isFound = expanded.split("\n").map(matches);
+    return lines.split("\n").filter((_, index) => isFound[index]);
+  };
+}
+
+function patternOf(word: string, forms: Alphabet["forms"]): RegExp {
+  const letters = [...word].slice(0, wordLettersMax).map((letter) => {
+    const split = letter.normalize("NFD");
+    return `(?:${letter}|[${forms.get(letter) ?? ""}]${split === letter ? "" : `|${split}`})`;
+  });
+  const spanning = `(?<![^${separators}])${letters.join(`[${separators}${accents}]*`)}`;
+  return new RegExp(`${letters.join(`[${accents}]*`)}|${spanning}`);
+}
+
+/** Removes case and accents. Upper case turns ß into SS, and both i and ı into I. */
+function fold(text: string): string {
+  return text.normalize("NFKD").replace(new RegExp(`[${accents}]`, "g"), "").toLowerCase().toUpperCase()
+    .replace(/[Æ-Œ]/g, (letter) => plainLetters[letter] ?? letter).normalize();
+}
+
+function makeAlphabet(): Alphabet {
+  const characters: string[] = [];
+  // Skips Chinese and Korean, which have neither case nor accents.
+  for (let code = 0x61; code < 0xffff; code = code === 0x33ff ? 0xf900 : code + 1) {
+    characters.push(String.fromCharCode(code));
+  }
+  const [forms, long] = [new Map<string, string>(), new Map<string, string>()];
+  fold(characters.join("\n")).split("\n").forEach((folded, index) => {
+    const character = characters[index] ?? "";
+    if (folded.length > 1) long.set(character, folded);
+    else if (folded !== character) forms.set(folded, (forms.get(folded) ?? "") + character);
+  });
+  const pattern = new RegExp(`[${[...long.keys()].join("")}]`, "g");
+  return { forms, expand: (text) => text.replace(pattern, (character) => long.get(character) ?? "") };
+}

@@ -1,0 +1,33 @@
+/** The search by words. */
+import { assertEquals } from "@std/assert";
+import { filterByWords } from "../../../lib/protocol/records/word_search.ts";
+
+/** Names, each with queries that find only that name. */
+const cases: Readonly<Record<string, readonly string[]>> = {
+  "Taxes/2025/Tax return.pdf": ["tax 2025", " 2025  TAX ", "return_tax", "taxreturn", "pdf/turn", "(tax)*[pdf]\\"],
+  "Straße/Müller café.txt": ["STRASSE muller", "STRAẞE", "cafe", "MÜLLER"],
+  "Søren Ærø Łódź": ["soren aero lodz", "SØREN"],
+  "İstanbul ışık": ["istanbul ISIK", "ıstanbul İŞİK"],
+  "ΟΔΌΣ Ёлка": ["οδος елка"],
+  "確定申告/がっこう 𠮷田.pdf": ["申告　がっこう", "𠮷", "ＰＤＦ 確"],
+  "세금 신고서": ["신고 세금"],
+  "O’Brien e-mail 2020-12-01 #3 🎉": ["obrien email", "o'brien", "20201201", "#", "🎉"],
+  ["ﬃ".repeat(300) + "x"]: ["ffix"],
+};
+
+Deno.test("words match in any order, whatever their case, accents, separators and form of Unicode", () => {
+  for (const [ofNames, ofQuery] of [["NFC", "NFD"], ["NFD", "NFC"]]) {
+    const lines = Object.keys(cases).join("\n").normalize(ofNames);
+    for (const [name, queries] of Object.entries(cases)) {
+      for (const query of queries) {
+        assertEquals(filterByWords(query.normalize(ofQuery))(lines), [name.normalize(ofNames)], query);
+      }
+    }
+  }
+});
+
+Deno.test("one name has to have all words, and a word spans separators only from the start of a word", () => {
+  for (const query of ["tax cafe", "2012", "pdfstrasse", "かっこう", ".*", "\0", "a".repeat(9000)]) {
+    assertEquals(filterByWords(query)(Object.keys(cases).join("\n")), [], query);
+  }
+});
