@@ -10,7 +10,6 @@ import { assert } from "../ring/assert.ts";
 import type { PictureStore } from "../storage/store.ts";
 import type { Authorization } from "./auth/authorization.ts";
 import type { Keys } from "./auth/keys.ts";
-import { withoutLink } from "./auth/link_page.ts";
 import type { Login } from "./auth/login.ts";
 import type { Logins } from "./auth/logins.ts";
 import { putPacked } from "./files/packed_puts.ts";
@@ -133,7 +132,7 @@ export class RingRoutes {
     const key = this.parts.authorization.keyOf(request);
     const reply = key?.isLink
       ? await this.login.showLink(request, { key, path, opening: await this.photos.opening(request) })
-      : await pageReply(request, path, withoutLink);
+      : await this.login.showPage(request, path);
     return withFields(reply, { "ETag": undefined, "Cache-Control": "no-store" });
   }
 

@@ -94,6 +94,7 @@ testWithNet("after the end of its login, the owner's page is no guest, and every
   const cookie = [...cookiesOf(await home.send(`GET ${code}`, browser)), guest.cookie].join("; ");
   const open = (path: string) => home.send(`GET ${path}`, { ...browser, cookie });
   assertStringIncludes((await open("_ring/")).text, '<meta name="ring-login">');
+  const [mark] = cookiesOf(await open("_ring/"));
   assertEquals((await home.send("PUT tax?as=login", { cookie })).status, 201);
 
   await home.do(`POST _ring/end-login?id=${(await home.json("GET _ring/logins.json")).logins[0].id}`);
@@ -104,9 +105,18 @@ testWithNet("after the end of its login, the owner's page is no guest, and every
   for (const path of ["_ring/login", code]) assertStringIncludes((await open(path)).text, 'type="password"');
   // The bookmarks of guests.
   assertEquals((await open("Trip/1.jpg")).text, "Trip/1.jpg");
-  assertMatch((await open("_ring/")).text, /<title>Trip<.*href="\.\/login">Log in/s);
+  const album = /<title>Trip<.*href="\.\/login">Log in/s;
+  assertMatch((await home.send("GET _ring/", { ...browser, ...guest })).text, album);
+  assertEquals((await open("_ring/")).headers.get("location"), "login");
+  // The browser has dropped the expired session.
+  const later = { ...browser, cookie: `${mark}; ${guest.cookie}` };
+  assertEquals((await home.send("GET _ring/", later)).headers.get("location"), "login");
+  for (const path of ["_ring/?link=Oma", (await home.json("POST _ring/link?name=Oma")).link]) {
+    assertMatch((await home.send(`GET ${path}`, later)).text, album);
+  }
 
   await home.do("POST _ring/unshare?name=Oma");
+  assertEquals((await home.send("GET _ring/", later)).headers.get("location"), "login");
   assertEquals((await open("_ring/?as=login")).headers.get("location"), "login");
 });
 

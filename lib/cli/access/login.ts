@@ -21,7 +21,7 @@ import { warnIfPlain } from "./plain_http.ts";
 const help = {
   headline: "ring login: print a link that opens the ring's page in your browser, logged in",
   usage: `\
-  ring login
+  ring login [--stay]
   ring login list      list the browsers that are logged in
   ring login end ID    log one of them out, such as a lost phone
   ring login separate  give the page a port of its own, as in a new ring
@@ -37,13 +37,14 @@ can do everything that the ring's secret allows.
 /** `ring login`. */
 export const loginCommand: Command = {
   ...help,
+  flags: [{ name: "stay", help: "stay logged in on that device for 30 days" }],
   subcommands: {
     list: subcommand("list", listLogins),
     end: { ...subcommand("end", endLogin), argument: { value: "ID" } },
     separate: subcommand("separate", separatePage),
     shared: subcommand("shared", sharePage),
   },
-  run: async (context) => ({ json: await printLink(context) }),
+  run: async (context, given) => ({ json: await printLink(context, given) }),
 };
 
 /** A command that needs the ring's secret. */
@@ -62,7 +63,7 @@ function subcommand(
   };
 }
 
-async function printLink(context: CommandContext): Promise<JsonFields> {
+async function printLink(context: CommandContext, given: GivenFlags): Promise<JsonFields> {
   const { secret } = await context.connectOptions();
   const status = await context.ask((client) => client.status());
   const { address } = status;
@@ -72,11 +73,12 @@ async function printLink(context: CommandContext): Promise<JsonFields> {
   }
   if (secret === undefined) context.remark("This ring has no secret: its page needs no login");
   else warnIfPlain(context, { what: "This login", urls: [web] });
+  const stay = given.has("stay") ? "&stay" : "";
   const makeUrl = () =>
     context.ask(async (client) => {
       if (client.secret === undefined) return `${new URL("_ring/", web)}`;
-      if (client.secret.computer === undefined) return makeLoginUrl(client.secret, web);
-      return `${new URL(await client.askToMake({ act: "login" }), web)}`;
+      if (client.secret.computer === undefined) return makeLoginUrl(client.secret, web) + stay;
+      return `${new URL(await client.askToMake({ act: "login" }), web)}${stay}`;
     });
   if (context.json) return { url: await makeUrl() };
   context.printAnswer(await makeUrl());

@@ -68,10 +68,11 @@ function ask(): Promise<boolean> {
 /** Sends the secret. Returns the reason if the server refuses it. */
 async function send(secret: string): Promise<string | undefined> {
   const body = new URLSearchParams({ secret });
+  if (find("login-stay", HTMLInputElement).checked) body.set("stay", "");
   try {
-    // The server answers the right secret with a redirect.
-    const answer = await fetch(ringUrl(home, "login"), { method: "POST", body, redirect: "manual" });
-    if (answer.type === "opaqueredirect") return undefined;
+    // The server answers the right secret with a redirect to the page, which sets the login mark.
+    const answer = await fetch(ringUrl(home, "login"), { method: "POST", body });
+    if (answer.redirected) return undefined;
     if (answer.status === 401) {
       return "That is neither the ring's secret nor the password of a key.";
     }

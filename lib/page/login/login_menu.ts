@@ -18,6 +18,8 @@ export class LoginMenu {
   constructor(onLogin: () => void) {
     this.#logIn.addEventListener("click", () => logIn());
     addEventListener(loginEvent, onLogin);
+    // The server has seen that the login of this browser has ended.
+    if (document.querySelector("[name=ring-login][content]")) logIn();
     find("log-out", HTMLButtonElement).addEventListener("click", async () => {
       // Ignores the redirect in the answer, and reloads the page without the login.
       await fetch(ringUrl(home, "logout"), { method: "POST", redirect: "manual" });
@@ -45,8 +47,8 @@ export class LoginMenu {
     const { user } = status ?? {};
     find("who-access", HTMLElement).hidden = user !== undefined;
     const text = user === undefined
-      ? "This browser can change files and servers for up to a week."
-      : `This browser uses the key ${user}, for up to a week.`;
+      ? "This browser can change files and servers."
+      : `This browser uses the key ${user}.`;
     setText(find("user", HTMLElement), text);
   }
 }

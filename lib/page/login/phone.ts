@@ -11,15 +11,15 @@ const homeScreenHint = "Then choose “Add to home screen” in the phone’s br
 export async function showPhoneCode(): Promise<void> {
   const answer = await call("pass");
   const content = "error" in answer
-    ? element("p", {}, `There is no code now: ${answer.error}`)
-    : codeOf(new URL(answer.json.link, home).href);
+    ? [element("p", {}, `There is no code now: ${answer.error}`)]
+    : loginCodeOf(new URL(answer.json.link, home).href);
   const close = element("button", { type: "button" }, "Close");
   const dialog = element(
     "dialog",
     { "aria-labelledby": "phone-title" },
     element("h2", { id: "phone-title" }, "Use on your phone"),
     element("p", { class: "soft" }, "Scan this with its camera within a minute. It works once."),
-    content,
+    ...content,
     element("p", { class: "small soft" }, homeScreenHint),
     ...reachWarning(),
     element("div", { class: "buttons" }, close),
@@ -28,6 +28,14 @@ export async function showPhoneCode(): Promise<void> {
   dialog.addEventListener("close", () => dialog.remove());
   document.body.append(dialog);
   dialog.showModal();
+}
+
+/** The QR code of a login, and a checkbox that changes it into the code for 30 days. */
+function loginCodeOf(url: string): HTMLElement[] {
+  const code = codeOf(url);
+  const stay = element("input", { type: "checkbox" });
+  stay.addEventListener("change", () => code.src = codeOf(stay.checked ? `${url}&stay` : url).src);
+  return [element("label", { class: "stay" }, stay, "Stay logged in on that device"), code];
 }
 
 /** The warning about an address, if there is one. */

@@ -25,6 +25,9 @@ import type { Secret } from "./secret.ts";
 /** How long a session lasts, in seconds: a week. */
 export const sessionSeconds = 7 * 24 * 3600;
 
+/** How long it lasts with "Stay logged in on this device", in seconds: 30 days. */
+export const staySeconds = 30 * 24 * 3600;
+
 /** How long a ticket lasts, in seconds. It is short because URLs are logged. */
 const ticketSeconds = 3600;
 

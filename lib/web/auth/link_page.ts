@@ -100,7 +100,7 @@ function withOpening(html: string, { key, opening }: { key: Key; opening: Openin
     .replace('<table id="files-table"', (tag) => `<div id="opening" aria-hidden="true">${places}</div>${tag}`);
 }
 
-/** Marks the HTML of the ring's page, so that its requests never use the cookie of a link. */
-export function withoutLink(html: string): string {
-  return html.replace("</title>", '$&<meta name="ring-login">');
+/** Marks the HTML of the ring's page, so that its requests never use the cookie of a link. It `asks` for a login. */
+export function withoutLink(html: string, { asks }: { asks: boolean }): string {
+  return html.replace("</title>", `$&<meta name="ring-login"${asks ? ' content="ended"' : ""}>`);
 }

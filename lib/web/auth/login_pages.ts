@@ -41,14 +41,14 @@ export const sessionPage: Content = page(
   "Logged in to the ring",
   `<form method="post" action="logout">
 <h1>You are logged in</h1>
-<p>This browser can change files in the ring for up to a week. <a href="./">Back to the ring</a></p>
+<p>This browser can change files in the ring. <a href="./">Back to the ring</a></p>
 <p><button class="primary">Log out</button></p>
 </form>
 `,
 );
 
 /** The form for the ring's secret, or the password of a key. */
-export function formPage(error = ""): Content {
+export function formPage(error = "", { stays = false } = {}): Content {
   return page(
     "Log in to the ring",
     `<form method="post" action="login">
@@ -57,6 +57,7 @@ export function formPage(error = ""): Content {
 <p><label for="secret">The ring's secret, or the password of a key</label></p>
 <p><input type="text" autocomplete="username" value="ring" hidden>
 <input id="secret" name="secret" type="password" autocomplete="current-password" required autofocus></p>
+${stayField(stays)}
 <p role="alert">${escapeHtml(error)}</p>
 <p><button class="primary">Log in</button></p>
 <details>
@@ -79,10 +80,11 @@ export interface PrivatePageOptions {
   /** The reference to `/_ring/`. */
   readonly folder: string;
   readonly error?: string;
+  readonly stays?: boolean;
 }
 
 /** The page for a private file on a site that ignores the login of the ring's page. */
-export function privatePage({ href, path, folder, error = "" }: PrivatePageOptions): Content {
+export function privatePage({ href, path, folder, error = "", stays = false }: PrivatePageOptions): Content {
   return page(
     "This is private",
     `<form method="post" action="${folder}login">
@@ -95,6 +97,7 @@ export function privatePage({ href, path, folder, error = "" }: PrivatePageOptio
 <p><label for="secret">The password of the key, never the ring's secret</label></p>
 <p><input type="hidden" name="path" value="${escapeHtml(path)}">
 <input id="secret" name="secret" type="password" autocomplete="off" required></p>
+${stayField(stays)}
 <p role="alert">${escapeHtml(error)}</p>
 <p><button>Log in to the site</button></p>
 </details>
@@ -102,6 +105,11 @@ export function privatePage({ href, path, folder, error = "" }: PrivatePageOptio
 `,
     { folder },
   );
+}
+
+function stayField(isChecked: boolean): string {
+  return `<label class="stay"><input type="checkbox" name="stay"${isChecked ? " checked" : ""}>
+Stay logged in on this device</label>`;
 }
 
 /** `folder` is where the page's style sheet is. `isSecret` if its address may be a link: then it has no form. */

@@ -14,6 +14,8 @@
  * or else the link that may use the file: guests have bookmarks of such addresses. A request with the ticket of a link
  * (`lib/protocol/wire/link_ticket.ts`) needs no cookie: it gets a session of that link in place of all others.
  *
+ * The page itself opens no link by its cookie in a browser that has had a login (`login_mark.ts`).
+ *
  * Links are not stored as logins: hundreds of people may open one, and each can open it again. Sessions of older
  * releases are treated like those of links. So are those that begin while the ring cannot store files: the owner has to
  * be able to log in to a full ring, to delete something. These last only for an hour.
@@ -48,6 +50,7 @@ import {
   sessionSeconds,
   sessionsIn,
   startSession,
+  staySeconds,
   type Token,
   withOnlySession,
 } from "../../protocol/wire/token.ts";
@@ -65,6 +68,7 @@ import {
 import type { Side } from "../web_options.ts";
 import { isCrossSite } from "./authorization.ts";
 import type { Keys } from "./keys.ts";
+import { loginMarkOf } from "./login_mark.ts";
 
 /** The most logins with the ring's secret, or with one key; and with all of them. A further one ends the oldest. */
 export const loginsPerUserMax = 50;
@@ -144,7 +148,7 @@ export class Logins {
 
   /** Chooses the session that counts: the one that the page names, or the first one, or a link that fits better. */
   #choose(request: WebRequest, sessions: readonly Session[]): Session | undefined {
-    if (excludesLinks(request)) return sessions.find((session) => !this.isLink(session));
+    if (this.excludesLinks(request, request.headers.cookie)) return sessions.find((session) => !this.isLink(session));
     const { url = "", method } = request;
     const [first] = sessions;
     const name = url.includes("link=") ? new URLSearchParams(queryOf(url)).get("link") : null;
@@ -159,6 +163,19 @@ export class Logins {
     return sessions.find(({ user = "" }) =>
       this.#keys.get(user)?.refusalOf(targetName(target), intent) === undefined
     ) ?? first;
+  }
+
+  /**
+   * Whether no link counts for a request. Either it comes from a page that was not opened with a link, or a browser
+   * that has had a login asks for the page, and names no link. `cookies` are all that it has sent.
+   */
+  excludesLinks(request: WebRequest, cookies: string | undefined): boolean {
+    const { url = "" } = request;
+    if (/[?&]as=login(?:&|$)/.test(queryOf(url))) return true;
+    const isPage = /^\/_ring\/(?:\?|$)/.test(url) && !/[?&]link=/.test(url);
+    const isLogin = (session: Session) => session.user === undefined || loginIdOf(session) !== undefined;
+    return isPage && (loginMarkOf(request) !== undefined ||
+      sessionsIn(cookies).filter(isLogin).slice(0, sessionsMax).some((session) => this.#isGenuine(session)));
   }
 
   /** The owner's session comes first, so a script of the site cannot make the owner a guest by setting a cookie. */
@@ -209,11 +226,12 @@ export class Logins {
   /** Stores a new login in place of those that the browser has, and returns the settings of its session. */
   async begin(
     request: WebRequest,
-    { user, computer = "" }: Pick<Secret, "user" | "computer">,
+    { user, computer = "", stays }: Pick<Secret, "user" | "computer"> & { readonly stays: boolean },
   ): Promise<Pick<SessionOptions, "nonce" | "seconds">> {
     await this.#endStored(request);
     await this.#makeRoom(user);
     const [id, since] = [makeNonce().slice(0, loginIdDigits), Date.now()];
+    const seconds = stays ? staySeconds : sessionSeconds;
     const body = encodeLogin({
       id,
       ...(user !== undefined && { user }),
@@ -221,9 +239,9 @@ export class Logins {
       browser: browserOf(request),
       client: clientOf(request),
       since,
-      until: since + sessionSeconds * 1000,
+      until: since + seconds * 1000,
     });
-    if (await this.#create(ownNames.logins + id, body) < 300) return { nonce: makeStoredNonce(id) + computer };
+    if (await this.#create(ownNames.logins + id, body) < 300) return { nonce: makeStoredNonce(id) + computer, seconds };
     log.warn(`The ring cannot store the login of ${clientOf(request)}: it lasts an hour, and is not listed`);
     return { nonce: makeNonce() + computer, seconds: unstoredSeconds };
   }
@@ -321,8 +339,13 @@ export class Logins {
   }
 
   #isValid(session: Session): boolean {
+    return this.#isGenuine(session) && !this.#hasEnded(session);
+  }
+
+  /** Whether this ring has made a session, and it has not expired. */
+  #isGenuine(session: Session): boolean {
     const secret = this.secretOf(session);
-    return secret !== undefined && isSession(session, secret) && !this.#hasEnded(session);
+    return secret !== undefined && isSession(session, secret);
   }
 
   #hasEnded(token: Token): boolean {
@@ -389,11 +412,6 @@ export class Logins {
     const ask = await receiveFile(this.#backend, { name, size: body.length }, sourceOf(body));
     return (await this.#backend.request({ ...ask, replaces: "" })).answer.status;
   }
-}
-
-/** Whether a request comes from a page that was not opened with a link. */
-export function excludesLinks({ url = "" }: WebRequest): boolean {
-  return /[?&]as=login(?:&|$)/.test(queryOf(url));
 }
 
 /**

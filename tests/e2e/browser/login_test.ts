@@ -39,6 +39,16 @@ Deno.test({
     await page.waitForSelector("#files-undo");
     assertEquals(await page.evaluate("document.cookie"), "", "scripts do not get the session");
 
+    // The session expires. The page asks for the login at its next start.
+    await page.context().clearCookies({ name: /^ring_(page|session)/ });
+    await page.reload();
+    await page.getByLabel("The ring's secret").fill(secret.trim());
+    for (const key of ["Tab", "Space", "Enter"]) await page.keyboard.press(key);
+    await page.waitForSelector("body.owner");
+    const { expires = 0 } = (await page.context().cookies()).find(({ name }) => /^ring_(page|session)/.test(name)) ??
+      {};
+    assertEquals(Math.round((expires - Date.now() / 1000) / 86_400), 30);
+
     await page.click("#who summary");
     await watched.assertAccessible();
     await page.click("#log-out");
@@ -52,6 +62,12 @@ Deno.test({
     await (await choosing).setFiles(machine.path("a.html"));
     await watched.waitForText("#files-body .name", "a.html");
     await page.waitForSelector("#log-in", { state: "hidden" });
+    // A search takes words, and shows a file that arrives later.
+    await page.fill("#files-search", "HTML a");
+    await watched.waitForText("#files-summary", "1 file found");
+    const headers = { authorization: `Bearer ${secret.trim()}` };
+    await (await fetch(`${origin}/Ä/b.html`, { method: "PUT", headers, body: "b" })).text();
+    await watched.waitForText("#files-summary", "2 files found");
     watched.assertOnlyAsked([origin]);
   },
 });

@@ -5,7 +5,7 @@ import { cookiesIn, type HttpRequest } from "../http_connection.ts";
 import { visitors } from "../people.ts";
 import type { StepKind } from "./step.ts";
 
-const weekMs = 7 * 86_400_000;
+const dayMs = 86_400_000;
 
 /** Sends a request of a browser to the ring's page. */
 function browse(actor: Actor, request: HttpRequest, cookie?: string): Promise<Answered> {
@@ -13,22 +13,27 @@ function browse(actor: Actor, request: HttpRequest, cookie?: string): Promise<An
   return actor.with({ person: visitors.stranger }).http({ ...request, fields, origin: "page" });
 }
 
-/** Logs a new browser in: with the secret, or with a code, which a second browser then tries at another server. */
+/**
+ * Logs a new browser in: with the secret, or with a code, which a second browser then tries at another server. Every
+ * second one stays logged in.
+ */
 export const login: StepKind<{ readonly via: "form" | "cli" | "page" }> = {
   weight: 3,
   choose: (dice) => ({ via: dice.oneOf("form", "cli", "page") }),
   plan({ id, via }, { actor, ring, model, setup }) {
     // A full ring cannot store a login.
     if (setup.hasLittleRoom) return undefined;
+    const stay = id % 2 === 0 ? "&stay" : "";
     const logIn = async () => {
       if (via === "form") {
-        const body = `secret=${actor.person.login?.password}`;
+        const body = `secret=${actor.person.login?.password}${stay}`;
         return await browse(actor, { method: "POST", path: "_ring/login", body });
       }
       const { text } = via === "cli"
-        ? await actor.ring("login")
+        ? await actor.ring("login", ...stay ? ["--stay"] : [])
         : await actor.http({ method: "POST", path: "_ring/pass" });
-      const request = { method: "GET", path: /_ring\/login\?ticket=[\w.]+/.exec(text)?.[0] ?? "" };
+      const [link = ""] = /_ring\/login\?ticket=[\w.&]+/.exec(text) ?? [];
+      const request = { method: "GET", path: via === "cli" ? link : link + stay };
       const first = await browse(actor, request);
       const second = await browse(actor.with({ server: ring.at(1) }), request);
       return second.isOk ? { ...first, isOk: false, text: "the code works twice" } : first;
@@ -39,7 +44,7 @@ export const login: StepKind<{ readonly via: "form" | "cli" | "page" }> = {
       const cookie = cookiesIn(result);
       const { text } = await browse(actor, { method: "GET", path: "_ring/logins.json" }, cookie);
       const { own = "none" }: { own?: string } = JSON.parse(text);
-      model.browsers.set(id, { name: `browser${id}`, cookie, id: own, until: Date.now() + weekMs });
+      model.browsers.set(id, { name: `browser${id}`, cookie, id: own, until: Date.now() + (stay ? 30 : 7) * dayMs });
       return result;
     };
     return { run, mustSucceed: true };

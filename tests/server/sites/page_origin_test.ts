@@ -252,6 +252,27 @@ testWithNet("a code works once, and an ended login gets neither files nor events
   assertEquals(await statusesOf(page, laptop), refused);
 });
 
+testWithNet("each way to log in lasts a week, or 30 days for those who stay, and is listed with that end", async () => {
+  await using server = await start();
+  const { page, site } = server;
+  const password = await addKey(server, "wiki/");
+  const ways = [
+    (stay: string) => page("POST /_ring/login", firefox, `secret=${secret.reveal()}${stay}`),
+    (stay: string) => page("POST /_ring/login", firefox, `secret=${password}${stay}`),
+    (stay: string) => site("POST /_ring/login", firefox, `secret=${password}${stay}`),
+    (stay: string) => page(`GET /${makeLoginReference(secret)}${stay}`, firefox),
+  ];
+  for (const way of ways) {
+    for (const [stay, days] of [["", 7], ["&stay=on", 30]] as const) {
+      assertStringIncludes((await way(stay)).header("set-cookie") ?? "", `Max-Age=${days * 86_400};`);
+      const [{ id, since, until }] = JSON.parse((await page("GET /_ring/logins.json", bearer)).text).logins;
+      assertEquals(until - since, days * 86_400_000);
+      await page(`POST /_ring/end-login?id=${id}`, bearer);
+    }
+  }
+  assertStringIncludes((await page("POST /_ring/login", firefox, "secret=typo&stay=on")).text, '"stay" checked');
+});
+
 testWithNet("two rings on one machine have cookies of their own", async () => {
   const other = new Secret(Secret.generate());
   await using stack = new AsyncDisposableStack();
@@ -277,7 +298,7 @@ testWithNet("a ring stores a bounded number of logins, and a full one still lets
   assertEquals((await server.page("GET /_ring/log.json", oldest)).status, 401);
 
   await using full = await start({ bytesMax: 10 });
-  const answer = await full.page("POST /_ring/login", firefox, `secret=${secret.reveal()}`);
+  const answer = await full.page("POST /_ring/login", firefox, `stay&secret=${secret.reveal()}`);
   assertMatch(answer.header("set-cookie") ?? "", /; Max-Age=3600;/);
   assertEquals((await full.page("GET /_ring/log.json", cookieOf(answer))).status, 200);
   await full.page("POST /_ring/logout", cookieOf(answer));
