@@ -134,6 +134,11 @@ Deno.test({
       for (const server of ring.servers) Object.assign(server, { status: "alive", incarnation: 2 });
       ring.tellLists();
       await watched.waitForText("#state.calm h1", "All 4 servers");
+      const largest = await watched.page.evaluate(`[...document.querySelectorAll("h1, h2, [role=heading]")]
+        .filter((one) => one.checkVisibility())
+        .map((one) => [parseFloat(getComputedStyle(one).fontSize), one.textContent])
+        .sort(([a], [b]) => b - a)[0][1]`);
+      assertEquals(largest, "All files");
       assertEquals(await icon(), calm);
     }),
 });
