@@ -295,7 +295,7 @@ export class FileList {
         "li",
         {},
         name === folder
-          ? element("span", { "aria-current": "page" }, text)
+          ? element("span", { "aria-current": "page", role: "heading", "aria-level": 2 }, text)
           : element("a", { href: fileRoute(name) }, text),
       )
     );
