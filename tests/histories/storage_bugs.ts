@@ -14,8 +14,8 @@ export const storageBugs: readonly PlantedBug[] = [
     name: "each deletion of a dump counts as a deleted file",
     rule: "room",
     file: "lib/storage/versions/version_choice.ts",
-    find: "isDeleted: record === deleted,",
-    replace: 'isDeleted: end?.type === "deleted",',
+    find: " && ended > protectedFrom",
+    replace: "",
   },
   {
     name: "an upload of unknown size drops deleted files",

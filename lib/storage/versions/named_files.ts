@@ -75,10 +75,13 @@ function isSameFile(
   return next.sha256 === content.sha256 || tombstones.every((tombstone) => isStepOfSave(tombstone, next));
 }
 
-/** Office programs move a document aside, and rename a new file. Editors move `a.txt` to `a.txt~`, and write it again. */
 function isStepOfSave(tombstone: FileRecord, next: FileRecord): boolean {
   const aside = movedTo(tombstone);
-  if (aside === undefined || !isOneCommand(tombstone, next)) return false;
+  return aside !== undefined && isOneCommand(tombstone, next) && completesSave(next, aside);
+}
+
+/** Office programs move a document aside, and rename a new file. Editors move `a.txt` to `a.txt~`, and write it again. */
+function completesSave(next: FileRecord, aside: string): boolean {
   return movedFrom(next) !== undefined || aside.startsWith(next.name);
 }
 
@@ -106,13 +109,13 @@ function findArrival(tombstone: FileRecord, read: ReadRecords): FileRecord | und
   return to === undefined ? undefined : read(to).find(({ stamp }) => stamp === tombstone.stamp);
 }
 
-/** The name in the same folder from which a file was moved, if a rename has filled that name again at once. */
+/** The name in the same folder from which a file was moved, if a save has filled that name again at once. */
 function findSavedDocument(aside: FileRecord, read: ReadRecords): string | undefined {
   const document = movedFrom(aside);
   if (document === undefined || folderAbove(document) !== folderAbove(aside.name)) return undefined;
   const records = read(document);
   const next = records.findLast(({ stamp, deleted }) => !deleted && stamp > aside.stamp);
-  if (next === undefined || movedFrom(next) === undefined) return undefined;
+  if (next === undefined || !completesSave(next, aside.name)) return undefined;
   // If this save was thinned out, the next one shows how the document is saved.
   const isThinned = !records.some(({ stamp }) => stamp === aside.stamp);
   return isThinned || isSoonAfter(next, aside) ? document : undefined;

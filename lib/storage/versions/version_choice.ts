@@ -16,6 +16,7 @@
  *    needs them. So they count for no limit, and go only on a full disk.
  *
  * With `--keep-at-least`, the recent ones of the last three groups are **protected**, and never go (`protection.ts`).
+ * During that time every deleted file is a last copy, also if its name was deleted again.
  */
 import { bringsBack } from "../../protocol/records/command_kind.ts";
 import { movedTo } from "../../protocol/records/move.ts";
@@ -90,9 +91,9 @@ interface Counted {
   /** How many versions have the body. */
   readonly versions: number;
   readonly bytes: number;
-  /** Whether any of its versions is the last deleted file of a name. */
+  /** Whether any of its versions is a deleted file that counts as a last copy. */
   readonly isDeleted: boolean;
-  /** How many newer versions its file has. Those with the content of the file do not count. */
+  /** How many newer versions its file has. Empty ones, and those with the content of the file, do not count. */
   readonly depth: number;
   readonly began: number;
   readonly ended: number;
@@ -211,13 +212,14 @@ export function takeCensusNow(kept: KeptVersions, options: CensusOptions): Censu
 
 /** All versions, each with only the bytes of its row. `undefined` marks the end of a step. */
 function* versionsOf(kept: KeptVersions): Generator<Counted | undefined> {
+  const protectedFrom = kept.keepAtLeastMs === 0 ? Infinity : kept.date - kept.keepAtLeastMs;
   for (let after = "";; yield undefined) {
     const page = kept.page({ after, limit: censusStep });
     // The temporary files of all saves ask for the same document.
     const known = new Map<string, readonly FileRecord[]>();
     const read = (name: string) => known.getOrInsertComputed(name, () => kept.recordsOf(name));
     for (const [name, versions] of Map.groupBy(page, ({ record }) => record.name)) {
-      yield* countName(versions, { current: kept.look(name), read });
+      yield* countName(versions, { current: kept.look(name), read, protectedFrom });
       after = name;
     }
     if (page.length < censusStep) return;
@@ -227,7 +229,7 @@ function* versionsOf(kept: KeptVersions): Generator<Counted | undefined> {
 /** The versions of one name. */
 function countName(
   versions: readonly EndedVersion[],
-  { current, read }: { readonly current: FileRecord | undefined; readonly read: ReadRecords },
+  { current, read, protectedFrom }: { current: FileRecord | undefined; read: ReadRecords; protectedFrom: number },
 ): readonly Counted[] {
   const files = splitIntoFiles(withCurrent(versions.map(({ record }) => record), current), read);
   const deleted = files.find(({ end }) => end.type === "deleted")?.contents[0];
@@ -240,7 +242,8 @@ function countName(
     const isLeftBehind = end?.type === "saved" || (end?.type === "moved" && live === undefined);
     const depth = isLeftBehind ? versionsMax : newer;
     if (live === undefined && (isLeftBehind || record === deleted)) content = record.sha256;
-    if (!record.deleted && record.sha256 !== content) newer++;
+    // File managers store an empty file before each upload.
+    if (!record.deleted && record.size > 0 && record.sha256 !== content) newer++;
     const removedAt = movedTo(next) === undefined && next?.sha256 !== record.sha256 ? ended : 0;
     return {
       record,
@@ -249,7 +252,7 @@ function countName(
       hasBody: false,
       versions: 1,
       bytes: bytesOfVersion(record) - record.size,
-      isDeleted: record === deleted,
+      isDeleted: record === deleted || (end?.type === "deleted" && ended > protectedFrom),
       depth,
       began: stampMillis(record.stamp),
       ended,

@@ -34,6 +34,11 @@ const events = {
     await home.put("Camera/1.jpg");
   },
   save: (home: Home) => home.saveByRenames(talk),
+  /** A file manager first stores an empty file. */
+  async copyOver(home: Home): Promise<void> {
+    await home.empty(talk);
+    await home.put(talk);
+  },
   async overwrite(home: Home): Promise<void> {
     for (const name of oldPhotos) await home.put(name);
   },
@@ -55,7 +60,7 @@ export const reusedNames: StepKind<ReusedNames> = {
   weight: 2,
   choose(dice) {
     const often = ["fileScan", "deleteScan", "camera", "save", "save", "add"] as const;
-    const all = [...often, ...often, "fileMany", "overwrite", "overwriteTwice", "restart"] as const;
+    const all = [...often, ...often, "fileMany", "copyOver", "overwrite", "overwriteTwice", "restart"] as const;
     return { protects: dice.pick([false, true]), events: Array.from({ length: 12 }, () => dice.pick(all)) };
   },
   plan: ({ id, protects, events: chosen }, { actor, setup }) =>
@@ -135,6 +140,11 @@ class Home {
     return status < 300;
   }
 
+  async empty(name: string): Promise<void> {
+    await this.#change({ method: "PUT", path: name, body: "" });
+    this.#end(name, { isDeleted: false });
+  }
+
   async delete(name: string): Promise<void> {
     if (this.#files.has(name)) await this.#change({ method: "DELETE", path: name });
     this.#end(name, { isDeleted: true });
@@ -184,10 +194,11 @@ class Home {
     this.#files.delete(name);
   }
 
-  /** The last copy of each name, and the originals. */
+  /** The last copy of each name, and the originals. The flag also protects every deleted file. */
   get #lastCopies(): readonly Copy[] {
     return this.#copies.filter((copy, _, all) =>
-      this.#originals.has(copy.sha256) || all.findLast(({ name }) => name === copy.name) === copy
+      this.#originals.has(copy.sha256) || (this.#protects && copy.isDeleted) ||
+      all.findLast(({ name }) => name === copy.name) === copy
     );
   }
 

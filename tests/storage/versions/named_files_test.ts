@@ -70,6 +70,11 @@ for (const [what, [script, expected]] of Object.entries(cases)) {
   });
 }
 
+Deno.test("the backup that an editor deletes after each save is a version", () => {
+  const names = play("a=1 a>a~ a=2 -a~ . a>a~ a=3 -a~ . a>a~ a=4 . -a~");
+  assertEquals(filesOf(names, "a~").map(({ end }) => end.type), ["deleted", "saved", "saved"]);
+});
+
 Deno.test("a deleted file stays deleted when the content of a later, moved one is dropped", () => {
   const names = play("a=1 -a . a=2 a>b");
   names.get("a")?.splice(1, 1);
