@@ -3,6 +3,7 @@ import type { RingClient } from "../client/client.ts";
 import { assertFewEnough } from "../client/files_limit.ts";
 import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
+import { movedTo } from "../protocol/records/move.ts";
 import { isHeadersFile, quoteText } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { type Stamp, stampMillis, stampZero } from "../ring/stamp.ts";
@@ -44,18 +45,32 @@ export async function listEarlierNames(remote: Remote, names: readonly string[])
     const records = await Array.fromAsync(client.versions(name));
     const isOwn = ({ stamp }: FileRecord) => found.get(name)?.has(stamp);
     const isShared = splitIntoFiles(records).some(({ contents, end }) =>
-      end.type !== "moved" || !contents.every(isOwn)
+      end.type === "there" || (end.type === "deleted" && end.isReplacedAtOnce) || !contents.every(isOwn)
     );
     return { name, isShared, leftAt: stampMillis(records[records.findIndex(isOwn) - 1]?.stamp ?? stampZero) };
   };
   return await unlessUnlisted(async () => {
-    for await (const versions of remote.each(names, { act: (client, name) => client.earlierVersions(name) })) {
+    for await (const versions of remote.each(names, { act: listCopies })) {
       for (const { name, stamp } of versions) found.getOrInsert(name, new Set()).add(stamp);
     }
     for (const name of names) found.delete(name);
     const earlier = await Array.fromAsync(remote.each([...found.keys()], { act: describe }));
     return earlier.sort((a, b) => a.name < b.name ? -1 : 1);
   });
+}
+
+/** The versions of a file under its earlier names, and those that its saves have moved aside. */
+async function listCopies(client: RingClient, name: string): Promise<readonly FileRecord[]> {
+  const records = await Array.fromAsync(client.versions(name));
+  const copies = [...await client.earlierVersions(name)];
+  for (const aside of new Set(records.flatMap((record) => movedTo(record) ?? []))) {
+    const files = splitIntoFiles(
+      await Array.fromAsync(client.versions(aside)),
+      (other) => other === name ? records : [],
+    );
+    for (const { contents, end } of files) if (end.type === "saved" && end.document === name) copies.push(...contents);
+  }
+  return copies;
 }
 
 /** The files that have had a name, the newest first. */

@@ -62,6 +62,8 @@ testAsOwner(
     await moveOverDav(owner, { from: "d/new.tmp", to: "d/doc" });
     await owner.send({ method: "DELETE", target: "/d/old.tmp" });
     assertEquals(await bin(owner), []);
+    const { output } = await owner.run("purge d/doc --dry-run");
+    assertStringIncludes(output, 'until you purge them, too: "d/new.tmp", "d/old.tmp"');
     await owner.run("delete d/doc");
     assertStringIncludes((await owner.run("purge d/ --deleted --yes")).output, "1 deleted file purged");
     assertEquals(await owner.context().ask((client) => Array.fromAsync(client.list("d/", { versions: true }))), []);
