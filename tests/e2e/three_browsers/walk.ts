@@ -13,11 +13,11 @@ import { takePhoto } from "../browser/camera.ts";
 import { Machine } from "../ring_process.ts";
 import { startHttp2Site } from "../web/http2_site.ts";
 import { pageOrigin } from "../web_front.ts";
-import { type Driver, openChromium, openFirefox, openWebKit, type Point } from "./drivers.ts";
-import { greenPdf, showsGreenPage } from "./pdf.ts";
+import { openChromium, openFirefox, openWebKit } from "./drivers.ts";
+import { greenPdf } from "./pdf.ts";
+import { Tab, withinMs } from "./tab.ts";
 
 const ip = "10.71.0.1";
-const withinMs = 60_000;
 
 Deno.test({
   name: "the page and the lab",
@@ -73,6 +73,7 @@ Deno.test({
         await machine.run(["private", "Taxes/", ...server.clientFlags, "--secret-file", "secret"]);
         await readPdf(tab, { origin, secret });
         await openDisguisedPages(tab, { origin, secret });
+        await moveLivePhoto(tab, { origin, secret, photo: late, film: machine.path("MOV_1.mp4") });
         await Deno.writeTextFile(clock, "+8d");
         await openBookmark(guest, addresses.album);
         await takeFirstLesson(tab, origin);
@@ -175,7 +176,7 @@ async function walkAsGuest(
   await tab.waitUntil(`text("#album").includes("7\u00a0photos")`);
   await tab.click("#download-all");
   const archive = `${home}/Downloads/Summer in ${tab.engine}.zip`;
-  const hasAll = () => execute("unzip", "-t", archive).then((said) => said.match(/ OK$/gm)?.length === 8, () => false);
+  const hasAll = () => execute("unzip", "-t", archive).then((said) => said.match(/ OK$/gm)?.length === 9, () => false);
   await eventually(hasAll, { what: "the archive", withinMs });
   await tab.assertNoError();
   return { album: `${await tab.value("location.href")}`, photo };
@@ -250,8 +251,7 @@ async function endLogin(
   await tab.shoot("ended");
   await tab.logIn(secret);
   await tab.waitFor(".owner tr[data-name='Documents/IMG_8.jpg']");
-  const names = (await ask("files.json?search=IMG_8")).files.map(({ name }: { name: string }) => name);
-  assertEquals(names, ["Documents/IMG_8.jpg", "Rome/IMG_8.jpg"]);
+  assertEquals(await findNames({ origin, secret }, "IMG_8"), ["Documents/IMG_8.jpg", "Rome/IMG_8.jpg"]);
   await tab.assertNoError();
 }
 
@@ -261,17 +261,33 @@ interface Login {
   readonly secret: string;
 }
 
-async function putFile({ origin, secret }: Login, file: { name: string; body: string; type?: string }): Promise<void> {
+async function findNames({ origin, secret }: Login, text: string): Promise<string[]> {
+  const answer = await fetch(`${origin}/_ring/files.json?search=${text}`, {
+    headers: { authorization: `Bearer ${secret}` },
+  });
+  return (await answer.json()).files.map(({ name }: { name: string }) => name);
+}
+
+async function putFile(
+  { origin, secret }: Login,
+  file: { name: string; body: BodyInit; type?: string },
+): Promise<void> {
   const headers = { "Authorization": `Bearer ${secret}`, "Content-Type": file.type ?? "application/pdf" };
   const answer = await fetch(`${origin}/${file.name}`, { method: "PUT", headers, body: file.body });
   assertEquals(answer.ok, true, await answer.text());
 }
 
-/** Reads a private PDF in its preview and behind "Open", and then its older version. */
+/** Searches for a private PDF, reads it in its preview and behind "Open", and then its older version. */
 async function readPdf(tab: Tab, login: Login): Promise<void> {
   const name = "Taxes/2025/Tax return.pdf";
   for (const text of ["Draft", "Tax return"]) await putFile(login, { name, body: greenPdf(text) });
-  await tab.open(`${login.origin}/_ring/#/files/Taxes/2025/`);
+  await tab.open(`${login.origin}/_ring/#/files/`);
+  await tab.waitFor("tr[data-name='Taxes/']");
+  await tab.shoot("top");
+  await tab.click("#files-search");
+  await tab.driver.type("2025 tax");
+  await tab.waitUntil(`all("tr[data-name]").map((row) => row.dataset.name).join() === "${name}"`);
+  await tab.shoot("search");
   await tab.click(`tr[data-name='${name}'] .name a`);
   await tab.waitForPdf("the preview");
   await tab.shoot("pdf");
@@ -308,6 +324,28 @@ async function openDisguisedPages(tab: Tab, login: Login): Promise<void> {
   assertEquals(await tab.value("localStorage.ran"), null);
 }
 
+/** Moves a photo with the picker of folders. Its film and its edits go along. */
+async function moveLivePhoto(
+  tab: Tab,
+  { photo, film, ...login }: Login & { photo: string; film: string },
+): Promise<void> {
+  await putFile(login, { name: "Party/live.jpg", body: await Deno.readFile(photo), type: "image/jpeg" });
+  await putFile(login, { name: "Party/live.mp4", body: await Deno.readFile(film), type: "video/mp4" });
+  await putFile(login, { name: "Party/live.xmp", body: "<edits/>", type: "application/xml" });
+  await tab.driver.go("about:blank");
+  await tab.open(`${login.origin}/_ring/#/files/Party/`);
+  await tab.click(".owner tr[data-name='Party/live.jpg'] input");
+  await tab.click("#selection-move");
+  await tab.click("#folder-picker [data-folder='']");
+  await tab.waitFor("#folder-picker [data-folder='Taxes/']");
+  await tab.shoot("move");
+  await tab.click("#folder-picker [data-folder='Taxes/']");
+  await tab.click("#question-confirm");
+  await tab.waitUntil(`text("#toast").includes("3 files moved")`);
+  assertEquals(await findNames(login, "live"), ["Taxes/live.jpg", "Taxes/live.mp4", "Taxes/live.xmp"]);
+  await tab.assertNoError();
+}
+
 /** Opens a bookmark, which has the former name of the album, when the session in the cookie is over. */
 async function openBookmark(tab: Tab, bookmark: string): Promise<void> {
   await tab.driver.go("about:blank");
@@ -334,127 +372,6 @@ async function takeFirstLesson(tab: Tab, origin: string): Promise<void> {
   await tab.click("#choices button:nth-child(3)");
   await tab.waitUntil(`text("#done").includes("That was lesson 1")`);
   await tab.assertNoError();
-}
-
-/** The steps of a user. Expressions can call `all(selector)` and `text(selector)`. */
-class Tab {
-  constructor(readonly driver: Driver, readonly engine: string) {}
-
-  /** Opens a page, waits until its script has started, and collects its errors from then on. */
-  async open(url: string): Promise<void> {
-    await this.driver.go(url);
-    await this.waitUntil(`all("#too-old").length === 0 && all("#theme").length`);
-    await this.value(`{
-      window.errors = [];
-      addEventListener("error", ({ message }) => errors.push(message));
-      addEventListener("unhandledrejection", ({ reason }) => errors.push(String(reason)));
-      addEventListener("securitypolicyviolation", ({ blockedURI }) => errors.push(blockedURI));
-      // Under its driver, WebKit closes the dialog for files at once.
-      addEventListener("cancel", ({ target }) => window.hasOpenedDialog ||= target.type === "file", true);
-    }`);
-  }
-
-  async value(expression: string): Promise<unknown> {
-    const all = "(selector) => [...document.querySelectorAll(selector)]";
-    const text = `(selector) => document.querySelector(selector)?.textContent ?? ""`;
-    const result = `((all, text) => ${expression})(${all}, ${text})`;
-    return JSON.parse(await this.driver.run(`JSON.stringify(${result} ?? null)`));
-  }
-
-  async waitUntil(expression: string): Promise<void> {
-    try {
-      // A page that is being replaced cannot run scripts.
-      await eventually(() => this.value(expression).then(Boolean, () => false), { what: expression, withinMs });
-    } catch (cause) {
-      const state = await this.value("[location.href, window.errors, document.body.innerText.slice(-600)]");
-      throw new Error(`The page has ${JSON.stringify(state)}`, { cause });
-    }
-  }
-
-  waitFor(selector: string): Promise<void> {
-    return this.waitUntil(`all("${selector}").length`);
-  }
-
-  /** Waits until a `greenPdf` is on the screen. Scripts cannot look into a browser's viewer. */
-  async waitForPdf(what: string): Promise<void> {
-    await eventually(async () => showsGreenPage(await this.driver.screenshot()), { what, withinMs });
-  }
-
-  /** Clicks the middle of an element. Aims again if that has moved away while a slow driver moved the mouse. */
-  async click(selector: string, times = 1): Promise<void> {
-    for (let tries = 0; tries < 3; tries++) {
-      await this.driver.click(await this.#aimAt(selector), times);
-      if (!await this.value("window.hasMissed").catch(() => false)) return;
-    }
-    throw new Error(`Three clicks have missed ${selector}`);
-  }
-
-  /** Returns the middle of an element, as soon as that rests on the screen and nothing covers it. */
-  async #aimAt(selector: string): Promise<Point> {
-    const middle = `{
-      const [target] = all("${selector}");
-      target.scrollIntoView({ block: "nearest", behavior: "instant" });
-      const { left, top, width, height } = target.getBoundingClientRect();
-      const [x, y] = [Math.round(left + width / 2), Math.round(top + height / 2)];
-      const isFree = target instanceof SVGElement || target.contains(document.elementFromPoint(x, y));
-      const isResting = window.middle?.x === x && window.middle.y === y;
-      window.middle = { x, y };
-      return isFree && isResting && !target.closest(".pill")?.getAnimations().length;
-    }`;
-    await this.waitUntil(middle);
-    return await this.value(`{
-      window.hasMissed = false;
-      addEventListener("click", (event) => {
-        window.hasMissed = !event.target.closest("${selector}") && !(all("${selector}")[0] instanceof SVGElement);
-        if (hasMissed) event.stopPropagation(), event.preventDefault();
-      }, { capture: true, once: true });
-      return middle;
-    }`) as Point;
-  }
-
-  /** Adds files. The click has to open the dialog, in which no driver can choose. */
-  async add(paths: readonly string[]): Promise<void> {
-    await this.value("window.hasOpenedDialog = false");
-    await this.click("#choose-files");
-    await this.waitUntil("hasOpenedDialog");
-    await this.driver.choose("#choose-files-input", paths);
-    await this.waitUntil(`text("#toast").includes("${paths.length} file") && all("#uploads[hidden], .guest").length`);
-  }
-
-  async logIn(secret: string): Promise<void> {
-    await this.click("#log-in");
-    await this.click("#login-secret");
-    await this.driver.type(secret);
-    await this.click("#login-form .primary");
-  }
-
-  /** Begins an upload, and holds its bytes back, as a slow line would. Returns the function that lets them go. */
-  async holdUpload(path: string): Promise<() => Promise<unknown>> {
-    await this.value(`{
-      const { prototype, prototype: { send } } = XMLHttpRequest;
-      prototype.send = function (body) {
-        if (!body) return send.call(this);
-        prototype.send = send;
-        window.release = () => send.call(this, body);
-      };
-    }`);
-    await this.driver.choose("#choose-files-input", [path]);
-    await this.waitUntil(`"release" in window`);
-    return () => this.value("release()");
-  }
-
-  async assertNoError(): Promise<void> {
-    assertEquals(await this.value("errors"), []);
-  }
-
-  async shoot(name: string): Promise<void> {
-    const folder = Deno.env.get("SCREENSHOTS");
-    for (const width of folder === undefined ? [] : [390, 1440, 1200]) {
-      await this.driver.resize(width, 800);
-      await this.waitUntil(`innerWidth === ${width} && all("tbody img").every((tile) => tile.naturalWidth > 0)`);
-      await Deno.writeFile(`${folder}/${name}-${width}-${this.engine}.png`, await this.driver.screenshot());
-    }
-  }
 }
 
 /** Runs a program, and returns its output. */
