@@ -164,12 +164,14 @@ export class SiteRules {
   /**
    * The file or folder for which a `_headers` says `! Basic-Auth`, if that includes this file. A site with a password
    * for all its files needs that line to exempt another public folder. So there it does not count for a password that
-   * the other folder has set itself, in the `_headers` of `setIn`.
+   * the other folder has set itself, in the `_headers` of `setIn`. That also holds when the site has ended its password,
+   * as the line is easily forgotten then.
    */
   async findDeclaredOpen(name: string, setIn = ""): Promise<string | undefined> {
     const { site = "" } = this.#backend.privacy.now;
+    const index = `${site}index.html`;
     const isExempt = setIn !== "" && !setIn.startsWith(site) && !name.startsWith(site) &&
-      (await this.passwordOf(`${site}index.html`))?.place === site;
+      ((await this.passwordOf(index))?.place ?? await this.findDeclaredOpen(index)) === site;
     const find = async ({ folder, path }: Place) => {
       if (isExempt && folder === site) return undefined;
       const headers = await this.#newestHeaders(folder);

@@ -168,4 +168,7 @@ testWithDomains("the exemption of a domain does not end that domain's own passwo
   await deployShop(`${ruleFor("/menu.pdf", "bob:other")}/\n  ! Basic-Auth\n/index.html\n  ! Basic-Auth\n`);
   assertStringIncludes(await tried("move b/menu.pdf b/card.pdf"), "would lose its password");
   assertEquals(await statusesOf(owner, "/b/", "/b/menu.pdf"), [200, 401]);
+  await deploy(owner, `/*\n  ! Basic-Auth\n${exemption}`);
+  assertStringIncludes(await deployShop("# lost\n"), "would lose its password");
+  assertEquals(await statusesOf(owner, "/", "/b/menu.pdf"), [200, 401]);
 });
