@@ -7,7 +7,8 @@ export function useSmallDisk(root: string, bytes: number | undefined): Disposabl
   const usedBytes = () =>
     fs.globSync("**", { cwd: root }).map((name) => Deno.lstatSync(`${root}/${name}`))
       .reduce((sum, { isFile, size }) => sum + (isFile ? size : 0), 0);
-  const blocks = bytes === undefined ? 0 : usedBytes() + bytes;
+  // A mirror leaves a hundredth free.
+  const blocks = bytes === undefined ? 0 : Math.ceil((usedBytes() + bytes) / 0.99);
   const disks: { statfsSync(path: string): fs.StatsFs } = fs;
   return replaceMethod(
     disks,

@@ -60,9 +60,9 @@ const rooms = [
   [50, 40, "abc"],
   [50, 50, "c"],
   // Only without spare room does the download fit.
-  [50, 65, "c"],
+  [50, 65, ""],
   // It cannot fit.
-  [50, 81, "abc"],
+  [50, 71, "abc"],
 ] as const;
 
 for (const [free, bytes, expected] of rooms) {
@@ -78,7 +78,8 @@ for (const [free, bytes, expected] of rooms) {
     if (bytes === 0) pass(1);
     else aside.makeRoom(bytes);
     assertEquals(asideTexts(directory.path).map(([name]) => name).join(""), expected);
-    const line = 'The disk is short of room, so x/.ring/replaced no longer keeps its oldest 2 files: "a", "b"';
+    const files = expected === "" ? '3 files: "a", "b", "c"' : '2 files: "a", "b"';
+    const line = `The disk is short of room, so x/.ring/replaced no longer keeps its oldest ${files}`;
     assertEquals(aside.takeLines("x"), expected === "abc" ? [] : [line]);
   });
 }
@@ -92,7 +93,7 @@ Deno.test("a full disk keeps the copies whose room would not help", permissions,
   assertEquals(asideTexts(directory.path), ["letter: short"]);
 });
 
-Deno.test("the same bounds end a database with its log, but never one that has changed", permissions, async () => {
+Deno.test("age and number end a database that has not changed, and a lack of room does not", permissions, async () => {
   using directory = new TempDirectory();
   const { aside, world, add, pass } = asideIn(directory.path);
   for (let number = 1; number <= 5; number++) {
@@ -108,13 +109,10 @@ Deno.test("the same bounds end a database with its log, but never one that has c
   Deno.writeTextFileSync(`${directory.path}/1-wal`, "a later commit");
   pass(30);
   assertEquals(kept(), "1345");
-  add("a", "a plain file goes first");
+  add("a", "a plain file");
   world.free = 9;
-  for (const left of ["1345", "145"]) {
-    aside.makeRoom(0);
-    assertEquals(kept(), left);
-  }
-  assertMatch(aside.takeLines("a").join(), /databases no longer keeps 1 file.*x\.db/);
+  aside.makeRoom(20);
+  assertEquals(kept(), "1345");
   world.free = 1000;
   pass(1);
   assertEquals(kept(), "1");

@@ -40,6 +40,14 @@ testAsOwner("a log waits with its database, and a move needs no room", async (ow
   mirrors.assertTexts({ "b/x.db": "old", "b/x.db-wal": undefined, "b/moved": film });
 });
 
+testAsOwner("downloads leave room for the state", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  using _ = useSmallDisk(mirrors.b.folder.root, 409_000);
+  owner.save({ "a/film": "1".repeat(409_600) });
+  await mirrors.pass(1000);
+  mirrors.assertTexts({ "b/film": undefined });
+});
+
 testAsOwner("a disk that does not tell its room gets all files", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   using _ = useSmallDisk(mirrors.b.folder.root, undefined);

@@ -4,7 +4,7 @@
  * name.
  *
  * A copy ends for three reasons only: it is 30 days old, its name gets a fourth copy, or the disk is short of room.
- * The same reasons end the unchanged databases of `aside_databases.ts`, which go last for room.
+ * The first two also end the unchanged databases of `aside_databases.ts`. A program may still have those open.
  */
 import { dirname } from "node:path";
 import process from "node:process";
@@ -15,7 +15,7 @@ import { readableNames } from "../../../runtime/system/files.ts";
 import { exists } from "../../folder/write_file.ts";
 import { isMissing } from "../../local_error.ts";
 import { namesText } from "../../words.ts";
-import { type AsideDatabase, AsideDatabases, databasesFolder, filesOf } from "../databases/aside_databases.ts";
+import { AsideDatabases } from "../databases/aside_databases.ts";
 import { ownFolder } from "../notice/local_tree.ts";
 
 /** The path of the folder in a mirror. */
@@ -29,6 +29,9 @@ const copiesMax = 3;
 
 /** The disk is short if less than this share of it is free, and less than these bytes. */
 const spare = { share: 1 / 100, bytesMax: 100_000_000 };
+
+/** Downloads leave that share free for the mirror's state, but at most so many bytes. */
+const reserveBytesMax = 8_000_000;
 
 /** How often the age of the copies and the free room are checked, in milliseconds. */
 const sweepMs = 10_000;
@@ -64,12 +67,7 @@ export class AsideFiles {
   readonly #clock: Clock;
   readonly #roomOf: (path: string) => DiskRoom;
   /** The names of the copies that have come or gone since {@linkcode takeLines}. */
-  readonly #news: Record<"added" | "surplus" | "givenUp" | "databases", string[]> = {
-    added: [],
-    surplus: [],
-    givenUp: [],
-    databases: [],
-  };
+  readonly #news: Record<"added" | "surplus" | "givenUp", string[]> = { added: [], surplus: [], givenUp: [] };
   #sweptAt = -Infinity;
 
   /** `root` is the folder of the mirror. */
@@ -80,10 +78,10 @@ export class AsideFiles {
     this.#roomOf = roomOf;
   }
 
-  /** The free room of the disk; `Infinity` if it is unknown. */
+  /** The room for downloads; `Infinity` if it is unknown. */
   get freeBytes(): number {
     const { total, free } = this.#roomOf(dirname(this.#path));
-    return total === 0 ? Infinity : free;
+    return total === 0 ? Infinity : Math.max(0, free - reserveOf(total));
   }
 
   /** Adds a copy of a name, and returns its path. `move` has to bring the file to that path. */
@@ -145,27 +143,23 @@ export class AsideFiles {
 
   /** Gives up the oldest copies if the disk is too short for so many new bytes. Keeps all if that would not help. */
   makeRoom(bytes: number): void {
-    if (this.#listFolders().length === 0 && this.databases.isEmpty) return;
+    if (this.#listFolders().length === 0) return;
     const { total, free } = this.#roomOf(dirname(this.#path));
     const spareBytes = Math.min(total * spare.share, spare.bytesMax);
     if (total === 0 || free >= bytes + spareBytes) return;
     // With twice the spare room, the disk is not short again at once.
-    const copies = this.#findOldest(bytes + 2 * spareBytes - free) ?? this.#findOldest(bytes - free) ?? [];
+    const copies = this.#findOldest(bytes + 2 * spareBytes - free) ??
+      this.#findOldest(bytes + reserveOf(total) - free) ?? [];
     for (const copy of copies) {
-      if ("fingerprint" in copy) {
-        this.databases.remove(copy);
-        this.#news.databases.push(copy.name);
-      } else {
-        Deno.removeSync(`${copy.folder.path}/${copy.name}`);
-        this.#removeEmptied(`${copy.folder.path}/${copy.name}`);
-        this.#news.givenUp.push(copy.name);
-      }
+      Deno.removeSync(`${copy.folder.path}/${copy.name}`);
+      this.#removeEmptied(`${copy.folder.path}/${copy.name}`);
+      this.#news.givenUp.push(copy.name);
     }
   }
 
   /** The fewest of the oldest copies that have so many bytes; `undefined` if all together have less. */
-  #findOldest(bytes: number): readonly (Copy | AsideDatabase)[] | undefined {
-    const found: (Copy | AsideDatabase)[] = [];
+  #findOldest(bytes: number): readonly Copy[] | undefined {
+    const found: Copy[] = [];
     let leftBytes = bytes;
     for (const folders of Map.groupBy(this.#listFolders(), ({ day }) => day).values()) {
       if (leftBytes <= 0) break;
@@ -175,11 +169,6 @@ export class AsideFiles {
         leftBytes -= copy.size;
       }
     }
-    for (const database of this.databases.findUnchanged()) {
-      if (leftBytes <= 0) break;
-      found.push(database);
-      for (const { facts } of filesOf(database)) leftBytes -= facts.size;
-    }
     return leftBytes <= 0 ? found : undefined;
   }
 
@@ -188,7 +177,7 @@ export class AsideFiles {
     const folder = `${path}/${asideFolder}`;
     const line = (names: string[], describe: (files: string) => string) =>
       names.length === 0 ? [] : [describe(countText(names.length, "file")) + namesText(names.splice(0))];
-    const { added, surplus, givenUp, databases } = this.#news;
+    const { added, surplus, givenUp } = this.#news;
     return [
       ...line(
         added,
@@ -200,10 +189,6 @@ export class AsideFiles {
           `${folder} keeps ${copiesMax} copies of a name, so the mirror has deleted the oldest copy of ${files}`,
       ),
       ...line(givenUp, (files) => `The disk is short of room, so ${folder} no longer keeps its oldest ${files}`),
-      ...line(
-        databases,
-        (files) => `The disk is short of room, so ${path}/${databasesFolder} no longer keeps ${files}`,
-      ),
     ];
   }
 
@@ -253,4 +238,8 @@ function measureDisk(path: string): DiskRoom {
   } catch {
     return { total: 0, free: 0 }; // the next write reports a disk that has failed
   }
+}
+
+function reserveOf(diskBytes: number): number {
+  return Math.min(diskBytes * spare.share, reserveBytesMax);
 }

@@ -17,8 +17,8 @@ export interface Admitted extends Disposable {
 export class DownloadRoom {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
-  /** The bytes of the running batches, by the promises of their ends. */
-  readonly #running = new Map<Promise<void>, number>();
+  /** The running batches, by the promises of their ends. */
+  readonly #running = new Map<Promise<void>, { readonly bytes: number; readonly isLarge: boolean }>();
 
   constructor(parts: MirrorParts, books: Bookkeeping) {
     this.#parts = parts;
@@ -30,10 +30,14 @@ export class DownloadRoom {
     const { aside } = this.#parts.writer;
     const groups = groupSteps(planned, (step) => this.#bytesOf(step));
     const wanted = groups.reduce((sum, { bytes }) => sum + bytes, 0);
-    // Two films may each fit, but not both. The free room tells only when the first has arrived.
-    const fitsBeside = () => this.#running.values().reduce((sum, bytes) => sum + bytes, wanted) <= aside.freeBytes;
     const isLarge = groups.some(({ bytes }) => bytes > batchBytesMax);
-    while (isLarge && this.#running.size > 0 && !fitsBeside()) await Promise.race(this.#running.keys());
+    // Two batches may each fit, but not both. The free room tells only when the first has arrived. Small files never
+    // wait for a film.
+    const mustWait = () => {
+      const others = [...this.#running.values()].filter((other) => isLarge || !other.isLarge);
+      return others.length > 0 && others.reduce((sum, { bytes }) => sum + bytes, wanted) > aside.freeBytes;
+    };
+    while (wanted > 0 && mustWait()) await Promise.race(this.#running.keys());
     if (wanted > 0) aside.makeRoom(wanted);
     const { freeBytes } = aside;
     const refused = new Set<FolderStep>();
@@ -44,7 +48,7 @@ export class DownloadRoom {
     }
     for (const step of refused) this.#books.waitForRoom(step.name, this.#bytesOf(step));
     const { promise, resolve } = Promise.withResolvers<void>();
-    if (taken > 0) this.#running.set(promise, taken);
+    if (taken > 0) this.#running.set(promise, { bytes: taken, isLarge });
     const end = () => {
       this.#running.delete(promise);
       resolve();

@@ -20,7 +20,7 @@ import { type FileFacts, sizeAndDate } from "../note/state.ts";
 import { factsOf, ownFolder } from "../notice/local_tree.ts";
 
 /** The path of the folder in a mirror. */
-export const databasesFolder = `${ownFolder}/databases`;
+const databasesFolder = `${ownFolder}/databases`;
 
 /** A database or a log. `ending` is one of {@linkcode databaseEndings}. */
 export interface DatabaseFile {
