@@ -107,7 +107,7 @@ start() {
     reason="$directory belongs to another user, or is not private"
     is_whole "$directory" || return
   fi
-  : >"$directory/used"
+  { true >"$directory/used"; } 2>/dev/null || true # the disk may be read-only
   case $self in /*) ;; *) self=$PWD/${self#./} ;; esac
   export RING_PROGRAM="$self"
   run "$directory/deno" "$directory" "$@"

@@ -163,6 +163,17 @@ Deno.test("the self-extracting head runs no command if the program cannot name i
   assertEquals([code, args], [2, []]);
 });
 
+Deno.test("the self-extracting head starts although it cannot note the use of its cache", needed, async () => {
+  using setting = await buildHead();
+  const options = { env: { XDG_CACHE_HOME: setting.cache } };
+  await start(setting.ring, options);
+  // Not even root can write to a folder as to a file.
+  const used = join(unpackedDirectory(join(setting.cache, "ring")), "used");
+  await Deno.remove(used);
+  await Deno.mkdir(used);
+  assertEquals((await start(setting.ring, options)).code, 0);
+});
+
 Deno.test("the self-extracting head removes unpacked versions that were not started for a month", needed, async () => {
   using setting = await buildHead();
   const { ring, cache } = setting;
