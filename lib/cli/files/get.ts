@@ -153,8 +153,11 @@ function getOnce(
     if (output !== undefined && output !== nullDevice) {
       context.print(`got ${name} ${sizeText(size)}, in ${output}`);
       // Only folders get a private list: a single file is not a backup.
-      const ask = async (client: RingClient) =>
-        isInPrivatePart(await client.status(), name) || await isProtected(client, name);
+      const ask = async (client: RingClient) => {
+        const status = await client.status();
+        // With a site folder, an upload is private unless it names a public folder.
+        return status.site === undefined && (isInPrivatePart(status, name) || await isProtected(client, name));
+      };
       if (await (client.closed ? context.ask(ask) : ask(client))) {
         context.print(`not everybody can read it in the ring: \`ring put ${output}\` does not keep it private`);
       }

@@ -323,7 +323,10 @@ function sortFiles(
   };
 }
 
-/** Names the links and keys that reach these closed files, or this folder. Leaves out those of `gains`. */
+/**
+ * Names the links and keys that reach these closed files, or this folder. Leaves out those of `gains`, and keys for the
+ * whole ring, which would be named every time.
+ */
 export function reportKeys(
   report: Report,
   { readers: { keys = [], hasMoreKeys }, names, gains = [] }: Pick<ReadersQuestion, "gains"> & {
@@ -334,7 +337,7 @@ export function reportKeys(
   const [first] = names;
   if (first === undefined) return;
   const isNamed = (key: ReachingKey) => gains.some(({ name, isLink }) => name === key.name && !isLink === !key.isLink);
-  const reaching = findReaching(keys, names).filter((key) => !isNamed(key));
+  const reaching = findReaching(keys, names).filter((key) => !isNamed(key) && (key.isLink || !key.places.includes("")));
   if (reaching.length > 0) {
     const files = names.filter(testOf(reaching.flatMap(({ places }) => places)));
     const what = isFolderName(first) ? `files in ${first}` : filesText(files) + namesText(files);

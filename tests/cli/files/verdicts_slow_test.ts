@@ -199,9 +199,19 @@ testWithSite("a verdict counts the files whose names do not fit in its frame", a
   assertEquals([added?.count, added?.names.length], [1200, 200]);
 });
 
-testAsOwner("a private mirror names the keys of its folder at its first start", async (owner) => {
+testAsOwner(
+  "a private mirror names the keys of its folder at each start, but none for the whole ring",
+  async (owner) => {
+    owner.save({ "Pictures/a.jpg": "photo" });
+    await owner.addKey({ name: "ben", read: ["Pictures/"], write: [] });
+    assertStringIncludes(await owner.mirrorOnce("~/Pictures --private"), 'the key "ben" can read files in Pictures/');
+    await owner.addKey({ name: "apps", read: [""], write: [""] });
+    assertStringIncludes(await owner.mirrorOnce("~/Pictures"), 'People with the key "ben" can read');
+  },
+);
+
+testWithSite("a download of a private file prints one line", async (owner) => {
   owner.save({ "Pictures/a.jpg": "photo" });
-  await owner.addKey({ name: "ben", read: ["Pictures/"], write: [] });
-  assertStringIncludes(await owner.mirrorOnce("~/Pictures --private"), 'the key "ben" can read files in Pictures/');
-  assert(!(await owner.mirrorOnce("~/Pictures")).includes('"ben"'));
+  await owner.run("put ~/Pictures");
+  assertEquals((await owner.run("get Pictures/a.jpg -o ~/b.jpg")).output.trim().split("\n").length, 1);
 });

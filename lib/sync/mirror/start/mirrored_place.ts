@@ -153,7 +153,7 @@ export async function preparePlace(
     if (isPrivate) {
       const text = visitors === undefined ? "" : visitorTexts[visitors];
       context.remark(`${folder} is the private folder ${prefix} of the ring${text}`);
-      if (isNew || !before?.isPrivate) reportKeys(context, { readers, names: [prefix.normalize()] });
+      reportKeys(context, { readers, names: [prefix.normalize()] });
     } else if ((visitors ?? "everybody") === "everybody" && (await findPublic(client, [prefix])).length > 0) {
       const url = urlOf(prefix, status);
       const remedy = prefix === "" || status.site !== undefined
