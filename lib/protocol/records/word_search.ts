@@ -2,7 +2,8 @@
  * The search by words. A name matches if its path has every word of the query.
  *
  * A word may be any piece of the path, as Chinese has no spaces. It may span separators only from the start of a word:
- * "email" finds `e-mail`, but "2012" does not find `2020-12`.
+ * "email" finds `e-mail`, but "2012" does not find `2020-12`. A date such as "2025-02-20" is one word, as its parts
+ * would find the whole year.
  *
  * Each word becomes a regular expression with all forms of its letters. That is several times as fast as removing the
  * case and the accents from every name.
@@ -21,6 +22,9 @@ const accents = "\u0300-\u036f\u05b0-\u05c2\u064b-\u065f\xad\u200b-\u200f\ufe0f"
 /** Spaces and punctuation. All characters with a meaning in a regular expression are among them. */
 const separators = "\\s!-/:-@[-`{-~¡«´·»¿ʼ‐-‧、。〈-〟・！-／＿";
 
+/** A separator within a date or another number. */
+const numberGap = /(?<=\d)[-./_](?=\d)/;
+
 /** Returns the names that match, in their order. It takes them as the lines of one text, which is much faster. */
 export type NameFilter = (lines: string) => string[];
 
@@ -37,7 +41,7 @@ let alphabet: Alphabet | undefined;
 
 /** The filter for a query. A query without any word, such as `#`, has to be a piece of the name. */
 export function filterByWords(query: string): NameFilter {
-  const words = fold(query).match(new RegExp(`[^${separators}]+`, "g"));
+  const words = fold(query).match(new RegExp(`(?:[^${separators}]|${numberGap.source})+`, "g"));
   if (words === null) return (lines) => lines.split("\n").filter((name) => name.includes(query.trim()));
   const { forms, expand } = alphabet ??= makeAlphabet();
   // The longest word comes first, as it probably excludes the most names.
@@ -52,12 +56,16 @@ export function filterByWords(query: string): NameFilter {
 }
 
 function patternOf(word: string, forms: Alphabet["forms"]): RegExp {
-  const letters = [...word].slice(0, wordLettersMax).map((letter) => {
+  const anyFormOf = (letter: string) => {
     const split = letter.normalize("NFD");
     return `(?:${letter}|[${forms.get(letter) ?? ""}]${split === letter ? "" : `|${split}`})`;
-  });
-  const spanning = `(?<![^${separators}])${letters.join(`[${separators}${accents}]*`)}`;
-  return new RegExp(`${letters.join(`[${accents}]*`)}|${spanning}`);
+  };
+  let left = wordLettersMax;
+  const parts = word.split(numberGap).map((part) => [...part].filter(() => left-- > 0).map(anyFormOf))
+    .filter((letters) => letters.length > 0);
+  const within = parts.map((letters) => letters.join(`[${accents}]*`)).join(`[${separators}]*`);
+  const spanning = `(?<![^${separators}])${parts.flat().join(`[${separators}${accents}]*`)}`;
+  return new RegExp(`${within}|${spanning}`);
 }
 
 /** Removes case and accents. Upper case turns ß into SS, and both i and ı into I. */

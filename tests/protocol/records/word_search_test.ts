@@ -31,3 +31,10 @@ Deno.test("one name has to have all words, and a word spans separators only from
     assertEquals(filterByWords(query)(Object.keys(cases).join("\n")), [], query);
   }
 });
+
+Deno.test("a date finds only its day, however the name writes it", () => {
+  const days = ["2025/02/20/a", "IMG_20250220", "scan2025_02_20"];
+  const lines = [...days, "2025-03-01", "2025-20-02"].join("\n");
+  for (const query of ["2025-02-20", "2025.02"]) assertEquals(filterByWords(query)(lines), days, query);
+  assertEquals(filterByWords("1.".repeat(5000))(lines), []);
+});
