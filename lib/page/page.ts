@@ -479,7 +479,8 @@ async function rename(name: string): Promise<void> {
   location.replace(fileRoute(to));
   const { command, note } = renamed;
   const onUndo = () => readRoute().rest === to && location.replace(fileRoute(name));
-  showDone({ text: `Renamed to ${to}${note && `. ${note}`}`, command, names: [name, to], onUndo });
+  const verb = parentOf(to) === parentOf(name) ? "Renamed" : "Moved";
+  showDone({ text: `${verb} to ${to}${note && `. ${note}`}`, command, names: [name, to], onUndo });
 }
 
 async function move(names: readonly string[], { folder, isCopy }: { folder: string; isCopy: boolean }): Promise<void> {

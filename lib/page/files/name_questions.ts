@@ -31,7 +31,17 @@ export async function askNewName(whole: string, status: OwnStatus | undefined): 
     isOffered: (folder) => folder !== whole && leadsToOwn(folder, status),
   });
   const name = resolveName(await asked ?? "", whole);
-  return name === whole ? undefined : name;
+  const chosen = await askForEnding(name, whole);
+  return chosen === whole ? undefined : chosen;
+}
+
+/** Offers to keep the ending of a file whose new name has none. */
+async function askForEnding(name: string, old: string): Promise<string | undefined> {
+  const [ending, newEnding] = [old, name].map((one) => /[^/](\.\d?[a-z][a-z\d]*)$/i.exec(one)?.[1]);
+  if (ending === undefined || newEnding !== undefined) return name;
+  const text = "Without its ending, programs may not open the file.";
+  const answer = await choose({ title: `Keep ${ending}?`, text, confirm: "Keep", other: "Remove" });
+  return answer && (answer.isOther ? name : name + ending);
 }
 
 /** Asks for the folder that files and folders are moved or copied to. */

@@ -49,9 +49,10 @@ export const sessionPage: Content = page(
 
 /** The form for the ring's secret, or the password of a key. */
 export function formPage(error = "", { stays = false } = {}): Content {
+  // Without an action, the browser keeps the folder of a bookmark, which is in the fragment of its address.
   return page(
     "Log in to the ring",
-    `<form method="post" action="login">
+    `<form method="post"${error && ' action="login"'}>
 <h1>Log in to the ring</h1>
 <p>Has somebody sent you a link? Open it again: you need nothing else.</p>
 <p><label for="secret">The ring's secret, or the password of a key</label></p>

@@ -103,7 +103,7 @@ Deno.test({
     await owner.go("blog/b.txt");
     await owner.page.getByLabel("Rename or move").first().click();
     await owner.answer("Later/b.txt");
-    await owner.watched.waitForText("#toast-text", "Renamed to Later/b.txt. Later/ is private.");
+    await owner.watched.waitForText("#toast-text", "Moved to Later/b.txt. Later/ is private.");
     assertEquals(await album.isPublic("Later/b.txt"), false);
   },
 });

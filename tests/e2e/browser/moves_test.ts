@@ -97,7 +97,15 @@ Deno.test({
       await page.click("#panel [aria-label='Rename or move']");
       for (const folder of ["rows/", ""]) await page.click(`#folder-picker [data-folder='${folder}']`);
       await page.click("#question-confirm");
-      await said("Renamed to note.txt");
+      await said("Moved to note.txt");
+    });
+
+    await step("a new name without an ending gets a question", async () => {
+      await rename("rows/Rome/a.jpg", "St. Peter");
+      await watched.waitForText("#question-title", "Keep .jpg?");
+      await page.click("#question-confirm");
+      await said("Renamed to rows/Rome/St. Peter.jpg");
+      assertEquals(await namesIn("rows/Rome/"), ["AAE", "MOV", "jpg", "jpg.xmp"].map((end) => `St. Peter.${end}`));
     });
 
     await step("Download all has the files that an album does not show, unless the link hides positions", async () => {

@@ -69,7 +69,7 @@ Deno.test({
     await owner.go("b.txt");
     await page.click("#panel [aria-label='Rename or move']");
     await owner.answer("www/b.txt");
-    await confirm("b.txt", "Renamed to www/b.txt");
+    await confirm("b.txt", "Moved to www/b.txt");
 
     // Nothing is asked if nothing gets more readers.
     await owner.transfer("c.txt", { target: "Best" });

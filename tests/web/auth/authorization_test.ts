@@ -111,7 +111,7 @@ testWithNet("with --private reading requires the secret, too, except for load ba
 testWithNet("a browser that has logged in may write until its session ends", async () => {
   await using site = await openSite({ secret, isPrivate: true }, files);
   const form = await site.ask("/_ring/login");
-  assertMatch(form.text, /<form method="post" action="login">/);
+  assertMatch(form.text, /<form method="post">/);
   assertMatch(form.header("content-security-policy") ?? "", /^default-src 'none'; .*form-action 'self'/);
   const answer = await logIn(site, ` ${text}\n`);
   assertEquals([answer.status, answer.header("location")], [303, "./"]);
