@@ -258,7 +258,7 @@ for (const hasSecret of [true, false]) {
 testWithoutSite("a client at the HTTP port is not told to start a server", async (owner) => {
   const remote = new Remote({
     addresses: [new URL(owner.ring.server().web ?? "").host],
-    readOptions: () => Promise.resolve({ secret: "s".repeat(32), timeoutMs: 60_000 }),
+    readOptions: () => Promise.resolve({ secret: new Secret(Secret.generate()), timeoutMs: 60_000 }),
     hintFor: () => "start a server",
   });
   const { message } = await assertRejects(() => remote.connect(), Error, "this is an HTTP port");

@@ -119,7 +119,7 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a creator that has no room for its own write stays alive",
     file: "lib/ring/replication/writes.ts",
-    find: '      if (write.own?.status === "failed" && !hasFailed) repair.requireSync();\n',
+    find: "      if (isMissedHere(write) && !hasFailed) repair.requireSync();\n",
     replace: "",
   },
   {
