@@ -37,6 +37,11 @@ export function isShot(file: Named): boolean {
   return isPicture(file) || isFilm(file);
 }
 
+/** Whether browsers hand a file of this type to their PDF viewer. A comma would begin a second type. */
+export function isPdfType(contentType: string): boolean {
+  return /^application\/pdf(?:;[^,]*)?$/i.test(contentType);
+}
+
 /** The part of a name that the files of one shot share. */
 export function stemOf({ name }: Named): string {
   return withoutEnding(name).toLowerCase();

@@ -1,5 +1,5 @@
 /** The preview of a file: a picture, a PDF, a rendered page, or the beginning of a text. Scripts do not run. */
-import { isPdfType } from "../../protocol/records/guest_files.ts";
+import { isPdfType } from "../../albums/file_kind.ts";
 import { element } from "../shared/element.ts";
 import { fileIcon } from "../controls/icon.ts";
 import { lastPart } from "./names.ts";

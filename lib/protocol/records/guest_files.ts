@@ -41,11 +41,6 @@ export function isActiveType(contentType: string): boolean {
   return isCodeType(contentType) || isPageType(contentType);
 }
 
-/** Whether browsers hand a file of this type to their PDF viewer. A comma would begin a second type. */
-export function isPdfType(contentType: string): boolean {
-  return /^application\/pdf(?:;[^,]*)?$/i.test(contentType);
-}
-
 /** The content type with which no browser runs a file. */
 export const plainTextType = "text/plain; charset=utf-8";
 

@@ -7,9 +7,10 @@
  *   worker, or as a service worker. A sandbox alone does not prevent this.
  * - A PDF has no sandbox, as WebKit's viewer stays blank in one. With `nosniff`, browsers never read it as a page.
  */
+import { isPdfType } from "../../albums/file_kind.ts";
 import type { ReplyFields } from "../../files/problem.ts";
 import { contentTypeOf } from "../../protocol/records/content_type.ts";
-import { isCodeType, isPageType, isPdfType, plainTextType } from "../../protocol/records/guest_files.ts";
+import { isCodeType, isPageType, plainTextType } from "../../protocol/records/guest_files.ts";
 
 /** The policy of a PDF. The browser's viewer has an origin of its own, where this policy does not apply. */
 const pdfPolicy = "script-src 'none'";
