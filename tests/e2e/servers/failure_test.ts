@@ -63,7 +63,7 @@ testOnMachine("a server with --ip 0.0.0.0 needs --advertise", async (machine) =>
 
 testOnMachine("a server does not start if it is its own previous server", async (machine) => {
   const server = machine.spawnServer(["--memory", "--port", "4043", "--prev-port", "4043"]);
-  await assertFails(server, { code: 5, message: /itself/, listens: true });
+  await assertFails(server, { code: 5, message: /this server's own address/, listens: true });
 });
 
 testOnMachine("a server gives up if the previous one is silent for 10 s", async (machine) => {
