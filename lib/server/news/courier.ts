@@ -118,7 +118,7 @@ export class Courier {
 
   /** Posts a message, unless it is too early for the next attempt. After `later`, call this again. */
   async send(news: readonly State[] | "test", signal: AbortSignal): Promise<Outcome> {
-    if (!this.isReady) return "later";
+    if (!this.isReady || (this.needsTest && news !== "test")) return "later";
     const states = news === "test" ? [describeTest()] : news;
     const what = states.map(({ title }) => title).join("; ");
     const error = await this.#post(states, signal);

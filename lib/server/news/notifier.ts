@@ -118,8 +118,8 @@ export class Notifier implements Job {
     }
     if (courier === undefined) return;
     if (objectIn(webhooks.tested)[self] === courier.mark) courier.noteTested();
-    if (courier.needsTest) return void await this.#send(courier, "test");
-    const wasReady = courier.isReady;
+    const wasReady = courier.isReady && !courier.needsTest;
+    if (courier.needsTest) await this.#send(courier, "test");
     await this.#sendDisclosures(courier);
     if (this.#now() - (this.#replacedAt ?? Infinity) >= this.#settleMs) this.#news.reset();
     this.#replacedAt = sender?.id === self ? undefined : this.#replacedAt ?? this.#now();
