@@ -128,9 +128,13 @@ export class StatusModel {
 
   async #checkMessages(lastedMs: number): Promise<string[]> {
     const wasSure = ({ text }: Trouble) => this.#before.some((one) => one.text === text && one.isSure);
+    // An alarm about two clocks that differ stays open if the other one goes wrong at once.
+    const wasSent = (trouble: Trouble) =>
+      this.#sent.has(trouble.text) ||
+      (isOf(trouble, "clock") && this.#open.values().some(({ kind }) => kind === "clock"));
     const findUnsent = () =>
       this.#truthOf().troubles.filter((trouble) =>
-        trouble.isSure && wasSure(trouble) && !trouble.isDismissed && !this.#sent.has(trouble.text) &&
+        trouble.isSure && wasSure(trouble) && !trouble.isDismissed && !wasSent(trouble) &&
         lastedMs >= (isOf(trouble, "behind", "mirror") ? dueMs.long : dueMs.usual) && this.#ring.canSend
       );
     const wrong = [...this.#readMessages()];
@@ -147,7 +151,9 @@ export class StatusModel {
       if (!trouble?.isSure) this.noteWorse(text);
       // A disk at its limit is full again and again, and each reboot hides who has --notify.
       const overMs = isOf(recent, "full", "room", "unwatched") ? dueMs.long : dueMs.usual;
-      if (trouble !== undefined || lastedMs < overMs || !this.#ring.canSend) continue;
+      // A server that is off does not catch up.
+      const lasts = trouble !== undefined || (isOf(recent, "behind") && recent.server?.isRunning === false);
+      if (lasts || lastedMs < overMs || !this.#ring.canSend) continue;
       this.#sent.delete(text);
       this.#recent.delete(text);
     }

@@ -78,6 +78,10 @@ export class Household implements Disposable {
     return !faults.stall && this.files.keys().every((name) => store.look(name));
   }
 
+  #missesDeletion({ faults }: Server, name: string): boolean {
+    return faults.stall === "records" && !this.files.has(name);
+  }
+
   /** Whether all running servers can store notes, and one that has caught up has the latest. The others can ask it. */
   get #canNote(): boolean {
     const { live } = this.ring;
@@ -103,7 +107,7 @@ export class Household implements Disposable {
       if (lacks.some((other) => other.server !== server && other.names.length > 0)) this.unfinishedSources.add(server);
       else if (live.length === servers.length) this.unfinishedSources.delete(server);
       for (const name of this.damaged.get(server) ?? []) {
-        if (!names.includes(name)) this.damaged.get(server)?.delete(name);
+        if (!names.includes(name) && !this.#missesDeletion(server, name)) this.damaged.get(server)?.delete(name);
       }
       const isListed = (name: string) => lacks.some((other) => !other.names.includes(name));
       if (server.faults.stall !== "records") names.filter(isListed).forEach((name) => this.listed.add(name));
@@ -145,7 +149,9 @@ export class Household implements Disposable {
     const troubles: Trouble[] = [];
     for (const [server, found] of this.damaged) {
       // Only a running server can be looked into. A file that another one has is being repaired.
-      const damaged = [...found].filter((name) => lacks.get(server)?.includes(name) ?? true);
+      const damaged = [...found].filter((name) =>
+        (lacks.get(server)?.includes(name) ?? true) || this.#missesDeletion(server, name)
+      );
       const names = damaged.filter((name) => nowhere.includes(name));
       const isSure = names.length > 0 && server.isRunning;
       if (damaged.length > 0) troubles.push({ text: texts.lost(server), kinds: ["lost"], server, isSure, names });
