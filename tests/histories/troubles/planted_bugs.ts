@@ -150,7 +150,7 @@ export const statusBugs: readonly PlantedBug[] = [
     name: "a partition loses the failure of a backup",
     rule: "status",
     file: "lib/server/news/mirror_keeper.ts",
-    find: "await this.#restoreBackups(stored);",
+    find: "if (isCurrent) await this.#restoreBackups(stored);",
     replace: "",
   },
 ];
