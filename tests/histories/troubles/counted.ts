@@ -43,7 +43,9 @@ function counted(play: Situation, { servers }: { servers?: number } = {}): Troub
           if (texts.length !== messages.length || !messages.every((one) => texts.some((text) => one.test(text)))) {
             return { wrong: `the messages are ${JSON.stringify(texts)}, and not [${messages}]` };
           }
-          const titles = (await askHealth(actor.server))?.problems.map(({ title }) => title);
+          const ask = async () => (await askHealth(actor.server))?.problems.map(({ title }) => title);
+          // On a busy machine, the skipped time can overtake the answers of the other servers.
+          const titles = await ask().then((titles) => titles?.length === problems ? titles : ask());
           if (titles?.length !== problems) return { wrong: `the status has [${titles}], and not ${problems} problems` };
         }
         return ring.webhook?.testCount === testCount ? {} : { wrong: "a test message comes without a reason" };
