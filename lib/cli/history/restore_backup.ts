@@ -31,13 +31,7 @@ import { keepProtected } from "../../sync/backup/backup_passwords.ts";
 import { planRestoredPrivacy } from "../../sync/backup/backup_privacy.ts";
 import { readBackupReaders } from "../../sync/backup/backup_readers.ts";
 import { checkRestored, chooseRestored, openBackup } from "../../sync/backup/restore_plan.ts";
-import {
-  judgeArrivals,
-  reportGains,
-  reportOlderPasswords,
-  reportRefusal,
-  reportVerdict,
-} from "../../sync/send/judge.ts";
+import { judgeArrivals, reportGains, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
 import { sendAll } from "../../sync/send/send.ts";
 import { type Deletion, stepOfLine, type Upload } from "../../sync/send/step.ts";
 import { sizeText } from "../../sync/words.ts";
@@ -139,10 +133,12 @@ export async function restoreBackup(
       `${folder}: ${numberText(tasks.length)} to restore, ${numberText(same)} unchanged, ` +
       `${numberText(damaged.size)} damaged`
     );
+    const whole = await judgeAll();
     // Without a site folder, `keepProtected` first closes the files that would be opened.
-    const report = status.site === undefined ? reportRefusal : reportVerdict;
-    const verdict = { ...await judgeAll(), opensNew };
-    return { ...outcome, json: { ...outcome.json, dryRun: true, files: tasks, ...report(context, verdict) } };
+    const verdict = status.site === undefined
+      ? { ...optional("refusal", whole.refusal), ...optional("gains", whole.gains) }
+      : { ...whole, opensNew };
+    return { ...outcome, json: { ...outcome.json, dryRun: true, files: tasks, ...reportVerdict(context, verdict) } };
   }
   // Servers of older releases read a text that begins with "restore " as a restore with `--at`.
   context.beginCommand(`restored ${name} from ${folder}`);

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import type { Gain } from "../../../lib/ring/request.ts";
 import { replaceMethod } from "../../server/double.ts";
-import { type Owner, testAsOwner } from "../owner.ts";
+import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
 import { askPage, put } from "./household.ts";
 
@@ -87,6 +87,13 @@ for (const [before, command, expected] of cases) {
     }
   });
 }
+
+testWithoutSite("the dry run of a restore from a backup names its gains without a site folder, too", async (owner) => {
+  await put(owner, { "album/cake": "cake", "album/passport": "passport" });
+  await type(owner, `private album/; backup ~/b; delete album/passport; ${share}`);
+  const { json, output } = await owner.run("restore album/ --from ~/b --dry-run");
+  assertEquals(textOf(Object(json).gains), "oma: album/passport, 1 before", output);
+});
 
 testAsOwner("a terminal asks only before guests see what was deleted before their link", async (owner) => {
   const time = await put(owner, { "album/cake": "cake", "album/passport": "passport" });
