@@ -175,9 +175,9 @@ export class WriteQueue {
       const outcome = outcomes[index];
       if (outcome === undefined) continue;
       if (outcome.outcome === "full") {
-        this.#driver.noteLack();
+        this.#driver.noteLack(write.record.name);
         this.#options.activity.refusals.note("room");
-      }
+      } else this.#driver.noteRoom(write.record.name);
       if (outcome.outcome === "stored") {
         const { activity } = this.#options;
         if (isOwnFile(write.record.name)) activity.ownFiles++;
