@@ -74,6 +74,20 @@ export const binBugs: readonly PlantedBug[] = [
     replace: "undefined",
   },
   {
+    name: "an empty upload counts as a newer copy",
+    rule: "lastCopy",
+    file: "lib/storage/versions/version_choice.ts",
+    find: "!record.deleted && record.size > 0 && record.sha256 !== content",
+    replace: "!record.deleted && record.sha256 !== content",
+  },
+  {
+    name: "--keep-at-least protects only the last deleted file of a name",
+    rule: "lastCopy",
+    file: "lib/storage/versions/version_choice.ts",
+    find: '(end?.type === "deleted" && ended > protectedFrom)',
+    replace: "false",
+  },
+  {
     name: "a second write hides the loss of an original",
     rule: "lastCopy",
     file: "lib/storage/versions/version_choice.ts",

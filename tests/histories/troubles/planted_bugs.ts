@@ -15,6 +15,13 @@ export const statusBugs: readonly PlantedBug[] = [
     also: [{ find: 'return completeness.isComplete ? "whole" : "unsure";', replace: 'return "whole";' }],
   },
   {
+    name: "a server stays full until it has caught up",
+    rule: "status",
+    file: "lib/server/driver.ts",
+    find: "this.#withoutRoom.delete(name);",
+    replace: "",
+  },
+  {
     name: "a server keeps its lost files to itself",
     rule: "status",
     file: "lib/server/health/own_condition.ts",
