@@ -23,7 +23,7 @@ interface Difference {
   readonly patch?: Patch;
 }
 
-const [v09, v010] = lastReleases;
+const [v09, v010, v10] = lastReleases;
 
 export const differences: readonly Difference[] = [
   { release: v09, reason: "releases disagree", what: "`connect({ secret })` and `list(null)` throw a `TypeError`" },
@@ -100,4 +100,21 @@ export const differences: readonly Difference[] = [
   { release: v010, reason: "leak", what: "A link that cannot change files shows no dot files" },
   { release: v010, reason: "leak", what: "`ring join` saves a key in place of the secret" },
   { release: v010, reason: "leak", what: "With that key, `ring invite` and another `ring join` are writes" },
+  { release: v10, reason: "wrong result", what: "`ring status --check` also fails if the last copy" },
+  {
+    release: v10,
+    reason: "wrong result",
+    what: "A backup without `--nightly` is late only if it has run on three days",
+  },
+  {
+    release: v10,
+    reason: "wrong result",
+    what: "A stuck file also fails `ring status --check` while its mirror is off",
+  },
+  { release: v10, reason: "wrong result", what: "`--deleted` leaves out the temporary file" },
+  { release: v10, reason: "wrong result", what: "that has no dry run refuses `dry-run` with 400" },
+  { release: v10, reason: "leak", what: "cannot end the own password of another public folder" },
+  { release: v10, reason: "wrong result", what: "`ring forget` gives the `verdict` `unknown` instead of `enough`" },
+  { release: v10, reason: "leak", what: "The `next` of `files.json?search=` is no longer a name" },
+  { release: v10, reason: "leak", what: "the site answers 404 for a folder without `index.html`" },
 ];
