@@ -151,8 +151,8 @@ export class StatusModel {
       if (!trouble?.isSure) this.noteWorse(text);
       // A disk at its limit is full again and again, and each reboot hides who has --notify.
       const overMs = isOf(recent, "full", "room", "unwatched") ? dueMs.long : dueMs.usual;
-      // A server that is off does not catch up.
-      const lasts = trouble !== undefined || (isOf(recent, "behind") && recent.server?.isRunning === false);
+      // A server that is off does not catch up, and nobody sees whether it has room.
+      const lasts = trouble !== undefined || (isOf(recent, "behind", "full") && recent.server?.isRunning === false);
       if (lasts || lastedMs < overMs || !this.#ring.canSend) continue;
       this.#sent.delete(text);
       this.#recent.delete(text);

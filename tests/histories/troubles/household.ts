@@ -36,10 +36,14 @@ export class Household implements Disposable {
   readonly dismissed = new Set<string>();
   /** The server whose disk is full. */
   full: { readonly server: Server; readonly disk: Disposable } | undefined;
-  /** Present if a forgotten server had files that no other has; `isSure` if another server has seen their records. */
-  missing: { readonly isSure: boolean } | undefined;
   /**
-   * The servers from which another one was fetching when they last ran. It knows how many files it lacked, not which.
+   * Present if a forgotten server had files that no other has. The servers that have seen their records know that, and
+   * so do those that have caught up with them.
+   */
+  missing: { readonly knownTo: Set<Server> } | undefined;
+  /**
+   * The servers from which another one was fetching when they last ran. It knows how many files it lacked, not which,
+   * and counts the ring's own notes, too.
    */
   readonly unfinishedSources = new Set<Server>();
   backup: BackupModel | undefined;
@@ -78,6 +82,10 @@ export class Household implements Disposable {
     return !faults.stall && this.files.keys().every((name) => store.look(name));
   }
 
+  get #knowsMissing(): boolean {
+    return this.ring.live.some((server) => this.missing?.knownTo.has(server));
+  }
+
   #missesDeletion({ faults }: Server, name: string): boolean {
     return faults.stall === "records" && !this.files.has(name);
   }
@@ -103,8 +111,10 @@ export class Household implements Disposable {
     const hasLatest = live.some((server) => !isBehind(server) && server !== this.full?.server);
     if (!hasLatest && live.length < servers.length) this.isSplit = true;
     const lacks = live.map((server) => ({ server, names: this.lackedBy(server) }));
+    const fetching = lacks.filter(({ server, names }) => names.length > 0 || server === this.full?.server);
     for (const { server, names } of lacks) {
-      if (lacks.some((other) => other.server !== server && other.names.length > 0)) this.unfinishedSources.add(server);
+      if (this.#knowsMissing && this.#hasCaughtUp(server)) this.missing?.knownTo.add(server);
+      if (fetching.some((other) => other.server !== server)) this.unfinishedSources.add(server);
       else if (live.length === servers.length) this.unfinishedSources.delete(server);
       for (const name of this.damaged.get(server) ?? []) {
         if (!names.includes(name) && !this.#missesDeletion(server, name)) this.damaged.get(server)?.delete(name);
@@ -172,7 +182,7 @@ export class Household implements Disposable {
     for (const server of this.rebuilt) {
       troubles.push({ text: texts.rebuilt(server), kinds: ["rebuilt"], server, isSure: server.isRunning });
     }
-    if (missing) troubles.push({ text: texts.missing, kinds: ["missing"], isSure: missing.isSure });
+    if (missing) troubles.push({ text: texts.missing, kinds: ["missing"], isSure: this.#knowsMissing });
     if (this.setup.lacksCertificate) {
       troubles.push({ text: "the certificate is missing", kinds: ["certificate"], isSure: true });
     }

@@ -207,9 +207,9 @@ const forget: TroubleKind = {
       if (home.full?.server === server) makeRoom(home);
       const only = [...home.files.keys()].filter((name) => ring.live.every(({ store }) => !store.look(name)));
       for (const name of only) home.files.delete(name);
-      if (home.unfinishedSources.has(server)) home.missing ??= { isSure: false };
+      if (home.unfinishedSources.has(server)) home.missing ??= { knownTo: new Set() };
       if (only.length === 0) return {};
-      home.missing = { isSure: only.some((name) => home.listed.has(name)) };
+      home.missing = { knownTo: new Set(only.some((name) => home.listed.has(name)) ? ring.live : []) };
       noteWorse(texts.missing, { home, status });
       return {};
     };
@@ -356,7 +356,7 @@ const idle: TroubleKind<{ readonly minutes: number }> = {
     for (const server of home.ring.live) await server.disconnect();
     const wasLate = home.isBackupLate;
     // A server that catches up looks for news only half a minute after its start.
-    if (!home.isCalm) await passTime(30_000);
+    if (!home.isCalm || home.ring.live.some((server) => home.lackedBy(server).length > 0)) await passTime(30_000);
     await passLongTime(minutes * 60_000);
     if (wasLate !== home.isBackupLate) noteWorse(texts.backup, { home, status });
     const hasty = home.ring.live.find((server) =>
