@@ -128,9 +128,11 @@ export class StatusModel {
 
   async #checkMessages(lastedMs: number): Promise<string[]> {
     const wasSure = ({ text }: Trouble) => this.#before.some((one) => one.text === text && one.isSure);
-    // An alarm about two clocks that differ stays open if the other one goes wrong at once.
+    // An alarm about two clocks that differ stays open if the other one goes wrong at once. So does one about a
+    // server that was back only while the sender was off.
     const wasSent = (trouble: Trouble) =>
       this.#sent.has(trouble.text) ||
+      (isOf(trouble, "gone") && this.#mayHaveForgotten && this.#open.has(`gone ${trouble.server?.id}`)) ||
       (isOf(trouble, "clock") && this.#open.values().some(({ kind }) => kind === "clock"));
     const findUnsent = () =>
       this.#truthOf().troubles.filter((trouble) =>
