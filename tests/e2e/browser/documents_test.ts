@@ -52,8 +52,10 @@ Deno.test({
       });
       await test.step("the text of the history has most of the width", async () => {
         await page.evaluate(`location.hash = "#/history"`);
-        const box = await page.locator("#history-list li:has(> button) > div").first().boundingBox();
-        assert(box !== null && box.width > 0.75 * 390, `${box?.width}`);
+        const text = page.locator("#history-list li:has(> button) > div").first();
+        // The list has no box until its view is shown.
+        const { width } = await eventually(async () => await text.boundingBox() ?? undefined);
+        assert(width > 0.75 * 390, `${width}`);
         await watched.assertAccessible();
       });
     }),
