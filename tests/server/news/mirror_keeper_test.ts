@@ -40,11 +40,11 @@ async function connect(owner: Owner, mirror = report): Promise<Disposable> {
   return { [Symbol.dispose]: () => client.close() };
 }
 
-function untilStatus(owner: Owner, text: RegExp): Promise<string> {
-  return eventually(async () => {
-    const { output } = await owner.run("status");
-    return text.test(output) && output;
-  }, { what: `${text}` });
+/** Asks once more at the end: a status reads its verdict before its mirrors, and a report may arrive in between. */
+async function untilStatus(owner: Owner, text: RegExp): Promise<string> {
+  const status = async () => (await owner.run("status")).output;
+  await eventually(async () => text.test(await status()), { what: `${text}` });
+  return await status();
 }
 
 async function getList(owner: Owner, password?: string): Promise<{ status: number; text: string }> {
