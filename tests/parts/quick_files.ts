@@ -297,6 +297,7 @@ export const quickFiles = {
   "sync/mirror/offered_undo_test.ts": () => import("../sync/mirror/offered_undo_test.ts"),
   "sync/mirror/older_contents_test.ts": () => import("../sync/mirror/older_contents_test.ts"),
   "sync/mirror/reporter_test.ts": () => import("../sync/mirror/reporter_test.ts"),
+  "sync/mirror/restored_databases_test.ts": () => import("../sync/mirror/restored_databases_test.ts"),
   "sync/mirror/ring_versions_test.ts": () => import("../sync/mirror/ring_versions_test.ts"),
   "sync/mirror/saves_test.ts": () => import("../sync/mirror/saves_test.ts"),
   "sync/mirror/state_test.ts": () => import("../sync/mirror/state_test.ts"),

@@ -8,7 +8,7 @@ import { isCommandId } from "./command_id.ts";
 export type CommandKind = { readonly type: "undo"; readonly id: string } | {
   readonly type: "move" | "private" | "public";
   readonly names: string;
-} | { readonly type: "put" | "deploy" | "mirror" | "restore" | "purge" | "other" };
+} | { readonly type: "put" | "deploy" | "mirror" | "restore" | "restoreBackup" | "purge" | "other" };
 
 /** Finds the kind of a command. A text of one word names a program, even if that is called `sync`. */
 export function commandKindOf({ what = "" }: { readonly what?: string | undefined }): CommandKind {
@@ -26,6 +26,8 @@ export function commandKindOf({ what = "" }: { readonly what?: string | undefine
     case "sync":
     case "publish":
       return { type: "deploy" };
+    case "restored":
+      return { type: "restoreBackup" };
     case "put":
     case "mirror":
     case "restore":
@@ -42,9 +44,9 @@ export function undoneBy(origin: { readonly what?: string | undefined }): string
   return kind.type === "undo" ? kind.id : undefined;
 }
 
-/** Whether a command is an undo or a restore. The text of a restore from a backup begins with `restored`. */
-export function bringsBack({ what = "" }: { readonly what?: string | undefined }): boolean {
-  return /^(?:undo|restored?) /.test(what);
+/** Whether a command brings files back: an undo, or a restore from versions, the bin or a backup. */
+export function bringsBack(origin: { readonly what?: string | undefined }): boolean {
+  return ["undo", "restore", "restoreBackup"].includes(commandKindOf(origin).type);
 }
 
 /** In the text of a mirror, this precedes the names of the files whose change has won over another one. */

@@ -21,7 +21,7 @@ const released: readonly (readonly [string | undefined, CommandKind])[] = [
   ["copy a/ to b/", { type: "other" }],
   ["delete a.txt", { type: "other" }],
   ["make photos/", { type: "other" }],
-  ["restored a.txt from backup", { type: "other" }],
+  ["restored a.txt from backup", { type: "restoreBackup" }],
   ["WebDAV", { type: "other" }],
   ["S3", { type: "other" }],
   [undefined, { type: "other" }],

@@ -18,10 +18,10 @@
  *    (`aside_databases.ts`).
  * 8. An upload replaces only the database. The mirror deletes the logs that a mirror had sent with the former one.
  */
-import { commandKindOf } from "../../../protocol/records/command_kind.ts";
+import { bringsBack, commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
 import { databaseOf, databaseStart, filesOfDatabase, isLog, logsOf } from "../../../protocol/records/sqlite_files.ts";
-import { emptySha256 } from "../../../ring/file_record.ts";
+import { emptySha256, type FileRecord } from "../../../ring/file_record.ts";
 import { isMissing } from "../../local_error.ts";
 import { shellWord } from "../../words.ts";
 import type { Contents, MirrorParts } from "../note/bookkeeping.ts";
@@ -98,14 +98,17 @@ export function mayHaveLostLock(name: string, parts: MirrorParts): boolean {
 
 /** The logs of the folder that the ring has left unchanged, and that SQLite would apply to the file of this step. */
 export function findStayingLogs({ name, sha256, record }: Get, { tree, state, ring }: MirrorParts): readonly string[] {
-  // These commands change a database together with its logs.
-  if (sha256 === record.sha256 || ["mirror", "restore", "undo"].includes(commandKindOf(originOf(record)).type)) {
-    return [];
-  }
+  if (sha256 === record.sha256 || isOfWholeDatabase(record)) return [];
   return logsOf(name).filter((log) =>
     state.findFile(log) !== undefined && !ring.changed.has(log) &&
     mayStartWith(tree.pathOf(log), [...walStarts, journalStarts.duringCommit])
   );
+}
+
+/** Whether the command of a record changes a database together with its logs. */
+function isOfWholeDatabase(record: FileRecord): boolean {
+  const origin = originOf(record);
+  return commandKindOf(origin).type === "mirror" || bringsBack(origin);
 }
 
 /** Whether a mirror has sent the ring's log. Another program may upload a log first, and then its database. */
