@@ -26,6 +26,7 @@ export const quickFiles = {
   "cli/flags/flag_value_test.ts": () => import("../cli/flags/flag_value_test.ts"),
   "cli/flags/help_test.ts": () => import("../cli/flags/help_test.ts"),
   "cli/flags/parse_flags_test.ts": () => import("../cli/flags/parse_flags_test.ts"),
+  "cli/history/backup_databases_test.ts": () => import("../cli/history/backup_databases_test.ts"),
   "cli/history/log_test.ts": () => import("../cli/history/log_test.ts"),
   "cli/history/purge_test.ts": () => import("../cli/history/purge_test.ts"),
   "cli/history/undo_test.ts": () => import("../cli/history/undo_test.ts"),

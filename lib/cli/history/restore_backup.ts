@@ -25,7 +25,7 @@ import { describeAbsence } from "../../ring/abilities.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { declines } from "../../runtime/question.ts";
 import { askBeforeRules } from "../../sync/access/readers_report.ts";
-import { leaveOut } from "../../sync/backup/backup_databases.ts";
+import { leaveOut, unitOf } from "../../sync/backup/backup_databases.ts";
 import type { BackedFile } from "../../sync/backup/backup_list.ts";
 import { keepProtected } from "../../sync/backup/backup_passwords.ts";
 import { planRestoredPrivacy } from "../../sync/backup/backup_privacy.ts";
@@ -79,11 +79,12 @@ export async function restoreBackup(
     unmarked: chosen.all.filter((file) => readersOf(file)?.isPrivate !== true && factOf(file, "acl") !== "private"),
   });
   const whole = leaveOut(chosen, ({ path }) => damaged.has(join(folder, path)));
-  const newer = whole.map(({ name }) => name).filter((name) => chosen.newer.has(name));
+  const units = new Set(whole.map(({ name }) => unitOf(name, chosen.databases)));
+  const newer = [...chosen.newer].filter((name) => units.has(unitOf(name, chosen.databases)));
   for (const name of newer) context.warn(`${quoteText(name)} is newer in the ring than in the backup`);
   const keepsNewer = newer.length > 0 && declines(newerQuestion(newer), { yes, dryRun });
   const files = leaveOut({ ...chosen, files: whole }, ({ name }) => keepsNewer && chosen.newer.has(name));
-  const restored = new Set(files.map(({ name }) => name));
+  const restored = new Set(files.map(({ name }) => unitOf(name, chosen.databases)));
   const deletions = chosen.laterLogs.filter((log) => restored.has(databaseOf(log)))
     .map((name): Deletion => ({ type: "delete", name, replaces: chosen.replacedBy(name) }));
   const taskOf = (file: BackedFile) => {

@@ -10,6 +10,9 @@ export const databaseEndings = ["-wal", "-journal", "-shm", ""] as const;
 /** The first bytes of a database that is not encrypted, in hex: "SQLite f". */
 export const databaseStart = "53514c6974652066";
 
+/** The size of a database is a multiple of this. */
+export const pageBytesMin = 512;
+
 /** Whether a file that begins with these bytes is a database. */
 export function startsLikeDatabase(bytes: Uint8Array): boolean {
   return bytes.subarray(0, databaseStart.length / 2).toHex() === databaseStart;

@@ -1,15 +1,27 @@
 /** The SQLite databases in a backup. Each is restored with the logs that it had, as any other log would corrupt it. */
 import { join } from "node:path";
-import { databaseOf, databaseStart, isLog, startsLikeDatabase } from "../../protocol/records/sqlite_files.ts";
+import {
+  databaseOf,
+  databaseStart,
+  isLog,
+  pageBytesMin,
+  startsLikeDatabase,
+} from "../../protocol/records/sqlite_files.ts";
 import type { BackedFile } from "./backup_list.ts";
 
-/** The names of those files that are databases, and have a log among `names`. */
+/**
+ * The names of those files that are databases, and have a log among `names`. An encrypted or damaged database has other
+ * first bytes: its size and its write-ahead log identify it.
+ */
 export function findDatabases(
   files: readonly BackedFile[],
   { folder, names }: { readonly folder: string; readonly names: readonly string[] },
 ): ReadonlySet<string> {
-  const logged = new Set(names.filter(isLog).map(databaseOf));
-  const found = files.filter(({ name, path }) => logged.has(name) && mayBeDatabase(join(folder, path)));
+  const logs = new Set(names.filter(isLog));
+  const logged = new Set(logs.values().map(databaseOf));
+  const found = files.filter(({ name }) => logged.has(name)).filter(({ name, path, size }) =>
+    (logs.has(`${name}-wal`) && size > 0 && size % pageBytesMin === 0) || mayBeDatabase(join(folder, path))
+  );
   return new Set(found.map(({ name }) => name));
 }
 
@@ -31,7 +43,11 @@ export function leaveOut(
   { files, databases }: { readonly files: readonly BackedFile[]; readonly databases: ReadonlySet<string> },
   isLeft: (file: BackedFile) => boolean,
 ): readonly BackedFile[] {
-  const unitOf = ({ name }: BackedFile) => databases.has(databaseOf(name)) ? databaseOf(name) : name;
-  const left = new Set(files.filter(isLeft).map(unitOf));
-  return files.filter((file) => !left.has(unitOf(file)));
+  const left = new Set(files.filter(isLeft).map(({ name }) => unitOf(name, databases)));
+  return files.filter(({ name }) => !left.has(unitOf(name, databases)));
+}
+
+/** For a log of one of these databases, the name of the database; any other name as it is. */
+export function unitOf(name: string, databases: ReadonlySet<string>): string {
+  return databases.has(databaseOf(name)) ? databaseOf(name) : name;
 }

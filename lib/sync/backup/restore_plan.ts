@@ -23,10 +23,10 @@ import { findHeld, heldText } from "./retention.ts";
 
 /** A part of a backup to bring back. */
 interface Chosen {
-  /** Its files that are not in the ring, or differ there. */
+  /** Its files that are not in the ring, or differ there. A database also differs if a later log may have rows. */
   readonly files: readonly BackedFile[];
   readonly own: readonly BackedFile[];
-  /** The names of those `files` for which the ring has got another content since the backup. */
+  /** The names of the files for which the ring has got another content since the backup, or other rows in a log. */
   readonly newer: ReadonlySet<string>;
   /** The reasons why some of these cannot be restored, by their names: a file or a folder is in the way. */
   readonly clashes: ReadonlyMap<string, string>;
@@ -100,19 +100,29 @@ export async function chooseRestored(
   const prefix = name === "/" ? "" : name.replace(/\/$/, "");
   const lost = new Set<string>();
   const records = new Map((await listRecords(client, prefix, { lost })).map((record) => [record.name, record]));
-  const names = new Set(backed.map(({ name }) => name));
-  const databases = findDatabases(wanted, { folder, names: [...names, ...records.keys()] });
+  const backedByName = new Map(backed.map((file) => [file.name, file]));
+  const databases = findDatabases(wanted, { folder, names: [...backedByName.keys(), ...records.keys()] });
   if (databases.has(name)) wanted.push(...backed.filter((file) => isLog(file.name) && databaseOf(file.name) === name));
   const { own = [], site = [] } = Object.groupBy(wanted, ({ text }) => text === undefined ? "site" : "own");
-  const differs = (file: BackedFile) => lost.has(file.sha256) || !isSame(file, records.get(file.name));
+  const laterLogs = [...databases].flatMap(logsOf).filter((log) => records.has(log) && !backedByName.has(log));
+  // A database that was only read is unchanged. Deleting its logs would block the mirror on which it is open.
+  const withLaterRows = new Set(laterLogs.filter((log) => mayHaveRows(records.get(log))).map(databaseOf));
+  const differs = (file: BackedFile) =>
+    lost.has(file.sha256) || withLaterRows.has(file.name) || !isSame(file, records.get(file.name));
+  const hasNewerLog = (file: BackedFile) =>
+    databases.has(file.name) &&
+    logsOf(file.name).some((log) =>
+      mayHaveRows(records.get(log)) && isNewer(records.get(log), backedByName.get(log) ?? file)
+    );
+  const newer = site.filter((file) => isNewer(records.get(file.name), file) || hasNewerLog(file));
   return {
     all: site,
     databases,
-    laterLogs: [...databases].flatMap(logsOf).filter((log) => records.has(log) && !names.has(log)),
+    laterLogs,
     clashes: findClashes(site, records),
     files: site.filter(differs),
     own: own.filter(differs),
-    newer: new Set(site.filter((file) => isNewer(records.get(file.name), file)).map(({ name }) => name)),
+    newer: new Set(newer.map(({ name }) => name)),
     replacedBy: (name) => records.get(name)?.stamp ?? "",
     places: backed.flatMap((file) => {
       const place = placeOf(file.name) ?? "";
@@ -152,6 +162,11 @@ function belongsTo(name: string, file: BackedFile): boolean {
 
 function isNewer(record: FileRecord | undefined, file: BackedFile): boolean {
   return record !== undefined && record.sha256 !== file.sha256 && record.stamp > stampOf(file);
+}
+
+/** A mere query leaves an index and an empty log. */
+function mayHaveRows(log: FileRecord | undefined): boolean {
+  return log !== undefined && log.size > 0 && !log.name.endsWith("-shm");
 }
 
 function isSame(file: BackedFile, record: FileRecord | undefined): boolean {

@@ -20,7 +20,14 @@
  */
 import { bringsBack, commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
-import { databaseOf, databaseStart, filesOfDatabase, isLog, logsOf } from "../../../protocol/records/sqlite_files.ts";
+import {
+  databaseOf,
+  databaseStart,
+  filesOfDatabase,
+  isLog,
+  logsOf,
+  pageBytesMin,
+} from "../../../protocol/records/sqlite_files.ts";
 import { emptySha256, type FileRecord } from "../../../ring/file_record.ts";
 import { isMissing } from "../../local_error.ts";
 import { shellWord } from "../../words.ts";
@@ -35,9 +42,6 @@ const journalStarts = { duringCommit: "d9d505f920a163d7", otherwise: "0000000000
 
 /** The first bytes of a write-ahead log, for both byte orders. Source: the same, section 4.1. */
 const walStarts = ["377f0682002de218", "377f0683002de218"];
-
-/** The size of a database is a multiple of this. */
-const pageBytesMin = 512;
 
 /** The entries that are due, and the deleted files that wait. */
 interface Entries {
