@@ -30,6 +30,8 @@ Deno.test("describeCommands() says what was put and deleted, and where", () => {
     command(3, { put: 300, pictures: 300, names: ["trip/day1/1.jpg"], folder: "trip/" }),
     command(4, { put: 300, pictures: 299, names: ["trip/1.jpg"] }),
     command(5, { put: 2, folder: "trip/", what: "restore trip/ --deleted" }),
+    command(6, { put: 1, names: ["a.css"], what: "restored a.css from backup" }),
+    command(7, { put: 1, names: ["a.css"], what: "undo 0000000099" }),
   ];
   assertEquals(describeCommands(commands, true).map(({ text }) => text), [
     "added a.css",
@@ -38,6 +40,8 @@ Deno.test("describeCommands() says what was put and deleted, and where", () => {
     "added 300 photos to trip/",
     "added 300 files",
     "restored 2 files in trip/",
+    "restored a.css",
+    "undid a change: restored a.css",
   ]);
 });
 

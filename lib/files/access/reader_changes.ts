@@ -5,7 +5,7 @@
 import type { ReaderChange } from "../../protocol/http_replies.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { privateRingName } from "../../protocol/own_files/privacy.ts";
-import { commandKindOf } from "../../protocol/records/command_kind.ts";
+import { bringsBack, commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factsOf } from "../../protocol/records/facts.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import type { Backend } from "../server_backend.ts";
@@ -14,12 +14,12 @@ import type { Backend } from "../server_backend.ts";
 const markersMax = 1000;
 const changesMax = 64;
 
-/** The newest first. A marker that has only come along with a move, a copy or an undo is no change. */
+/** The newest first. A marker that has only come along with a move, a copy, an undo or a restore is no change. */
 export async function listReaderChanges(backend: Backend): Promise<readonly ReaderChange[]> {
   const markers = await backend.list({ prefix: ownNames.markers, after: "", limit: markersMax }) ?? [];
   const changes = markers.flatMap((marker): ReaderChange[] => {
     const { acl, aclFrom, what } = factsOf(marker);
-    const isCarried = aclFrom !== undefined || ["move", "undo", "restore"].includes(commandKindOf({ what }).type);
+    const isCarried = aclFrom !== undefined || commandKindOf({ what }).type === "move" || bringsBack({ what });
     const folder = `${marker.name.slice(ownNames.markers.length)}/`;
     return acl === undefined || isCarried
       ? []

@@ -3,7 +3,7 @@
  * so the history survives a reload of the page.
  */
 import type { Command, MemberChange, Sharing } from "../../protocol/http_replies.ts";
-import { commandKindOf } from "../../protocol/records/command_kind.ts";
+import { bringsBack, commandKindOf } from "../../protocol/records/command_kind.ts";
 import { countText } from "../../runtime/counts.ts";
 import { authorOf } from "./authors.ts";
 import { describeSharing, linksIn } from "./sharing_deeds.ts";
@@ -176,7 +176,7 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
     // Older releases do not record moves.
     const { moved = kind.type === "move" ? Math.min(put, deleted) : 0 } = command;
     const written = Math.max(0, put - moved);
-    const added = kind.type === "restore" ? 0 : written;
+    const added = bringsBack(command) ? 0 : written;
     const tally = {
       added,
       pictures: pictures === put ? added : 0,

@@ -115,8 +115,8 @@ Deno.test({
       await page.keyboard.press("Control+z");
       await waitForFile(`${origins[1]}/new.txt`, "text");
 
-      await watched.waitForText("#lately", "undid a change: added new.txt");
-      await page.focus("#lately button[aria-label$='undid a change: added new.txt']");
+      await watched.waitForText("#lately", "undid a change: restored new.txt");
+      await page.focus("#lately button[aria-label$='undid a change: restored new.txt']");
       await page.keyboard.press("Enter");
       await watched.waitForText("#question-title", "Undo this, and delete 1 file?");
       await page.keyboard.press("Tab");
