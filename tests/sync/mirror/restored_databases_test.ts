@@ -18,3 +18,13 @@ for (const login of ["the secret", "the key of a folder"]) {
     assertEquals(rowsIn(owner, "a"), ["x.db: 1"]);
   });
 }
+
+testAsOwner("a mirror deletes a restored log when an upload replaces its database", async (owner) => {
+  crashIn(owner, "d", { row: "1" });
+  for (const line of ["put ~/d", "backup ~/backup", "delete d/", "restore d/ --from ~/backup"]) await owner.run(line);
+  await owner.mirrorOnce("~/a --to d/");
+  openAndAdd(owner, ".", { row: "other" }).close();
+  await owner.run("put ~/x.db --to d/");
+  await owner.mirrorOnce("~/a --to d/");
+  assertEquals(rowsIn(owner, "a"), ["x.db: other"]);
+});

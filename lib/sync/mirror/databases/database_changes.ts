@@ -6,7 +6,13 @@ import { FileChangedError } from "../../send/put_file.ts";
 import { ConflictCopies } from "../act/conflict_copies.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "../note/bookkeeping.ts";
 import type { FolderStep, Get } from "../plan.ts";
-import { findOpenSign, findStayingLogs, hasUnplannedLog, isSentByMirror, mayHaveLostLock } from "./database_logs.ts";
+import {
+  findOpenSign,
+  findStayingLogs,
+  hasUnplannedLog,
+  isSentWithDatabase,
+  mayHaveLostLock,
+} from "./database_logs.ts";
 
 /** The changes of one mirror that concern all files of a database. */
 export class DatabaseChanges {
@@ -35,7 +41,7 @@ export class DatabaseChanges {
         }
         if (step.type !== "get") continue;
         for (const log of findStayingLogs(step, parts)) {
-          if (await isSentByMirror(log, parts)) this.#removeLog(log, { step, contents });
+          if (await isSentWithDatabase(log, parts)) this.#removeLog(log, { step, contents });
         }
       } catch (error) {
         failed.add(database);

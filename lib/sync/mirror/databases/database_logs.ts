@@ -16,7 +16,8 @@
  *    open while it has a log that a program on this machine has made.
  * 7. A database with such a log may be open although its lock is free. The mirror changes only a copy of its files
  *    (`aside_databases.ts`).
- * 8. An upload replaces only the database. The mirror deletes the logs that a mirror had sent with the former one.
+ * 8. An upload replaces only the database. The mirror deletes the logs that a mirror, a restore or an undo had
+ *    written with the former one.
  */
 import { bringsBack, commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
@@ -115,10 +116,10 @@ function isOfWholeDatabase(record: FileRecord): boolean {
   return commandKindOf(origin).type === "mirror" || bringsBack(origin);
 }
 
-/** Whether a mirror has sent the ring's log. Another program may upload a log first, and then its database. */
-export async function isSentByMirror(log: string, { remote, ring }: MirrorParts): Promise<boolean> {
+/** Whether the ring's log belongs to the former database. Programs may upload a log first, and then its database. */
+export async function isSentWithDatabase(log: string, { remote, ring }: MirrorParts): Promise<boolean> {
   const record = await remote.ask((client) => findNewest(client, ring.nameInRing(log)));
-  return record !== undefined && commandKindOf(originOf(record)).type === "mirror";
+  return record !== undefined && isOfWholeDatabase(record);
 }
 
 /** Whether a file of the folder begins like a database. */
