@@ -1,8 +1,8 @@
 /** The table of all known differences between the releases since 0.9.0 and today's program. Any other one fails. */
 import type { Facts } from "./facts.ts";
 
-/** The commits of 0.9.0, 0.10.0 and 1.0.0. */
-export const lastReleases = ["31be1fd9", "bc8057f2", "c5a9f00d"] as const;
+/** The commits of 0.9.0, 0.10.0, 1.0.0 and 1.1.0. */
+export const lastReleases = ["31be1fd9", "bc8057f2", "c5a9f00d", "95fd062a"] as const;
 
 export type LastRelease = typeof lastReleases[number];
 

@@ -268,5 +268,14 @@ const of100: Scenes = {
   },
 };
 
+/** 1.1.0 adds `ring access`, and `--yes` for `ring forget`. */
+const of110: Scenes = {
+  ...of100,
+  async "a stolen laptop in troubleshooting.md"(script) {
+    await script.inherit(withSite, "ring join $(cd ../attic; ring invite) --name laptop");
+    await script.type("ring access", "(cd ../attic; ring forget laptop --yes) >/dev/null", "ring list");
+  },
+};
+
 /** The scenes, by the commits of their releases. */
-export const scenes = { "31be1fd9": of090, "bc8057f2": of0100, "c5a9f00d": of100 } as const;
+export const scenes = { "31be1fd9": of090, "bc8057f2": of0100, "c5a9f00d": of100, "95fd062a": of110 } as const;

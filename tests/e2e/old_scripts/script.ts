@@ -20,7 +20,7 @@ interface Answer {
 const changing = /^ring (put|sync|publish|move|delete|purge|undo|restore|site|mirror|(public|private) \S+)( |$)/;
 
 /** The values in the answers of these commands depend on the moment. */
-const measuring = /^ring (status|verify)/;
+const measuring = /^ring (status|verify|access)/;
 
 export class Script {
   /** The facts of each command. A repeated command gets a number. */

@@ -97,6 +97,9 @@ async function make(commit: string): Promise<void> {
   await run("git", ["archive", "--output", machine.path("source.tar"), commit], root);
   await run("tar", ["-xf", machine.path("source.tar")], source);
   await run(Deno.execPath(), ["bundle", "--platform=deno", "--output", machine.path("ring.js"), "main.ts"], source);
+  // The bundler's comments name each package by its path in this machine's cache.
+  const bundle = await Deno.readTextFile(machine.path("ring.js"));
+  await Deno.writeTextFile(machine.path("ring.js"), bundle.replaceAll(/(?:\.\.\/)+\S*?\/npm\/[^/\s]+\//g, "npm/"));
   await writeData(machine);
   const hasHousehold = releasesWithHousehold.some((release) => release === commit);
   if (hasHousehold) {

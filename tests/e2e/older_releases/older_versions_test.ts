@@ -10,8 +10,8 @@ import { webUrl } from "../web_front.ts";
 import { countDifferences, differenceCount, olderVersions } from "./older_versions.ts";
 import { programAt, type Release, testReleases, unpack } from "./release.ts";
 
-/** The first release that stores differences, and 1.0.0. */
-const withDifferences = { only: ["a824f753", "c5a9f00d"] } as const;
+/** The first release that stores differences, and those since 1.0.0. */
+const withDifferences = { only: ["a824f753", "c5a9f00d", "95fd062a"] } as const;
 
 const expected = olderVersions();
 

@@ -27,10 +27,18 @@ export const releases = [
   "31be1fd9",
   "bc8057f2",
   "c5a9f00d",
+  "95fd062a",
 ] as const;
 
 /** The releases that have mirrors, and a household in their archive. */
-export const releasesWithHousehold: readonly Release[] = ["b001c4b7", "a824f753", "31be1fd9", "bc8057f2", "c5a9f00d"];
+export const releasesWithHousehold: readonly Release[] = [
+  "b001c4b7",
+  "a824f753",
+  "31be1fd9",
+  "bc8057f2",
+  "c5a9f00d",
+  "95fd062a",
+];
 
 /** The releases that change files one by one, so that a ring with one of them cannot undo a command. */
 export const releasesWithoutUndo: readonly Release[] = ["298c1a5", "10f4301", "1cb40d3"];
