@@ -23,7 +23,7 @@ interface Difference {
   readonly patch?: Patch;
 }
 
-const [v09, v010, v10] = lastReleases;
+const [v09, v010, v10, v11] = lastReleases;
 
 export const differences: readonly Difference[] = [
   { release: v09, reason: "releases disagree", what: "`connect({ secret })` and `list(null)` throw a `TypeError`" },
@@ -117,4 +117,9 @@ export const differences: readonly Difference[] = [
   { release: v10, reason: "wrong result", what: "`ring forget` gives the `verdict` `unknown` instead of `enough`" },
   { release: v10, reason: "leak", what: "The `next` of `files.json?search=` is no longer a name" },
   { release: v10, reason: "leak", what: "the site answers 404 for a folder without `index.html`" },
+  {
+    release: v11,
+    reason: "wrong result",
+    what: "`ring restore --from` also restores a database whose only change is a later log",
+  },
 ];
