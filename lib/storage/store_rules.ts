@@ -112,13 +112,18 @@ export function isPart({ name }: Pick<FileRecord, "name">): boolean {
   return name.startsWith(parts) && !name.startsWith(claims) && !name.startsWith(finishedUploads);
 }
 
-/** The small files without which the owner of a full ring could not join it, add a server, or undo safely. */
+/**
+ * The small files that a full ring needs: to admit a computer or a server, to undo safely, to keep HTTPS working, and to
+ * report its mirrors.
+ */
 const foldersOutsideQuota = [
   purgedFolder,
   ownNames.computers,
   ownNames.computerUses,
   ownNames.invitations,
   ownNames.lastCommands,
+  ownNames.certificates,
+  ownNames.mirrors,
 ];
 
 /**

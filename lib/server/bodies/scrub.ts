@@ -59,7 +59,7 @@ const log = logger("scrub");
 /** Dependencies and settings of {@linkcode Scrub}. */
 export interface ScrubOptions {
   readonly store: Pick<Store, "applyChange" | "scan" | "scrub" | "versions">;
-  readonly driver: Pick<Driver, "fail" | "isCurrent">;
+  readonly driver: Pick<Driver, "fail" | "isCurrentOrFull">;
   readonly lost: LostBodies;
   /** Called when records are missing whose names are not known. */
   readonly onShort?: () => void;
@@ -128,7 +128,7 @@ export class Scrub {
    */
   start(): void {
     this.#stopWaiting = every(joinedLookMs, () => {
-      if (!this.#options.driver.isCurrent) return;
+      if (!this.#options.driver.isCurrentOrFull) return;
       this.#stopWaiting();
       void this.#inTurn(() => this.#search());
     });

@@ -136,7 +136,7 @@ export class ComputerKeeper implements Job {
   }
 
   isDue(): boolean {
-    return this.#used.size > 0 && this.#backend.isWorking;
+    return this.#used.size > 0 && !this.#backend.isStopping;
   }
 
   async run(): Promise<void> {

@@ -106,7 +106,7 @@ export class Notifier implements Job {
 
   async run(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
-    const { self, courier, health, backend } = this.#options;
+    const { self, courier, health } = this.#options;
     const webhooks = await this.#register(this.#webhooks);
     if (courier !== undefined) await this.#shareSent();
     const problems = await this.#register(this.#problems);
@@ -124,7 +124,7 @@ export class Notifier implements Job {
     if (this.#now() - (this.#replacedAt ?? Infinity) >= this.#settleMs) this.#news.reset();
     this.#replacedAt = sender?.id === self ? undefined : this.#replacedAt ?? this.#now();
     if (this.#replacedAt === undefined) await this.#sendProblems(courier, problems);
-    if (backend.isCurrent) await this.#sendEvents(courier, this.#inTurn(webhooks).findIndex(({ id }) => id === self));
+    await this.#sendEvents(courier, this.#inTurn(webhooks).findIndex(({ id }) => id === self));
     // Any news has had its turn first.
     if (wasReady && courier.state.state === "failing") await this.#send(courier, "test");
   }

@@ -90,7 +90,9 @@ export interface SiteCertificateOptions extends AuthorityOptions {
   readonly folder: string | undefined;
   readonly self: MemberId;
   readonly backend: CertificateBackend;
-  readonly driver: Pick<Driver, "fail"> & { readonly node: { readonly circle: readonly { readonly id: MemberId }[] } };
+  readonly driver: Pick<Driver, "fail" | "isCurrentOrFull"> & {
+    readonly node: { readonly circle: readonly { readonly id: MemberId }[] };
+  };
   /** The part that this one replaces after a change of the secret. */
   readonly former?: SiteCertificate | undefined;
 }
@@ -163,7 +165,7 @@ export class SiteCertificate {
   /** Chooses the certificates, and does the work that is due, unless an earlier call still does. */
   async look(): Promise<void> {
     this.#choose();
-    if (this.#working !== undefined || !this.#options.backend.isCurrent) return;
+    if (this.#working !== undefined || !this.#options.driver.isCurrentOrFull) return;
     const now = performance.now();
     const asked = this.#used.find(({ askAt, validTo }) => askAt <= now && Date.now() < validTo);
     if (asked !== undefined) this.#asking ??= this.#askWhenToRenew(asked).finally(() => this.#asking = undefined);

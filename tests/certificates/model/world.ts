@@ -49,7 +49,13 @@ export class World implements AsyncDisposable {
     await former?.close();
     this.now += 1000;
     const { secret, backend } = this;
-    const driver = { node: { circle: this.#servers }, fail: () => {} };
+    const driver = {
+      node: { circle: this.#servers },
+      fail: () => {},
+      get isCurrentOrFull() {
+        return backend.isCurrent;
+      },
+    };
     const keys = { secret, folder, former: folder === undefined ? former : undefined };
     const part = new SiteCertificate({ names, directory, self: id, backend, driver, ...keys });
     this.#servers[server] = { id, names, part };

@@ -114,6 +114,7 @@ class Fixture implements AsyncDisposable {
       },
       fail: (error: unknown) => this.failures.push(error),
       isCurrent: true,
+      isCurrentOrFull: true,
       members: [],
     };
     const lost = new LostBodies({ store, driver, fetcher });
@@ -157,7 +158,13 @@ testInDirectory("verify() counts every file once, and no versions", async (direc
       store.write(names.map((name) => inline(name, { stamp: now + version, body })));
     }
     assertEquals(store.versions({ limit: 1000 }).length, 300);
-    const driver = { repair: () => Promise.resolve([]), fail: () => {}, isCurrent: true, members: [] };
+    const driver = {
+      repair: () => Promise.resolve([]),
+      fail: () => {},
+      isCurrent: true,
+      isCurrentOrFull: true,
+      members: [],
+    };
     const lost = new LostBodies({ store, driver, fetcher });
     const scrub = new Scrub({ store, driver, lost, intervalMs: never });
     const { checked, damagedCount } = await scrub.verify();
@@ -172,7 +179,7 @@ testInDirectory("a file that is deleted or replaced during its repair is not los
       store.write([tombstone("deleted", 2), inline("replaced", { stamp: 2, body: bytesOf(10) })]);
       return Promise.resolve(names);
     };
-    const driver = { repair, fail: () => {}, isCurrent: true, members: [] };
+    const driver = { repair, fail: () => {}, isCurrent: true, isCurrentOrFull: true, members: [] };
     const reported: string[] = [];
     const lost = new LostBodies({
       store,

@@ -1,6 +1,7 @@
 /** A public site with a certificate that its ring gets by itself, from the test authority of Let's Encrypt. */
 import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { connect } from "node:tls";
+import { RingClient } from "../../../lib/client/client.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
@@ -168,6 +169,32 @@ Deno.test({
     const aheadMs = (certificateDays * 2 / 3 + 2) * 86_400_000;
     using _ = replaceMethod(Date, "now", (now) => () => now() + aheadMs);
     assertNotEquals(await trustedOf(server, site, first), first);
+  },
+});
+
+Deno.test({
+  name: "a server without room for the files of the others orders a certificate, and stores it beyond --max-bytes",
+  ...needsPebble,
+  fn: async () => {
+    await using site = await Site.open("127.0.0.1");
+    const home = await startServer({ ip: "127.0.0.1", port: 0, secret });
+    await using _ = { [Symbol.asyncDispose]: () => home.stop() };
+    const client = await RingClient.connect(home.address, { secret, timeoutMs: 60_000 });
+    await client.put("film.mp4", { size: 100, body: new Uint8Array(100) }).finally(() => client.close());
+    using folder = new TempDirectory();
+    const small = { bytesMax: 10, dataDirectory: () => folder.path };
+    const full = await site.start("127.0.0.1", { ...small, previous: home.address });
+    await trustedOf(full, site);
+    using wire = await Wire.connect(home.address, secret);
+    await eventually(async () => {
+      const list = await wire.ask({ type: "LIST", prefix: "_ring/certificates/" });
+      return list.type === "LIST" && list.files.some(({ name, size }) => name.endsWith("/ordering") && size === 0);
+    }, { what: "the end of the order" });
+    await home.stop();
+    await site.running.pop()?.stop();
+    const authority = { directory: `https://127.0.0.1:${freePort("127.0.0.1")}/dir`, lookMs: 50 };
+    const again = await site.start("127.0.0.1", { ...small, authority });
+    await trustedOf(again, site).finally(() => again.stop());
   },
 });
 
