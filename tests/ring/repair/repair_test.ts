@@ -3,7 +3,7 @@ import { smallFetchesMax } from "../../../lib/ring/replication/local_store.ts";
 import { pageRecordsMax } from "../../../lib/ring/file_record.ts";
 import { messageLevel } from "../../../lib/ring/message.ts";
 import { pageTimeoutMs, pageTriesMax } from "../../../lib/ring/repair/pull.ts";
-import { restartMsMax } from "../../../lib/ring/repair/repair.ts";
+import { restartMsMax } from "../../../lib/ring/repair/round.ts";
 import { envelope, last, returning } from "../harness.ts";
 import { report } from "../replication/replication_harness.ts";
 import { known, page } from "./repair_harness.ts";

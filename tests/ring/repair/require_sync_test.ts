@@ -15,6 +15,7 @@ class SyncHarness extends PartHarness {
 
   constructor(status: MemberStatus = "alive") {
     super(memberOf("A", { status }), memberOf("B"), memberOf("C"));
+    this.step(() => this.repair.continueSync());
   }
 
   requireSync(settledAt?: number): void {
@@ -27,11 +28,9 @@ class SyncHarness extends PartHarness {
     this.step(() => this.membership.handleList(list, idOf("B")));
   }
 
-  /** Whether the server pulls from C again, although a pull from C was complete. */
+  /** Whether the server begins a new pull. It pulls from C first, and no pull ends here. */
   get startsOver(): boolean {
-    this.peers.of(idOf("C")).pull = "complete";
-    this.step(() => this.repair.continueSync());
-    return this.peers.of(idOf("C")).pull === undefined;
+    return this.step(() => this.repair.continueSync()).some(({ type }) => type === "digest");
   }
 
   /** The members that have to be pulled from although they were already. */
