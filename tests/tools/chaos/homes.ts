@@ -10,7 +10,7 @@ import { runCommand } from "./command.ts";
 import type { Cut, Network } from "./network.ts";
 
 /** The address of every server at home. */
-const homeIp = "192.168.1.10";
+export const homeIp = "192.168.1.10";
 
 /** The first two parts of the addresses in the internet. The third one is the number of the server. */
 const internet = "172.31";
@@ -62,6 +62,23 @@ export class Homes implements Network {
       const chain = `chain cuts { type filter hook prerouting priority -300; ${rules.join("\n")}\n}`;
       return this.#setTable(server, { name: "cuts", chains: [chain] });
     }));
+  }
+
+  /**
+   * Limits the line of a home in both directions, with a queue of `queueMs`. The packets of the test program bypass the
+   * limit. Both ends use CUBIC, the default of Linux, which fills that queue.
+   */
+  async limit(server: number, { megabits, queueMs }: { megabits: number; queueMs: number }): Promise<void> {
+    const shaping = ["eth0", "lan"].flatMap((device) => [
+      `tc qdisc add dev ${device} root handle 1: htb`,
+      // HTB only selects the packets, and TBF limits them.
+      `tc class add dev ${device} parent 1: classid 1:1 htb rate 1gbit quantum 1514`,
+      `tc qdisc add dev ${device} parent 1:1 tbf rate ${megabits}mbit burst 16k latency ${queueMs}ms`,
+      `tc filter add dev ${device} parent 1: protocol ip u32 match ip src ${internet}.0.0/16 flowid 1:1`,
+    ]);
+    await this.#run(server, shaping.join(" && "));
+    await this.#run(server, `ip -n ${this.#home(server)} route add ${rentedIp} via 192.168.1.1 congctl cubic`);
+    await this.#run(0, `ip route add ${internet}.${server}.0/24 dev eth0 congctl cubic`);
   }
 
   /** Takes a router's address away. It forgets all connections of its home. */
