@@ -316,6 +316,7 @@ export const quickFiles = {
   "teaching/lab/experiment_test.ts": () => import("../teaching/lab/experiment_test.ts"),
   "teaching/lab/sentences_test.ts": () => import("../teaching/lab/sentences_test.ts"),
   "teaching/lab/versions_test.ts": () => import("../teaching/lab/versions_test.ts"),
+  "tools/bench/bad_day/report_test.ts": () => import("../tools/bench/bad_day/report_test.ts"),
   "tools/bench/compare_test.ts": () => import("../tools/bench/compare_test.ts"),
   "tools/bench/prometheus_test.ts": () => import("../tools/bench/prometheus_test.ts"),
   "tools/bench/statistics_test.ts": () => import("../tools/bench/statistics_test.ts"),

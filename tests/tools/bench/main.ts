@@ -6,8 +6,12 @@
  * `--only` may be repeated. `huge-file` writes 10 GiB, `huge-upload` 30 GiB, `idle` waits for eleven minutes, `links`
  * for slow links, `s3` fills a bucket, `mount` reads from one, `many-files` stores 200,000 files, and `grade` needs
  * four languages. These run only if `--only` names them.
+ *
+ * So does `bad-day [--scene NAME] [--files N]`, which needs root, and is played once (`bad_day/bad_day.ts`).
  */
 import { parseArgs } from "@std/cli";
+import { playBadDay } from "./bad_day/bad_day.ts";
+import { scenes } from "./bad_day/scenes.ts";
 import { compare } from "./compare.ts";
 import { comparisons } from "./compare/comparisons.ts";
 import { measureForming } from "./forming.ts";
@@ -51,6 +55,8 @@ const measurements: ReadonlyMap<string, () => Promise<Figures>> = new Map([
   ["many-files", measureManyFiles],
 ]);
 
+const badDayName = "bad-day";
+
 /** Measurements that take minutes, and run only if `--only` names them. */
 const onDemand: ReadonlySet<string> = new Set([...[
   "huge-file",
@@ -61,6 +67,7 @@ const onDemand: ReadonlySet<string> = new Set([...[
   "mount",
   "many-files",
   "grade",
+  badDayName,
 ]]);
 
 /** All comparisons. */
@@ -69,17 +76,28 @@ const peersName = "peers";
 const ownRoundsDefault = 3;
 const peerRoundsDefault = 5;
 
-const flags = parseArgs(Deno.args, { string: ["rounds", "only"], collect: ["only"], unknown: refuse });
+const flags = parseArgs(Deno.args, {
+  string: ["rounds", "only", "scene", "files"],
+  collect: ["only", "scene"],
+  unknown: refuse,
+});
 const rounds = flags.rounds === undefined ? undefined : Number(flags.rounds);
 if (rounds !== undefined && !(Number.isInteger(rounds) && rounds >= 1)) {
   refuse(`--rounds ${flags.rounds}`);
 }
 const named = new Set((Array.isArray(flags.only) ? flags.only : []).map(String));
 for (const name of named) if (!isKnown(name)) refuse(`--only ${name}`);
+const sceneNames = (Array.isArray(flags.scene) ? flags.scene : []).map(String);
+for (const name of sceneNames) if (!named.has(badDayName) || !scenes.has(name)) refuse(`--scene ${name}`);
+const files = flags.files === undefined ? undefined : Number(flags.files);
+if (files !== undefined && !(named.has(badDayName) && Number.isInteger(files) && files >= 1)) {
+  refuse(`--files ${flags.files}`);
+}
 const own = new Map([...measurements].filter(([name]) => isChosen(name)));
 const compared = new Map([...comparisons].filter(([name]) => named.has(peersName) || isChosen(name)));
 if (own.size > 0) await measureOwn(own, rounds ?? ownRoundsDefault);
 if (compared.size > 0 && !await compare(compared, rounds ?? peerRoundsDefault)) Deno.exit(1);
+if (isChosen(badDayName)) Deno.exit(await playBadDay({ sceneNames, files }));
 
 /** Measures in rounds, and prints the medians. */
 async function measureOwn(chosen: ReadonlyMap<string, () => Promise<Figures>>, rounds: number): Promise<void> {
@@ -100,7 +118,7 @@ async function measureOwn(chosen: ReadonlyMap<string, () => Promise<Figures>>, r
 }
 
 function isKnown(name: string): boolean {
-  return name === peersName || measurements.has(name) || comparisons.has(name);
+  return name === peersName || name === badDayName || measurements.has(name) || comparisons.has(name);
 }
 
 /** Whether a measurement runs: `--only` names it, or there is no `--only`, and it is not in {@linkcode onDemand}. */
@@ -109,11 +127,12 @@ function isChosen(name: string): boolean {
 }
 
 function refuse(argument: string): never {
-  const names = [...measurements.keys()].join(", ");
+  const names = [...measurements.keys(), badDayName].join(", ");
   const rows = [...comparisons.keys()].join(", ");
   console.error(
     `Cannot take ${argument}; there are --rounds N and --only NAME: ${names}; ${peersName} for ` +
-      `all that is compared, or ${rows} (without --only, all but ${[...onDemand].join(", ")}).`,
+      `all that is compared, or ${rows} (without --only, all but ${[...onDemand].join(", ")}). ` +
+      `With ${badDayName}, there are --files N and --scene NAME: ${[...scenes.keys()].join(", ")}.`,
   );
   Deno.exit(2);
 }

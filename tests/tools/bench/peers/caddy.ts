@@ -8,17 +8,19 @@ export interface CaddyOptions {
   readonly root: string;
   /** The maximum number of threads that run Go code at the same time. By default the number of cores. */
   readonly processors?: number;
+  /** Further lines for the site in the Caddyfile. */
+  readonly directives?: readonly string[];
 }
 
 /** Serves the files in `root`, and returns the URL and the process, which the caller has to dispose of. */
 export async function startCaddy(
   machine: Machine,
-  { root, processors }: CaddyOptions,
+  { root, processors, directives = [] }: CaddyOptions,
 ): Promise<{ readonly url: string; readonly process: PeerProcess }> {
   const port = freePort(machine.ip);
   const directory = machine.path(`caddy-${port}`);
   await Deno.mkdir(directory);
-  await Deno.writeTextFile(`${directory}/Caddyfile`, configuration(machine.ip, { port, root }));
+  await Deno.writeTextFile(`${directory}/Caddyfile`, configuration(machine.ip, { port, root, directives }));
   const limit = processors === undefined ? {} : { GOMAXPROCS: `${processors}` };
   const process = await PeerProcess.listening("caddy", {
     cwd: directory,
@@ -32,7 +34,10 @@ export async function startCaddy(
 }
 
 /** The configuration of Caddy. By default Caddy writes no access log. */
-function configuration(ip: string, { port, root }: { readonly port: number; readonly root: string }): string {
+function configuration(
+  ip: string,
+  { port, root, directives }: { readonly port: number; readonly root: string; readonly directives: readonly string[] },
+): string {
   return `
 {
   admin off
@@ -41,6 +46,7 @@ function configuration(ip: string, { port, root }: { readonly port: number; read
 http://${ip}:${port} {
   bind ${ip}
   root * ${root}
+  ${directives.join("\n  ")}
   file_server
 }
 `;

@@ -22,6 +22,8 @@ const programs: ReadonlyMap<string, Program> = new Map([
   ["restic", { package: "restic", versionArgs: ["version"] }],
   ["rclone", { package: "rclone", versionArgs: ["version"] }],
   ["tc", { package: "iproute2", versionArgs: ["-V"] }],
+  ["nft", { package: "nftables", versionArgs: ["--version"] }],
+  ["mkfs.ext4", { package: "e2fsprogs", versionArgs: ["-V"] }],
   ["unshare", { package: "util-linux", versionArgs: ["--version"] }],
   ["garage", { package: "garage", isConda: true, versionArgs: ["--version"] }],
   ["weed", { package: "seaweedfs", isConda: true, versionArgs: ["version"] }],
