@@ -6,7 +6,7 @@
  * two signs:
  *
  * 1. A pause: there was no step for seconds, or a timer has waited for as long.
- * 2. Unread messages: its timers are late, and it has read no answer to the CHECKs of the last seconds.
+ * 2. Unread messages: its timers are late again and again, and it has read no answer to the CHECKs of the last seconds.
  *
  * It begins to catch up when a new CHECK has been answered (`hasBacklog`). By then it has answered the CHECKs that were
  * waiting, and the others count its missed answers from zero.
@@ -38,14 +38,26 @@ const pauseNoteMs = 600_000;
 /** For how long after a late timer this server counts as slow, in milliseconds. */
 const slowMs = 10_000;
 
+/**
+ * How late its timers have to be in that time, in sum, before messages may be unread for seconds. One timer that is a
+ * little late is common on a busy machine: an unanswered CHECK then shows a silent member, as on an idle one.
+ */
+const lateInAllMsMin = 500;
+
+/** When a timer was due, and when a step last found it late. */
+interface LateTimer {
+  readonly dueAt: number;
+  readonly lateAt: number;
+}
+
 /** The delays of one server. Times are in monotonic milliseconds. */
 export class OwnDelays {
   /** The time of the last `wake` effect, until its input comes. */
   wakeAt = Infinity;
   readonly #parts: Parts;
   #steppedAt: Now | undefined;
-  /** When a step last found the timer late. */
-  #lateAt = -Infinity;
+  /** The late timers of the last seconds. */
+  #lateTimers: readonly LateTimer[] = [];
   /** When this server last noticed a pause. */
   #pausedAt = -Infinity;
   /** The last pause that was noted, in milliseconds, and when. */
@@ -97,7 +109,7 @@ export class OwnDelays {
     const waitedMs = this.#waitedMs(now);
     const isLong = (ms: number) => ms >= Math.max(pauseMsMin, suspectAfter * intervalMs);
     this.#steppedAt = now;
-    if (this.isLateAt(now)) this.#lateAt = now.monotonic;
+    if (this.isLateAt(now)) this.#lateTimers = this.#lateTimersAt(now);
     if (isLong(pauseMs)) {
       this.#pausedAt = now.monotonic;
       // A machine that was suspended may wake up in another network: it does not wait longer than usual.
@@ -140,7 +152,7 @@ export class OwnDelays {
   /** Notes that this server is suspect or dead in the list of another one. */
   noteSuspected(): void {
     const { effects, membership } = this.#parts;
-    if (membership.self?.status === "joining" && this.#isSlowAt(effects.now)) {
+    if (membership.self?.status === "joining" && this.#lateTimersAt(effects.now).length > 0) {
       this.#mayBeLeftBehind = true;
     }
   }
@@ -151,13 +163,17 @@ export class OwnDelays {
     this.#mayBeLeftBehind = false;
   }
 
-  #isSlowAt(now: Now): boolean {
-    return this.isLateAt(now) || now.monotonic <= this.#lateAt + slowMs;
+  #lateTimersAt(now: Now): readonly LateTimer[] {
+    const earlier = this.#lateTimers.filter(({ dueAt, lateAt }) =>
+      dueAt !== this.wakeAt && now.monotonic <= lateAt + slowMs
+    );
+    return this.isLateAt(now) ? [...earlier, { dueAt: this.wakeAt, lateAt: now.monotonic }] : earlier;
   }
 
   /** Whether messages of others may have waited for seconds: then the others may miss the answers of this server. */
   #hasUnread(now: Now): boolean {
-    return this.#isOldestCheckOverdue(now) && this.#isSlowAt(now) && this.#parts.membership.successor !== undefined;
+    if (!this.#isOldestCheckOverdue(now) || this.#parts.membership.successor === undefined) return false;
+    return this.#lateTimersAt(now).reduce((sum, { dueAt, lateAt }) => sum + lateAt - dueAt, 0) >= lateInAllMsMin;
   }
 
   #isOldestCheckOverdue({ monotonic }: Now): boolean {

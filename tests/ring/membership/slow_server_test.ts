@@ -78,12 +78,24 @@ Deno.test("a slow server whose CHECKs have no answer for three seconds catches u
   }
 });
 
+Deno.test("one timer that is a little late does not make a server catch up with a silent member", () => {
+  for (let lateTick = 0; lateTick < deadAfter; lateTick++) {
+    const server = inRing("B");
+    server.answering.clear();
+    for (let tick = 0; tick < deadAfter; tick++) {
+      server.advance(0.99 * checkIntervalDefaultMs);
+      if (tick === lateTick) server.pause(0.3 * checkIntervalDefaultMs);
+      assertEquals(server.node.isCurrentAt(server.now), true);
+    }
+  }
+});
+
 Deno.test("a slow server stops answering from its store between two ticks, when its CHECK is three seconds old", () => {
   const server = inRing("B");
   server.answering.clear();
   server.advance(suspectAfter * checkIntervalDefaultMs);
   assertEquals(server.node.isCurrentAt(server.now), true);
-  server.stopFor(1.2 * checkIntervalDefaultMs);
+  server.stopFor(1.5 * checkIntervalDefaultMs);
   assertEquals(server.node.isCurrentAt(server.now), false);
   server.ask({ type: "GET", item: "a.txt" });
   assertEquals(server.own?.status, "joining");
