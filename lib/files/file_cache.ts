@@ -14,7 +14,7 @@ import { SeenKeys } from "../runtime/seen_keys.ts";
 import { BodyDamagedError, type BodyReader } from "../storage/store.ts";
 import { askRing, type ClientFile, lookHere, type LookOptions, type NameOptions } from "./backend.ts";
 import { ByteCache } from "./byte_cache.ts";
-import { type Folder, folderOf } from "./folder.ts";
+import { type Folder, folderOf, isOnDisk } from "./folder.ts";
 import type { Problem } from "./problem.ts";
 import type { Backend } from "./server_backend.ts";
 
@@ -50,8 +50,8 @@ interface Entry<Form> extends StoredFile<Form> {
   /** Settles when the first bytes of a large file are inspected. */
   inspection?: Promise<void>;
   isInspected?: boolean;
-  /** The `filesVersion` at which this was the newest file; `undefined` if that was not known. */
-  version: number | undefined;
+  /** The `filesVersion` at which this was the file on this server's disk. */
+  version: number;
 }
 
 /** The options of a {@linkcode FileCache}. */
@@ -61,6 +61,12 @@ export interface FileCacheOptions<Form> {
   /** Whether the form of a large file has to be derived again from its first bytes. */
   readonly needsStart?: (form: Form) => boolean;
   readonly bytesMax?: number;
+}
+
+/** How a client asks for a file. */
+interface FindOptions extends NameOptions {
+  /** Whether a visitor of the site asks, who must not wait for other servers. Called only if there is no record. */
+  readonly isVisitor?: () => boolean;
 }
 
 /** Finds files for one web front, or for its rules. */
@@ -90,7 +96,7 @@ export class FileCache<Form> {
   }
 
   /** Finds the newest file of a name. Returns a promise only if the disk or another server has to be read first. */
-  find(name: string, options?: NameOptions): FoundFile<Form> | Promise<FoundFile<Form>> {
+  find(name: string, options?: FindOptions): FoundFile<Form> | Promise<FoundFile<Form>> {
     return this.#find(name, options);
   }
 
@@ -104,10 +110,13 @@ export class FileCache<Form> {
     return found === "missing" || "detail" in found ? undefined : found;
   }
 
-  #find(name: string, options?: LookOptions & NameOptions): FoundFile<Form> | Promise<FoundFile<Form>> {
+  #find(name: string, options?: LookOptions & FindOptions): FoundFile<Form> | Promise<FoundFile<Form>> {
     const entry = this.#getNewest(name, options);
     if (entry === "missing") return "missing";
-    if (entry === "unknown") return this.#ask({ type: "GET", item: name }, options);
+    if (entry === "unknown") {
+      const isMissing = isOnDisk(this, name) && options?.isVisitor?.() && this.#backend.knowsAbsence(name);
+      return isMissing ? "missing" : this.#ask({ type: "GET", item: name }, options);
+    }
     if (entry.bytes !== undefined || entry.isInspected || !this.#needsStart(entry.stored)) {
       return entry;
     }
@@ -132,11 +141,11 @@ export class FileCache<Form> {
     const valid = this.#getValid(name);
     if (valid !== undefined) return valid;
     const { filesVersion } = this.#backend;
-    const absentAt = filesVersion === undefined ? undefined : this.#absent.get(name);
+    const absentAt = this.#absent.get(name);
     if (absentAt !== undefined && !this.#backend.hasChanged(name, absentAt)) return undefined;
     const record = this.#backend.look(name);
     if (record !== undefined && record.deleted !== true) return this.#entryOf(name, record);
-    if (filesVersion !== undefined) this.#absent.set(name, filesVersion);
+    this.#absent.set(name, filesVersion);
     return undefined;
   }
 
@@ -149,7 +158,7 @@ export class FileCache<Form> {
     if (valid !== undefined) return valid.record;
     const { filesVersion: version } = this.#backend;
     const record = this.#backend.look(name);
-    this.#looked = version === undefined ? undefined : { name, version, ...(record !== undefined && { record }) };
+    this.#looked = { name, version, ...(record !== undefined && { record }) };
     return record;
   }
 
@@ -162,8 +171,8 @@ export class FileCache<Form> {
       : this.#backend.look(name);
   }
 
-  get isCurrent(): boolean {
-    return this.#backend.isCurrent;
+  isCurrentFor(name: string): boolean {
+    return this.#backend.isCurrentFor(name);
   }
 
   folderOf(name: string): Folder {
@@ -172,17 +181,17 @@ export class FileCache<Form> {
 
   #getNewest(name: string, options?: LookOptions): Entry<Form> | "missing" | "unknown" {
     const valid = this.#getValid(name);
-    if (valid !== undefined) return valid;
+    if (valid !== undefined && this.isCurrentFor(name)) return valid;
     const record = lookHere(this, name, options);
     if (record === "missing") this.#entries.delete(name);
     return typeof record === "string" ? record : this.#entryOf(name, record);
   }
 
-  /** An entry that is certainly the newest file. */
+  /** An entry that is certainly the file on this server's disk. */
   #getValid(name: string): Entry<Form> | undefined {
     const { filesVersion } = this.#backend;
-    const entry = filesVersion === undefined ? undefined : this.#entries.get(name);
-    if (entry?.version === undefined) return undefined;
+    const entry = this.#entries.get(name);
+    if (entry === undefined) return undefined;
     if (entry.version !== filesVersion) {
       if (this.#backend.hasChanged(name, entry.version)) return undefined;
       entry.version = filesVersion;

@@ -4,7 +4,7 @@
  * others ask {@linkcode folderOf}.
  */
 import type { FileRecord } from "../ring/file_record.ts";
-import type { ReceivedBody } from "./backend.ts";
+import type { FileBackend, ReceivedBody } from "./backend.ts";
 
 /** The files of the ring, or those in a bucket. */
 export interface Folder {
@@ -39,8 +39,8 @@ export function folderOf(backend: HasFolders, name: string): Folder {
 }
 
 /** Whether this server's disk has the newest record of a file, as far as it knows. */
-export function isOnDisk(backend: HasFolders & { readonly isCurrent: boolean }, name: string): boolean {
-  return backend.isCurrent && folderOf(backend, name).hasRecords;
+export function isOnDisk(backend: HasFolders & Pick<FileBackend, "isCurrentFor">, name: string): boolean {
+  return backend.isCurrentFor(name) && folderOf(backend, name).hasRecords;
 }
 
 /** Sorts after every name in a folder, except the few that begin with this character themselves. */

@@ -122,8 +122,23 @@ export interface Backend extends FileBackend {
   readonly page?: string | undefined;
   /** Whether the server is stopping: it finishes open requests, and accepts no new ones. */
   readonly isStopping: boolean;
-  /** Changes whenever a file may have changed; `undefined` while this server may lack newer files. */
-  readonly filesVersion: number | undefined;
+  /**
+   * The state of the files that visitors need. Without a site folder, these are all files.
+   *
+   * - `here`: this server has the newest ones, as far as it knows.
+   * - `behind`: it may have missed a write, and has to ask the other servers.
+   * - `lacking`: it is new, and the server that has them is gone. So a file without a record may exist.
+   */
+  readonly siteState: "here" | "behind" | "lacking";
+  /**
+   * Waits for a moment if `siteState` has just become `behind`, as when two servers meet again. To compare the site
+   * takes one or two round trips. To ask the others about a single page takes a dozen.
+   */
+  waitForSite?(): Promise<unknown> | undefined;
+  /** Whether this server may tell a visitor, without asking the others, that a file without a record is missing. */
+  knowsAbsence(name: string): boolean;
+  /** Changes whenever a file on this server's disk may have changed. */
+  readonly filesVersion: number;
   /** Counts the changes of the list of members. After each, there may be permissions that this server has not seen. */
   readonly listVersion: number;
   /** How many records this server could not store for lack of room. Each may be a permission. */

@@ -22,6 +22,7 @@ import type {
   Link,
   ListCheck,
   Now,
+  PlaceRange,
   RecordWrite,
   RequestId,
   SavedRing,
@@ -105,13 +106,13 @@ export class Effects {
     this.#effects.push({ type: "check", token, ...what });
   }
 
-  digest(then: (result: ResultOf<"digested">) => void): void {
+  digest(range: PlaceRange | undefined, then: (result: ResultOf<"digested">) => void): void {
     const token = this.#expect("digested", then);
-    this.#effects.push({ type: "digest", token });
+    this.#effects.push({ type: "digest", token, ...(range && { range }) });
   }
 
   compare(
-    what: { digests: string; after: string; limit: number },
+    what: Omit<EffectOf<"compare">, "type" | "token">,
     then: (result: ResultOf<"compared">) => void,
   ): void {
     const token = this.#expect("compared", then);
@@ -135,7 +136,7 @@ export class Effects {
       onMoving?: (() => void) | undefined;
     },
     then: (fetched: AnswerOf<"fetched">) => void,
-  ): void {
+  ): Token {
     const token = this.#expect("fetched", (answer) => {
       this.#onMoving.delete(token);
       then(answer);
@@ -143,6 +144,7 @@ export class Effects {
     const { record, sources, upload, onMoving } = what;
     if (onMoving !== undefined) this.#onMoving.set(token, onMoving);
     this.#effects.push({ type: "fetch", token, record, sources, ...(upload === undefined ? {} : { upload }) });
+    return token;
   }
 
   /** Calls back for the effect that an input answers. */
@@ -196,16 +198,18 @@ export interface Host {
   /** Compares the list of a change with the store, and then calls back. */
   check(what: Omit<EffectOf<"check">, "type" | "token">, then: (result: ResultOf<"checked">) => void): void;
   digests(): string;
+  pageDigests(range: PlaceRange): readonly string[];
   /** How many files the store has. */
   countFiles(): number;
   compare(range: Omit<EffectOf<"compare">, "type" | "token">): ResultOf<"compared">;
   collect(range: Omit<EffectOf<"collect">, "type" | "token">): ResultOf<"collected">;
   /** Gets a body; `onMoving` is called about once a second while it arrives. */
   fetch(
-    wanted: Omit<EffectOf<"fetch">, "type" | "token">,
+    wanted: Omit<EffectOf<"fetch">, "type">,
     then: (result: ResultOf<"fetched">) => void,
     onMoving: () => void,
   ): void;
+  cancel(fetch: Token): void;
   send(address: Address, message: MemberMessage): void;
   reply(link: Link, message: MemberMessage): void;
   answer(answer: EffectOf<"answer">): void;
@@ -254,6 +258,7 @@ export function perform(effect: Effect, host: Host): void {
         type: "digested",
         token: effect.token,
         digests: host.digests(),
+        ...(effect.range && { pages: host.pageDigests(effect.range) }),
         fileCount: host.countFiles(),
       });
     case "compare":
@@ -273,6 +278,8 @@ export function perform(effect: Effect, host: Host): void {
         () => host.handle({ type: "moving", token }),
       );
     }
+    case "cancel":
+      return host.cancel(effect.fetch);
     case "send":
       return host.send(effect.address, effect.message);
     case "reply":

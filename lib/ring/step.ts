@@ -8,7 +8,7 @@
 import type { Address } from "./address.ts";
 import type { FileRecord } from "./file_record.ts";
 import type { Member, MemberId } from "./membership/member.ts";
-import type { MemberMessage } from "./message.ts";
+import type { MemberMessage, Within } from "./message.ts";
 import type { SavedCompleteness } from "./repair/completeness.ts";
 import type { CollectAnswer, FileAnswer, Replaceable } from "./request.ts";
 import type { Stamp } from "./stamp.ts";
@@ -100,6 +100,11 @@ export interface ListCheck {
   readonly names?: ReadonlySet<string>;
 }
 
+/** The records in some places whose names come after one. */
+export interface PlaceRange extends Pick<Within, "places"> {
+  readonly after: string;
+}
+
 /** A message of another server. */
 export interface MessageInput {
   readonly type: "message";
@@ -113,6 +118,14 @@ export interface MessageInput {
 export type Input =
   /** The first input, once. */
   | { readonly type: "start" }
+  /**
+   * The files, and the folders with a slash at their end, to pull before all others (`repair/first_files.ts`).
+   * `isNew` says that this server has never had them. Without this input, a host gets no `cancel`, and no `digest`
+   * with a range.
+   */
+  | { readonly type: "first"; readonly places: readonly string[]; readonly isNew?: boolean }
+  /** This server has stored a deploy of the whole site. */
+  | { readonly type: "deployed" }
   | MessageInput
   /**
    * The messages to `address` that are not answered yet may be lost. `refused`: the host runs and refuses connections,
@@ -130,7 +143,13 @@ export type Input =
   | { readonly type: "looked"; readonly token: Token; readonly record?: FileRecord }
   | ({ readonly type: "checked"; readonly token: Token } & ListCheck)
   /** `fileCount` is the number of files in the store. Without it, a server notices fewer of the files that it lacks. */
-  | { readonly type: "digested"; readonly token: Token; readonly digests: string; readonly fileCount?: number }
+  | {
+    readonly type: "digested";
+    readonly token: Token;
+    readonly digests: string;
+    readonly pages?: readonly string[];
+    readonly fileCount?: number;
+  }
   | {
     readonly type: "compared";
     readonly token: Token;
@@ -201,8 +220,8 @@ export type Effect =
     /** Present while this server may lack files: only records with greater stamps count. */
     readonly after?: string;
   }
-  /** Compute the digests of all buckets; answered by `digested`. */
-  | { readonly type: "digest"; readonly token: Token }
+  /** Compute the digests of all buckets, and of the next pages in `range`; answered by `digested`. */
+  | { readonly type: "digest"; readonly token: Token; readonly range?: PlaceRange }
   /**
    * Read the records of the buckets whose digests differ from these, tombstones included, in the order of (bucket,
    * name), beginning after a name; answered by `compared`.
@@ -213,6 +232,8 @@ export type Effect =
     readonly digests: string;
     readonly after: string;
     readonly limit: number;
+    /** If present, only these records are needed. A host may ignore it. */
+    readonly within?: Within;
   }
   /** Drop tombstones that are not above a stamp, at most `limit`; answered by `collected`. */
   | { readonly type: "collect"; readonly token: Token; readonly upTo: Stamp; readonly limit: number }
@@ -227,6 +248,8 @@ export type Effect =
     readonly sources: readonly Address[];
     readonly upload?: string;
   }
+  /** End the `fetch` with this token early, if possible. It is still answered by `fetched`. */
+  | { readonly type: "cancel"; readonly fetch: Token }
   /** Send a message to a member, without waiting. If that fails there is an input `unreachable`. */
   | { readonly type: "send"; readonly address: Address; readonly message: MemberMessage }
   /** Send a message on the connection on which another one came, if that is still open. */

@@ -11,6 +11,7 @@ import { isStaged } from "../storage/versions/version_rules.ts";
 import type { Driver, DriverOptions } from "./driver.ts";
 import type { FileVersions } from "./file_versions.ts";
 import type { ChangeLists, PreparedChange } from "./sites/change_lists.ts";
+import type { VisitedFiles } from "./sites/visited_files.ts";
 
 /** How many writes share one transaction at most: it blocks the event loop while it runs. */
 export const batchWritesMax = 256;
@@ -27,6 +28,7 @@ interface QueuedWrite {
 export interface WriteQueueOptions extends Pick<DriverOptions, "store" | "fetcher" | "activity"> {
   readonly lists: ChangeLists;
   readonly versions: FileVersions;
+  readonly visited: VisitedFiles;
 }
 
 /** Writes the records of one server. */
@@ -186,6 +188,7 @@ export class WriteQueue {
         for (const [index, record] of listed.entries()) {
           activity.noteStored(record, previous[index]);
         }
+        this.#options.visited.noteStored(write);
       }
       then({ outcome, files });
       // The claim of the change comes to one server after the other. By then each has compared the list.

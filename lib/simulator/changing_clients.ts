@@ -35,6 +35,9 @@ const contentType = "text/plain";
 /** The names of these files begin with this. */
 const listed = "set-";
 
+/** All files that clients may change together. */
+export const listedItems: readonly string[] = Array.from({ length: itemsMax }, (_, item) => `${listed}${item}.html`);
+
 /** Whether clients change a file together with others. */
 export function isListed(item: string): boolean {
   return item.startsWith(listed);
@@ -44,7 +47,7 @@ export function isListed(item: string): boolean {
 export function startChanges(world: World, { until, hasPacks }: { until: number; hasPacks: boolean }): void {
   const random = world.random.fork("changes");
   const count = random.between(itemsMin, itemsMax);
-  const items = Array.from({ length: count }, (_, item) => `${listed}${item}.html`);
+  const items = listedItems.slice(0, count);
   for (let index = random.between(clientsMin, clientsMax); index > 0; index--) {
     const name = `s${index}`;
     new ChangingClient(world, { name, random: random.fork(name), items, until, hasPacks }).start();

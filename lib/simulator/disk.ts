@@ -12,11 +12,13 @@
  * A large body is represented by a small one under the hash of the large one: the core sees only its size.
  */
 import { createHash } from "node:crypto";
+import type { EffectOf, ResultOf } from "../ring/effects.ts";
 import { changeName, emptySha256, type FileRecord } from "../ring/file_record.ts";
 import type { MemberId } from "../ring/membership/member.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
-import type { RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../ring/step.ts";
+import type { PlaceRange, RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../ring/step.ts";
 import { BodyCleaner } from "../storage/body.ts";
+import { type ComparedStore, comparePage, pageDigests } from "../storage/compared_pages.ts";
 import { MemoryRecords } from "../storage/memory/memory_records.ts";
 import { MemoryVersions } from "../storage/memory/memory_versions.ts";
 import type { EndedVersion } from "../storage/store.ts";
@@ -36,6 +38,12 @@ export class Disk {
   /** A simulation is too short for a version to expire. */
   readonly #versions = new MemoryVersions({ date: () => 0 });
   readonly #records = new MemoryRecords(undefined, this.#versions);
+  readonly #compared: ComparedStore = {
+    look: (name) => this.look(name),
+    scan: (options) => this.#records.scan(options),
+    digests: () => this.digests,
+    compare: (options) => this.#records.compare(options),
+  };
   readonly #bodies = new Map<string, Uint8Array>();
   readonly #cleaner = new BodyCleaner({
     isNeeded: (sha256) => this.#records.needsBody(sha256),
@@ -47,6 +55,8 @@ export class Disk {
   #durableStamp: Stamp = stampZero;
   /** Whether there is no room for another file. */
   isFull = false;
+  /** Present if a full disk has room for some files. */
+  stillFits: ((name: string) => boolean) | undefined;
   /** The names that a scrub would report as damaged. */
   readonly damaged = new Set<string>();
   wasDamaged = false;
@@ -121,15 +131,14 @@ export class Disk {
     return this.#records.get(name);
   }
 
-  /** Returns one page of the buckets that differ, and the name of its last record if there are more. */
-  compare(
-    { digests, after, limit }: { digests: string; after: string; limit: number },
-  ): { records: readonly FileRecord[]; next?: string } {
-    const length = Math.min(limit, pageMax);
-    const found = this.#records.compare({ digests, after, limit: length + 1 });
-    const records = found.slice(0, length);
-    const last = found.length > length ? records.at(-1) : undefined;
-    return last === undefined ? { records } : { records, next: last.name };
+  /** Returns one page of the records that differ. A quarter of the servers ignore `within`, as older releases do. */
+  compare({ within, ...range }: Omit<EffectOf<"compare">, "type" | "token">): ResultOf<"compared"> {
+    const limit = Math.min(range.limit, pageMax);
+    return comparePage(this.#compared, { ...range, limit, ...(within && !/[0-3]$/.test(this.id) && { within }) });
+  }
+
+  pageDigests(range: PlaceRange): readonly string[] {
+    return pageDigests(this.#compared, { ...range, limit: pageMax });
   }
 
   /** Drops tombstones durably, as in `Store`, and returns them in the order of their names. */
@@ -173,7 +182,7 @@ export class Disk {
 
   /** Stores a body, and returns whether there was room for it. */
   putBody(hash: string, body: Uint8Array): boolean {
-    if (this.isFull) return false;
+    if (this.isFull && this.stillFits === undefined) return false;
     this.#bodies.set(hash, body);
     this.#cleaner.noteArrival(hash);
     return true;
@@ -182,11 +191,11 @@ export class Disk {
   /** Writes records, as in `Store`: they are durable after the next sync. */
   write(batch: readonly RecordWrite[]): readonly WriteOutcome[] {
     const replaced = new Set<string>();
-    const writeOne = (write: RecordWrite): WriteOutcome => {
+    const writeOne = (write: RecordWrite, { isDecided = false } = {}): WriteOutcome => {
       const { record: { name, sha256 }, body, listed } = write;
       if (listed !== undefined) {
-        if (this.isFull) return { outcome: "full" };
-        for (const record of listed) writeOne({ record });
+        if (this.isFull && !listed.some(({ name }) => this.stillFits?.(name))) return { outcome: "full" };
+        for (const record of listed) writeOne({ record }, { isDecided: true });
         return { outcome: "stored" };
       }
       // Not all bodies of a change are here.
@@ -194,7 +203,7 @@ export class Disk {
       const previous = this.look(name);
       const outcome = this.#records.write(write, {
         hasBody: ({ sha256 }) => this.hasBody(sha256),
-        hasRoomFor: () => !this.isFull,
+        hasRoomFor: () => !this.isFull || isDecided || this.stillFits?.(name) === true,
       });
       const isChanged = this.look(name) !== previous;
       if (isChanged && !this.#unsynced.has(name)) this.#unsynced.set(name, previous);
@@ -206,7 +215,7 @@ export class Disk {
       if (previousBody !== undefined) replaced.add(previousBody);
       return outcome;
     };
-    const outcomes = batch.map(writeOne);
+    const outcomes = batch.map((write) => writeOne(write));
     this.#cleaner.noteCommit();
     this.#cleaner.noteWritten(batch, { outcomes, replaced });
     this.#cleaner.release(this.#versions.takeDropped());

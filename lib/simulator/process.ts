@@ -24,6 +24,7 @@ import type {
   RecordWrite,
   RequestId,
   SavedRing,
+  Token,
   WriteOutcome,
 } from "../ring/step.ts";
 import { checkList, listedRecords, missingBodies } from "./change_lists.ts";
@@ -60,6 +61,8 @@ export interface Core {
   readonly members: readonly Member[];
   /** Absent if the core makes no such claim. */
   completenessAt?(now: Now): CompletenessReport;
+  hasFirstFilesAt?(now: Now): boolean;
+  isCurrentFor?(name: string, now: Now): boolean;
 }
 
 /** Why a core stops itself. */
@@ -102,6 +105,8 @@ export class Process implements Endpoint {
   readonly #inbox: Input[] = [];
   readonly #requests: Requests;
   readonly #bounds: Bounds;
+  /** Cancels each fetch that is under way. */
+  readonly #fetches = new Map<Token, () => void>();
   #isBusy = false;
   /** Whether the core claimed after its last step that it has everything. */
   #wasComplete = false;
@@ -171,6 +176,18 @@ export class Process implements Endpoint {
       this.members.some((member) => member.id === this.id && member.status === "alive");
   }
 
+  /** Whether it runs, and answers for the first files from its disk. */
+  get hasFirstFiles(): boolean {
+    const { world, clock } = this.#options;
+    return this.state === "running" && !this.isLeaving && this.#core.hasFirstFilesAt?.(clock.now(world.now)) === true;
+  }
+
+  /** Whether it runs, and answers for a file from its disk. */
+  isAliveFor(name: string): boolean {
+    const { world, clock } = this.#options;
+    return this.isAlive || (this.hasFirstFiles && this.#core.isCurrentFor?.(name, clock.now(world.now)) === true);
+  }
+
   /** The core's own report of what it may lack. */
   get completeness(): CompletenessReport | undefined {
     const { world, clock } = this.#options;
@@ -190,6 +207,13 @@ export class Process implements Endpoint {
   start(): void {
     this.#options.world.network.listen(this);
     this.#enqueue({ type: "start" });
+    this.chooseFirstFiles();
+  }
+
+  /** Names the first files to the core, if the world has some. */
+  chooseFirstFiles(): void {
+    const { firstPlaces: places } = this.#options.world;
+    if (places.length > 0) this.#enqueue({ type: "first", places, isNew: this.remembered.length === 0 });
   }
 
   handleMessage(link: Link, message: MemberMessage, address?: Address): void {
@@ -368,6 +392,7 @@ export class Process implements Endpoint {
     if ("token" in input && input.type !== "moving") this.#bounds.countAnswer();
     world.checks.onInput(server, input);
     this.#log(() => `< ${world.trace.input(input)}`);
+    const before = world.firstPlaces.length > 0 && { hasFirstFiles: this.hasFirstFiles, members: this.members };
     const effects = sealed(this.#guard(() => this.#core.step(input, clock.now(world.now))));
     this.#bounds.countEffects(effects);
     for (const effect of effects) {
@@ -381,6 +406,7 @@ export class Process implements Endpoint {
     const isComplete = this.completeness?.isComplete === true;
     if (isComplete && !this.#wasComplete) world.checks.history.handleComplete(server);
     this.#wasComplete = isComplete;
+    if (before) world.checks.firstFiles.handleStep(server, { input, effects, before });
     if (random.chance(spuriousWakeChance)) {
       world.schedule(random.between(1, 100), () => this.#enqueue({ type: "wake" }));
     }
@@ -405,10 +431,16 @@ export class Process implements Endpoint {
         this.#writer.afterWrites(() => then(checkList(disk, what)));
       },
       digests: () => this.#options.server.disk.digests,
+      pageDigests: (range) => this.#options.server.disk.pageDigests(range),
       countFiles: () => this.#options.server.disk.fileCount,
       compare: (range) => this.#options.server.disk.compare(range),
       collect: (range) => this.#collect(range),
-      fetch: (wanted, then, onMoving) => this.#fetch(wanted, then, onMoving),
+      fetch: (wanted, then, onMoving) => {
+        const end = (result: ResultOf<"fetched">) => this.#fetches.delete(wanted.token) && then(result);
+        this.#fetches.set(wanted.token, () => end({ ok: false }));
+        this.#fetch(wanted, end, onMoving);
+      },
+      cancel: (fetch) => this.#fetches.get(fetch)?.(),
       send: (address, message) => {
         const { world, server } = this.#options;
         this.#log(() => `> ${address} ${world.trace.message(message)}`);

@@ -12,6 +12,7 @@ export const seedKinds = [
   "changes",
   "packs",
   "hidden",
+  "site",
 ] as const;
 
 /** One of {@linkcode seedKinds}. */
@@ -28,5 +29,6 @@ export function optionsOf(kind: SeedKind): SimulationOptions {
     hasChanges: kind === "changes" || kind === "packs",
     hasPacks: kind === "packs",
     hasHomes: kind === "hidden",
+    hasSite: kind === "site",
   };
 }

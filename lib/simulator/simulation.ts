@@ -21,6 +21,7 @@ import {
   type PlannedFault,
   type Scenario,
 } from "./scenario.ts";
+import { planSite } from "./site.ts";
 import type { Statistics } from "./statistics.ts";
 import { Trace } from "./trace.ts";
 import type { Travel } from "./network/network.ts";
@@ -47,6 +48,17 @@ const copyChance = 0.5;
 /** How often all servers scrub their disks after all faults have ended, in milliseconds. */
 const scrubMs = 10_000;
 
+/** The other events in a ring with a site. */
+const siteVariants: readonly [SiteVariant, ...SiteVariant[]] = [
+  { weight: 10 },
+  { weight: 4, hasChanges: true },
+  { weight: 3, hasHomes: true },
+  { weight: 2, isSlow: true },
+  { weight: 1, hasLinks: true },
+];
+
+type SiteVariant = SimulationOptions & { readonly weight: number };
+
 /** Options of a simulation. */
 export interface SimulationOptions {
   /** Creates the core of each server: the real `Node` unless given. */
@@ -71,6 +83,8 @@ export interface SimulationOptions {
   readonly hasChanges?: boolean;
   /** Whether these clients upload the files in packs. */
   readonly hasPacks?: boolean;
+  /** Whether servers pull some files first. Then the seed also chooses one of {@linkcode siteVariants}. */
+  readonly hasSite?: boolean;
   /** Whether to keep a trace; true if absent. Without it the result has no hash and no lines. */
   readonly isTraced?: boolean;
   /** Called with every line of the trace. */
@@ -113,12 +127,13 @@ export function simulate(seed: number, options: SimulationOptions = {}): Simulat
 }
 
 /** Makes the world of a seed; {@linkcode begin} starts it. */
-export function prepare(seed: number, options: SimulationOptions = {}): Stage {
+export function prepare(seed: number, given: SimulationOptions = {}): Stage {
+  const random = new Random(String(seed));
+  const options = { ...given, ...(given.hasSite && random.fork("site").weighted(siteVariants)) };
   const { createCore = createNode, faults, isTraced = true, onLine, onTravel } = options;
   const { hasOldDisk = false, hasLinks = false, hasHomes = false } = options;
   const { isSlow = false, hasContest = false, hasLosers = false } = options;
   const { hasPacks = false, hasChanges = hasPacks } = options;
-  const random = new Random(String(seed));
   const hasLocks = options.hasLocks === true || (isSlow && random.fork("locks").chance(0.5));
   const drawn = hasLinks
     ? drawLinkScenario(random.fork("link scenario"))
@@ -147,6 +162,7 @@ export function prepare(seed: number, options: SimulationOptions = {}): Stage {
   if (hasOldDisk) {
     planOldDisk({ world, random: world.random.fork("old disk"), until: scenario.until });
   }
+  if (options.hasSite) planSite(world, scenario);
   if (hasChanges) startChanges(world, { until: scenario.until, hasPacks });
   if (hasLocks) startLocks(world, { until: Math.min(scenario.until, lockingMs) });
   else if (hasContest) startContest(world, { items: contested, until: scenario.until, hasLosers });

@@ -102,12 +102,15 @@ export class Trace {
         return `damaged ${input.names.map((name) => `"${name}"`).join(" ")}`;
       case "forget":
         return `forget ${this.nameOf(input.member)}`;
+      case "first":
+        return `first ${input.places.join(" ")}`;
       case "room":
         return input.isFull ? "full" : "room again";
       case "fetched":
         return `fetched ${input.token} ${input.ok}`;
       case "moving":
         return `moving ${input.token}`;
+      case "deployed":
       case "start":
       case "wake":
       case "leave":
@@ -138,7 +141,7 @@ export class Trace {
       case "REPORT":
         return `REPORT ${this.#circleName(message.circle)} ${message.deed}`;
       case "COMPARE":
-        return `COMPARE ${message.sequence} after "${message.after}"`;
+        return `COMPARE ${message.sequence} after "${message.after}"${message.within ? ", first files" : ""}`;
       case "PAGE":
         return `PAGE ${message.sequence} of ${message.records.length}${message.partial ? ", partial" : ""}`;
       case "MISSED":

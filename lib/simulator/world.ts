@@ -54,6 +54,8 @@ export class World {
   readonly items: readonly string[];
   readonly createCore: (options: NodeOptions) => Core;
   readonly hasHomes: boolean;
+  /** The places of the first files; none if the ring has no site. */
+  firstPlaces: readonly string[] = [];
   readonly servers: Server[] = [];
   /** Disks that were lost, each with the identity of its server. */
   readonly retired: Disk[] = [];

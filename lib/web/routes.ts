@@ -90,6 +90,7 @@ export const routes: readonly Route[] = [
   // The server and its files.
   { path: "_ring/health", ...probe, handle: report((control) => control.health()) },
   { path: "_ring/ready", ...probe, handle: report((control) => control.ready()) },
+  { path: "_ring/serving", ...probe, handle: report((control) => control.serving()) },
   // The owner must be able to look at a server that cannot reach the others.
   {
     path: "_ring/status.json",

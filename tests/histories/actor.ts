@@ -37,6 +37,8 @@ export interface Result {
   /** The last copies that are gone without a problem, or although they were protected. */
   readonly silentLosses?: readonly string[];
   readonly wrongRotation?: readonly string[];
+  /** The visitors who got a wrong answer, or whose server has asked the others. */
+  readonly unserved?: readonly string[];
   /** The differences between a list of deleted files and the model. */
   readonly wrongBin?: readonly string[];
   /** The differences between the list of access and the model. */

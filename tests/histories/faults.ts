@@ -4,12 +4,25 @@
  *
  * Importing this file wraps methods of the driver and of the core for good.
  */
+import { changeName } from "../../lib/ring/file_record.ts";
 import { Node } from "../../lib/ring/node.ts";
 import type { Input, Now } from "../../lib/ring/step.ts";
 import { Driver } from "../../lib/server/driver.ts";
 
-/** The things that do not reach a server which catches up: all records, or only the large bodies. */
-export type Stall = "records" | "bodies";
+/** The inputs that a stall keeps from a server. */
+const stalls = {
+  records: (input) => input.type === "message" && input.message.type === "PAGE",
+  bodies: (input) => input.type === "fetched" && input.ok && input.body === undefined,
+  /** The pull of all files, which follows that of the site. */
+  privateFiles: (input) => input.type === "digested" && input.pages === undefined,
+  /** The last message of a deploy, which follows its claim. */
+  deploys: (input) =>
+    input.type === "message" && input.message.type === "FORWARD" && input.message.errand.type === "WRITE" &&
+    input.message.errand.records.some(({ name }) => name === changeName),
+} satisfies Record<string, (input: Input) => boolean>;
+
+/** The things that do not reach a server. Of the bodies, these are only the large ones. */
+export type Stall = keyof typeof stalls;
 
 /** The reason why a killed server has ended. */
 export class KilledError extends Error {
@@ -48,9 +61,7 @@ export class Faults {
   /** Whether the stall holds back an input of the driver. */
   holds(driver: Driver, input: Input): boolean {
     if (input.type === "start") [this.#driver, this.#held] = [driver, []];
-    const isPage = input.type === "message" && input.message.type === "PAGE";
-    const isLargeBody = input.type === "fetched" && input.ok && input.body === undefined;
-    const isHeld = this.stall === "records" ? isPage : this.stall === "bodies" && isLargeBody;
+    const isHeld = this.stall !== undefined && stalls[this.stall](input);
     if (isHeld) this.#held.push(input);
     return isHeld;
   }
@@ -72,7 +83,7 @@ function shifted(node: Node, now: Now): Now {
   return ms ? { ...now, wall: now.wall + ms } : now;
 }
 
-const { step, isCurrentAt, completenessAt } = Node.prototype;
+const { step, isCurrentAt, hasFirstFilesAt, isCurrentFor, completenessAt } = Node.prototype;
 
 Node.prototype.step = function (input, now) {
   return step.call(this, input, shifted(this, now));
@@ -80,6 +91,14 @@ Node.prototype.step = function (input, now) {
 
 Node.prototype.isCurrentAt = function (now) {
   return isCurrentAt.call(this, shifted(this, now));
+};
+
+Node.prototype.hasFirstFilesAt = function (now) {
+  return hasFirstFilesAt.call(this, shifted(this, now));
+};
+
+Node.prototype.isCurrentFor = function (name, now) {
+  return isCurrentFor.call(this, name, shifted(this, now));
 };
 
 Node.prototype.completenessAt = function (now) {

@@ -77,6 +77,9 @@ export const rules = {
   /** A backup deletes only the backups that the owner has chosen, and not the last one before a cleanup. */
   rotation: ({ result }: Evidence) => result.wrongRotation ?? [],
 
+  /** A server that has the site answers visitors without a message to another one, whatever else it lacks. */
+  visitors: ({ result }: Evidence) => result.unserved ?? [],
+
   /** The bin lists exactly the files that can come back (`bin.ts`). */
   bin: ({ result }: Evidence) => result.wrongBin ?? [],
 

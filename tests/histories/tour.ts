@@ -120,6 +120,8 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "private", place: "aaa/", via: "cli" },
   { do: "setSite", place: "www/" },
   { do: "move", place: "ggg/x.txt", to: "www/x.txt", via: "cli" },
+  { do: "siteFirst" },
+  { do: "fullServerSite", events: ["photos", "deploy", "absence"] },
   { do: "endSite" },
 ];
 

@@ -27,7 +27,7 @@ Deno.test("resume() calls back once for the effect with the token of the answer"
 Deno.test("resume() throws if the type of the answer does not match the effect", () => {
   const effects = new Effects();
   effects.look("a", () => {});
-  effects.digest(() => {});
+  effects.digest(undefined, () => {});
   effects.compare({ digests: "", after: "", limit: 1 }, () => {});
   effects.collect({ upTo: "", limit: 1 }, () => {});
   effects.write({ record: tombstone() }, () => {});

@@ -361,7 +361,7 @@ export class Server {
       case "check":
         return { type: "checked", token, ...this.listCheck };
       case "digest":
-        return { type: "digested", token, digests: disk.digests };
+        return { type: "digested", token, digests: disk.digests, ...(job.range && { pages: [disk.digest] }) };
       case "compare":
         return { type: "compared", token, ...disk.compare(job) };
       case "collect": {

@@ -32,6 +32,7 @@ class Server implements AsyncDisposable {
       patienceMs: 0,
       pollMs,
       driver: {
+        isCurrentOrFull: true,
         node: { circle: [{ id: backend.id }] },
         fail: (error) => {
           throw error;

@@ -1,6 +1,6 @@
 /**
  * `deno task sim [--seeds N] [--first S] [--jobs J] [--seed S [--faults F,…|none]] [--links | --slow |
- * --contest | --losers | --locks | --changes | --packs | --hidden] [-v]`: runs seeds until one fails.
+ * --contest | --losers | --locks | --changes | --packs | --hidden | --site] [-v]`: runs seeds until one fails.
  *
  * Without `--first`, the seeds that once failed are run first; with it they are left out, as the tests run them.
  *
@@ -16,6 +16,7 @@
  * - `--changes`: some clients change several files at one moment.
  * - `--packs`: the same, and they upload the files in packs.
  * - `--hidden`: most servers are behind routers, which forget connections and get new addresses.
+ * - `--site`: servers pull some files first, and answer for them while they lack others.
  */
 import { parseArgs } from "@std/cli";
 import {
@@ -71,7 +72,7 @@ export async function main(args: readonly string[]): Promise<number> {
 
 function refuseFlag(flag: string): never {
   const known =
-    "--seeds, --first, --jobs, --seed, --faults, --links, --slow, --contest, --losers, --locks, --changes, --packs, --hidden and --verbose";
+    "--seeds, --first, --jobs, --seed, --faults, --links, --slow, --contest, --losers, --locks, --changes, --packs, --hidden, --site and --verbose";
   console.error(`Unknown flag ${flag}; there are ${known}.`);
   Deno.exit(2);
 }

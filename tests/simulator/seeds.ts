@@ -3,7 +3,7 @@
  * `(links)` means that servers are in different places, `(slow)` that processes get little CPU time,
  * `(contest)` that clients change the same files, `(losers)` that they also add older versions, `(locks)` that they
  * take locks and move files, `(changes)` that they change several files at one moment, `(packs)` that they also upload
- * these in packs, and `(hidden)` that most servers are behind routers.
+ * these in packs, `(hidden)` that most servers are behind routers, and `(site)` that they pull some files first.
  */
 import { type SeedKind, seedKinds } from "../../lib/simulator/seed_kinds.ts";
 import text from "./seeds.txt" with { type: "text" };

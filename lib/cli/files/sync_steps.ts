@@ -113,12 +113,15 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
       throw new LocalError("Nothing was synced. Put the rule back; if it is meant to go, add --yes");
     }
   }
-  await uploads.change(stepsOf(sync), {
+  const [steps, deploy] = [stepsOf(sync), { folder: prefix, ...optional("since", status.deployed) }];
+  // Tells a server that was left alone that it has the whole site after all, as after a restore from a backup.
+  if (status.lacksSite && steps.length === 0) await context.ask((client) => client.change([], { deploy }));
+  await uploads.change(steps, {
     ...routeOf(sync),
     path: folder,
     status,
     isBack: (name) => isInFolder(wanted, name),
-    deploy: { folder: prefix, ...optional("since", status.deployed) },
+    deploy,
   });
   await uploads.reportExcluded(expectedExclusions(sync));
   const { putNames, deleted, hasReplaced, canRetry } = uploads;

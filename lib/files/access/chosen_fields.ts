@@ -55,6 +55,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   expectsBackups: false,
   mirrors: true,
   deployed: true,
+  lacksSite: true,
   pastBytes: true,
   mirrorDigest: true,
   mounts: false,

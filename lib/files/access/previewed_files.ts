@@ -34,6 +34,8 @@ export function previewedFiles(
     return record !== undefined && dropPurged([record]) ? look(name) : record;
   };
   return withMembers(backend, {
+    // A preview also depends on the marks of purges, which a server does not get first.
+    isCurrentFor: () => backend.isCurrent,
     look: (name) => look(name) ?? backend.look(name),
     hasChanged: (name, version) =>
       backend.hasChanged(name, version) || backend.hasChanged(purgedFolder + name, version),

@@ -133,7 +133,10 @@ export class PrivateFolders {
 
   /** As {@linkcode findHere}, or the reason why the server cannot find out now. */
   find(name: string): string | undefined | Promise<string | Problem | undefined> {
-    return this.#backend.isCurrent ? this.findHere(name) : this.#findElsewhere(name);
+    const backend = this.#backend;
+    const isHere = backend.isCurrent ||
+      [name, ...foldersAbove(name).map(markerNameOf)].every((one) => backend.isCurrentFor(one));
+    return isHere ? this.findHere(name) : this.#findElsewhere(name);
   }
 
   /** Whether a file has the permission `public-read`; `false` if the server cannot find out now. */

@@ -64,7 +64,7 @@ export class RingPrivacy {
   get stored(): Privacy {
     const version = this.#backend.activity.ownFiles;
     if (this.#stored?.version !== version) {
-      const learnt = this.#backend.isCurrent ? [] : this.#learnt;
+      const learnt = this.#isHere ? [] : this.#learnt;
       const records = new Map(learnt.map((record) => [record.name, record]));
       for (const record of this.#scan(privacyQuery)) {
         if (record.stamp > (records.get(record.name)?.stamp ?? "")) {
@@ -92,10 +92,12 @@ export class RingPrivacy {
 
   /** Asks the other servers, if this one may lack records. Resolves to a problem if they cannot tell. */
   learn(): Promise<Problem | undefined> | undefined {
-    if (this.#backend.isCurrent) return undefined;
-    return this.#asked.get(privateRingName, () => this.#ask()).then((problem) =>
-      this.#backend.isCurrent ? undefined : problem
-    );
+    if (this.#isHere) return undefined;
+    return this.#asked.get(privateRingName, () => this.#ask()).then((problem) => this.#isHere ? undefined : problem);
+  }
+
+  get #isHere(): boolean {
+    return this.#backend.isCurrentFor(ownNames.privacy);
   }
 
   /** A list only tells which places may be published. Each record that counts comes from all servers. */

@@ -321,11 +321,11 @@ export class SiteRules {
 
   /** All versions of the `_headers` in a folder, the newest first. */
   #versionsIn(folder: string): readonly FileRecord[] {
-    const { filesVersion, past } = this.#backend;
-    if (filesVersion === undefined || filesVersion !== this.#pastVersion) {
+    const { isCurrent, filesVersion, past } = this.#backend;
+    if (!isCurrent || filesVersion !== this.#pastVersion) {
       this.#past.clear();
     }
-    this.#pastVersion = filesVersion;
+    this.#pastVersion = isCurrent ? filesVersion : undefined;
     const versions = this.#past.get(folder) ?? past.versions(folder + headersName);
     this.#past.set(folder, versions);
     return versions;
@@ -345,7 +345,7 @@ export class SiteRules {
 
   #newestHeaders(folder: string): FoundHeaders | Promise<FoundHeaders> {
     const name = folder + headersName;
-    if (!this.#backend.isCurrent) {
+    if (!this.#backend.isCurrentFor(name)) {
       if (nameError(name) !== undefined) return undefined;
       return this.#asked.get(name, async () => this.#read(await this.#files.find(name)));
     }

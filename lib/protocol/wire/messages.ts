@@ -26,6 +26,8 @@ import {
   type Forward,
   type MemberMessage,
   type Page,
+  pageDigestsMax,
+  placesMax,
   visitsMax,
 } from "../../ring/message.ts";
 import { packBytesMax } from "../../ring/pack.ts";
@@ -246,7 +248,14 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
         digests: readBucketDigests,
         after: emptyOr(readName),
       },
-      { bodies: readTrue, level: readCount },
+      {
+        bodies: readTrue,
+        within: objectOf({
+          places: listOf(textUpTo(nameBytesMax), placesMax),
+          pages: listOf(readDigest, pageDigestsMax),
+        }),
+        level: readCount,
+      },
     ),
   ],
   [
@@ -261,6 +270,7 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
         compared: readIds,
         lacks: readLacks,
         collectedUpTo: readStamp,
+        firstFilesAt: readIds,
       },
     ),
   ],
@@ -601,6 +611,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         listsAccess: readTrue,
         expectsBackups: readTrue,
         deployed: emptyOr(readStamp),
+        lacksSite: readTrue,
         mounts: readMounts,
         mirrorDigest: readDigest,
       },

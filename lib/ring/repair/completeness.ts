@@ -2,16 +2,17 @@
  * Completeness: whether a server knows that it has everything.
  *
  * `alive` does not say that. A server that has 393 of 600 files is `alive` as soon as all others are gone: it is the
- * best that is left. So a server keeps two facts:
+ * best that is left. So a server keeps three facts:
  *
  * 1. For each member: whether it has compared with that member since it was last away, and if not, how many of the
  *    member's files it is known to lack (`Peer.lacking`). It has compared after a pull without a failure, or if their
  *    digests are equal. A pull also brings the facts of its source: so a member that has been dead for long is no doubt
  *    while one server has stayed up.
  * 2. Up to which stamp tombstones were dropped. A later file of which it has no record was not deleted.
+ * 3. Until a new server has pulled the first files (`first_files.ts`) for the first time: the members that have them.
  *
- * A start counts as an absence, so only the known lack and that stamp are saved. A member that is forgotten is no doubt
- * any more, unless files are known to be lost with it.
+ * A start counts as an absence, so of the first fact only the known lack is saved. A member that is forgotten is no
+ * doubt any more, unless files are known to be lost with it.
  *
  * No server can know of writes on the other side of a partition, or that its own disk is an old copy if it is alone.
  * The second fact holds then, too.
@@ -31,6 +32,7 @@ export interface Lack {
 export interface SavedCompleteness {
   readonly lacks?: readonly Lack[];
   readonly collectedUpTo?: Stamp;
+  readonly firstFilesAt?: readonly MemberId[];
 }
 
 /** The facts of a server, as its STATUS has them. */
@@ -49,7 +51,7 @@ export interface CompletenessReport {
 }
 
 /** The facts that the first page of a pull has. */
-export type SourceFacts = Pick<Page, "compared" | "lacks" | "collectedUpTo">;
+export type SourceFacts = Pick<Page, "compared" | "lacks" | "collectedUpTo" | "firstFilesAt">;
 
 /** The facts of one server about the files that it may lack. */
 export class Completeness {
@@ -58,13 +60,16 @@ export class Completeness {
   readonly #parts: Parts;
   #collectedUpTo: Stamp = stampZero;
   #savedLacks: readonly Lack[] = [];
+  #firstFilesAt: readonly MemberId[] = [];
+  #hasPulled = false;
 
   constructor(parts: Parts) {
     this.#parts = parts;
   }
 
   /** Takes over the facts of the last run. */
-  load({ lacks = [], collectedUpTo = stampZero }: SavedCompleteness = {}): void {
+  load({ lacks = [], collectedUpTo = stampZero, firstFilesAt = [] }: SavedCompleteness = {}): void {
+    this.#firstFilesAt = firstFilesAt;
     this.#collectedUpTo = collectedUpTo;
     this.#savedLacks = lacks;
     for (const { id, files } of lacks) this.#parts.peers.of(id).lacking = files;
@@ -131,6 +136,47 @@ export class Completeness {
     this.noteCollected(collectedUpTo);
   }
 
+  /** Whether this server is new, and was left without a source before it had all first files. */
+  get lacksFirstFiles(): boolean {
+    const { firstFiles, membership } = this.#parts;
+    if (!this.#firstFilesAt.some((id) => this.#mayReturn(id))) return false;
+    // Until its first round has ended, this server asks the members that are left.
+    return firstFiles.areHere || !membership.others.some(({ id }) => this.#firstFilesAt.includes(id));
+  }
+
+  /** This server begins to pull the first files. A new one may have joined a ring, or have started one that others join. */
+  noteFirstPull(): void {
+    const { firstFiles, membership } = this.#parts;
+    const isFirst = firstFiles.isServerNew && !this.#hasPulled && this.#firstFilesAt.length === 0;
+    if (isFirst) this.#expectFirstFilesAt(membership.others.map(({ id }) => id));
+    this.#hasPulled = true;
+  }
+
+  /** This server has all first files of a source. That may be a new server, too. */
+  noteFirstFiles({ firstFilesAt = [] }: SourceFacts): void {
+    if (this.#firstFilesAt.length > 0) this.#expectFirstFilesAt(firstFilesAt.filter((id) => id !== this.#parts.self));
+  }
+
+  /** This server has pulled from all live members. */
+  noteAlive(): void {
+    this.#expectFirstFilesAt(this.#firstFilesAt.filter((id) => this.#mayReturn(id)));
+  }
+
+  /** The whole site was deployed. That counts only after the first round: a deploy leaves out unchanged files. */
+  noteDeployed(): void {
+    if (this.#parts.firstFiles.areHere) this.#expectFirstFilesAt([]);
+  }
+
+  #expectFirstFilesAt(ids: readonly MemberId[]): void {
+    this.isUnsaved ||= ids.join() !== this.#firstFilesAt.join();
+    this.#firstFilesAt = ids;
+  }
+
+  #mayReturn(id: MemberId): boolean {
+    const status = this.#parts.membership.get(id)?.status;
+    return status === "dead" || status === "left";
+  }
+
   /** Tombstones up to this stamp were dropped. */
   noteCollected(upTo: Stamp): void {
     if (upTo <= this.#collectedUpTo) return;
@@ -147,7 +193,11 @@ export class Completeness {
   get #lasting(): SavedCompleteness {
     const lacks = [...this.#parts.peers.all].map(([id, { lacking = 0 }]) => ({ id, files: lacking }))
       .filter(({ files }) => files > 0);
-    const collectedUpTo = this.#collectedUpTo;
-    return { ...(lacks.length > 0 && { lacks }), ...(collectedUpTo !== stampZero && { collectedUpTo }) };
+    const [collectedUpTo, firstFilesAt] = [this.#collectedUpTo, this.#firstFilesAt];
+    return {
+      ...(lacks.length > 0 && { lacks }),
+      ...(collectedUpTo !== stampZero && { collectedUpTo }),
+      ...(firstFilesAt.length > 0 && { firstFilesAt }),
+    };
   }
 }

@@ -14,6 +14,8 @@ export const restartMsMax = 8_000;
 export class Round {
   /** The pull that began last; it may be over. */
   pull: Pull | undefined;
+  /** Whether it pulls only the first files (`first_files.ts`). */
+  readonly isFirst: boolean;
   readonly #parts: Parts;
   /** How the last pull from each member ended, since this round last started over. */
   readonly #results = new Map<MemberId, "complete" | "failed" | "silent">();
@@ -23,13 +25,15 @@ export class Round {
   #settledAt = -Infinity;
   /** Whether this server has pulled from a member that has every file. */
   #hasAll = false;
+  #hasFailed = false;
   /** When to try again after no member could be pulled from; and how long to wait the next time. */
   #restartAt = Infinity;
   #restartMs = pageTimeoutMs;
   /** The live members when the list was last checked for losses. */
   #others: readonly Member[] = [];
 
-  constructor(parts: Parts) {
+  constructor(parts: Parts, { isFirst }: { readonly isFirst: boolean }) {
+    this.isFirst = isFirst;
     this.#parts = parts;
   }
 
@@ -41,6 +45,19 @@ export class Round {
   /** Whether records of another server are being pulled. */
   get isPulling(): boolean {
     return this.pull?.isOver === false;
+  }
+
+  /** Whether it has had to try again since it last started over. */
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
+  get isPaused(): boolean {
+    return this.#restartAt !== Infinity;
+  }
+
+  get settledAt(): number {
+    return this.#settledAt;
   }
 
   /** The members that are gone, and may have writes that no source of this round had. */
@@ -74,7 +91,7 @@ export class Round {
   /** Pulls from the next member, if it is time. Returns whether all members have been pulled from. */
   advance(): boolean {
     const now = this.#parts.effects.now.monotonic;
-    if (this.isPulling || this.#restartAt !== Infinity || this.#parts.ownDelays.hasBacklog) return false;
+    if (this.isPulling || this.isPaused || this.#parts.ownDelays.hasBacklog) return false;
     // The server that has sent the missed write is running, even if it is gone in this server's list.
     if (this.#settledAt > now) {
       this.#restartAt = this.#settledAt;
@@ -86,6 +103,7 @@ export class Round {
     if (source !== undefined) {
       this.pullFrom(source.id);
     } else {
+      this.#hasFailed = true;
       this.#restartAt = now + this.#restartMs;
       this.#restartMs = Math.min(2 * this.#restartMs, restartMsMax);
     }
@@ -93,6 +111,14 @@ export class Round {
   }
 
   pullFrom(source: MemberId): void {
+    if (this.isFirst) {
+      const { localStore, peers, repair, effects } = this.#parts;
+      repair.completeness.noteFirstPull();
+      // The bodies of a pull that was broken off would fill a slow link.
+      localStore.cancelUnwanted();
+      // The source stops sending MISSED, but gives only a part of its files.
+      peers.of(source).syncRequiredUntil ??= effects.now.monotonic;
+    }
     this.pull = new Pull(source, { round: this, parts: this.#parts });
   }
 
@@ -111,14 +137,18 @@ export class Round {
   }
 
   /** A pull has brought everything that its source has, or its source does not answer. */
-  handlePullEnd({ source, begunIn, hasFailed, isPartial, facts }: Pull, reason: "complete" | "silent"): void {
+  handlePullEnd(pull: Pull, reason: "complete" | "silent"): void {
+    const { source, begunIn, hasFailed, isPartial, facts } = pull;
     const { membership, peers, ownDelays, repair: { completeness } } = this.#parts;
-    if (reason === "complete" && !hasFailed && !this.#mustStartOver) completeness.noteCompared(source, facts);
+    if (reason === "complete" && !hasFailed && !this.#mustStartOver) {
+      completeness.noteFirstFiles(facts);
+      if (!this.isFirst && !pull.hasLeftOut) completeness.noteCompared(source, facts);
+    }
     if (reason === "silent") {
       this.#results.set(source, "silent");
     } else if (membership.self?.status === "joining") {
       this.#results.set(source, hasFailed ? "failed" : "complete");
-      if (!isPartial && !this.#mustStartOver) ownDelays.noteCaughtUp();
+      if (!isPartial && !this.#mustStartOver && !this.isFirst) ownDelays.noteCaughtUp();
       if (!hasFailed && !isPartial) this.#hasAll = true;
       if (!hasFailed) peers.of(source).pulledIn = begunIn;
     }
@@ -129,7 +159,7 @@ export class Round {
     this.#mustStartOver = false;
     this.#breakOff();
     this.#results.clear();
-    this.#hasAll = false;
+    this.#hasAll = this.#hasFailed = false;
     this.#restartAt = Infinity;
   }
 

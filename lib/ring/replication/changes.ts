@@ -195,11 +195,16 @@ export class Changes {
     what: { readonly list: BodyName; readonly sources: readonly string[] },
     then: (result: ListCheck) => void,
   ): void {
-    const { effects, membership } = this.#parts;
+    const { effects, firstFiles, membership } = this.#parts;
     const isAlive = membership.self?.status === "alive";
     // While this server catches up, only its own writes that are under way may be missing on the others.
     const after = (stampMillis(claim) - underWayMsMax).toString(16).padStart(12, "0");
-    effects.check({ ...what, ...(isAlive ? {} : { after }) }, then);
+    effects.check({ ...what, ...(isAlive ? {} : { after }) }, (result) => {
+      const { names, changed } = result;
+      // Otherwise the change is not sent with this claim.
+      if (names !== undefined && changed.length === 0) firstFiles.noteClaim(what.list.sha256, { claim, names });
+      then(result);
+    });
   }
 
   /**

@@ -7,7 +7,7 @@
 import type { Address } from "../address.ts";
 import { changeName, type FileRecord, hasLargeBody, newerOf } from "../file_record.ts";
 import type { Parts } from "../parts.ts";
-import type { WriteOutcome } from "../step.ts";
+import type { Token, WriteOutcome } from "../step.ts";
 
 /** How many small bodies are fetched at the same time: about a page of records. */
 export const smallFetchesMax = 256;
@@ -58,6 +58,8 @@ export class LocalStore {
   readonly #uploads = newFetchQueue(Infinity);
   /** By the hash of a body that is being fetched: other jobs that need the same one, and how they go on. */
   readonly #sharing = new Map<string, { readonly job: StoreJob; readonly then: Then }[]>();
+  /** The fetches that are running, and not cancelled. */
+  readonly #fetching = new Map<Token, StoreJob>();
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -86,7 +88,7 @@ export class LocalStore {
 
   /** Makes a record and its body durable on this server, unless a newer record is there. */
   store(job: StoreJob, then: Then): void {
-    const { clock, effects } = this.#parts;
+    const { clock, firstFiles, effects } = this.#parts;
     const { stamp } = job.record;
     this.#jobs.add(job);
     clock.observe(stamp);
@@ -95,8 +97,19 @@ export class LocalStore {
       for (const { name, then } of this.#looks.splice(0)) this.look(name, then);
       // After a restart the clock continues above all stored stamps. This one has to be saved separately.
       if (result.status === "failed") clock.forgo(stamp, effects.now.wall);
+      firstFiles.noteArrival(job.record);
       then(result);
     });
+  }
+
+  /** Ends the fetches that are not wanted any more. Those of first files go on, as the next pull needs them. */
+  cancelUnwanted(): void {
+    const { firstFiles, effects } = this.#parts;
+    for (const [token, { record, isWanted }] of this.#fetching) {
+      if (isWanted?.() !== false || firstFiles.has(record.name)) continue;
+      this.#fetching.delete(token);
+      effects.add({ type: "cancel", fetch: token });
+    }
   }
 
   #write(job: StoreJob, then: Then): void {
@@ -111,7 +124,7 @@ export class LocalStore {
   /** Fetches a body, now or when it is its turn; returns whether a fetch has begun. */
   #fetch(job: StoreJob, then: Then): boolean {
     const { record, sources, upload } = job;
-    const { effects } = this.#parts;
+    const { firstFiles, effects } = this.#parts;
     const sharing = this.#sharing.get(record.sha256);
     if (sharing !== undefined) {
       sharing.push({ job, then });
@@ -119,14 +132,16 @@ export class LocalStore {
     }
     const queue = upload !== undefined ? this.#uploads : hasLargeBody(record) ? this.#largeFetches : this.#smallFetches;
     if (queue.running >= queue.runningMax) {
-      queue.waiting.push({ job, then });
+      if (firstFiles.has(record.name)) queue.waiting.unshift({ job, then });
+      else queue.waiting.push({ job, then });
       return false;
     }
     queue.running++;
     const others: { readonly job: StoreJob; readonly then: Then }[] = [];
     this.#sharing.set(record.sha256, others);
     const onMoving = () => [job, ...others.map((other) => other.job)].forEach((each) => each.onMoving?.());
-    effects.fetch({ record, sources, upload, onMoving }, ({ ok, body, lacksRoom }) => {
+    const token = effects.fetch({ record, sources, upload, onMoving }, ({ ok, body, lacksRoom }) => {
+      this.#fetching.delete(token);
       queue.running--;
       if (ok) {
         effects.write({ record, ...(body && { body }) }, (outcome) => then(resultOf(outcome)));
@@ -136,10 +151,11 @@ export class LocalStore {
       for (const other of others) this.#write(other.job, other.then);
       this.#fetchNext(queue);
     });
+    this.#fetching.set(token, job);
     return true;
   }
 
-  /** Begins the fetch that has waited longest, and drops those that are not wanted any more. */
+  /** Begins the fetch whose turn it is, and drops those that are not wanted any more. */
   #fetchNext({ waiting }: FetchQueue): void {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       const { job, then } = next;

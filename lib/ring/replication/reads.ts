@@ -1,7 +1,8 @@
 /**
  * Reads: answers a GET, and finds the newest record of a name on all servers.
  *
- * 1. A server that has every acknowledged write (it is `alive`) answers from its own disk.
+ * 1. A server that has every acknowledged write (it is `alive`) answers from its own disk. So does a joining one
+ *    for the first files, once it has them (`repair/first_files.ts`).
  * 2. If it has no such file, or is still catching up, it sends a FIND round the ring. Each server adds its
  *    record of the name if that is newer, and who holds the body.
  * 3. If the newest record is on another server, the body is fetched from there, stored here, and answered.
@@ -55,13 +56,13 @@ export class Reads {
   get(ask: Extract<FileRequest, { type: "GET" }>, answer: Answer): void {
     const { item, bodyLost, asksAll, isLookUp } = ask;
     if (isLookUp) return this.#getRecord(item, answer);
-    const { self, membership, fileRecovery, repair, writes, effects } = this.#parts;
+    const { self, membership, fileRecovery, firstFiles, repair, writes, effects } = this.#parts;
     const answerWith = (record: FileRecord | undefined) => {
       if (record === undefined || record.deleted === true) return answerNotFound(answer);
       answer(200, describeFile(record));
     };
     effects.look(item, (own) => {
-      const isCurrent = own !== undefined && membership.self?.status === "alive";
+      const isCurrent = own !== undefined && firstFiles.isCurrentFor(item);
       if (isCurrent && bodyLost !== true && asksAll !== true) return answerWith(own);
       this.lookUp(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
@@ -80,7 +81,7 @@ export class Reads {
           return answerWith(find?.record);
         }
         // The holder has just returned, and its MISSED is still on the way. It may also have the file's permission.
-        const isUnannounced = own === undefined && membership.self?.status === "alive" &&
+        const isUnannounced = own === undefined && firstFiles.isCurrentFor(item) &&
           membership.get(find.holder)?.status === "joining";
         if (isUnannounced) repair.requireSyncFrom(find.holder);
         fileRecovery.fetch(find, (fetched) => {

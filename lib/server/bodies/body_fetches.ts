@@ -2,6 +2,7 @@
  * Fetches large bodies from other servers (FETCH): only the pieces that a base lacks if that is possible, and only the
  * rest after a break. It asks one source after the other.
  */
+import { addAbortListener } from "node:events";
 import { logger } from "../../runtime/log.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
 import { ConnectionError } from "../../protocol/wire/connection.ts";
@@ -39,6 +40,8 @@ export interface FetchTask {
   readonly upload?: string;
   /** Whether it is the body of an older version. No other version is dropped to make room for it. */
   readonly isVersion?: true;
+  /** Cancels the fetch. The part that has arrived is kept for the next one. */
+  readonly signal?: AbortSignal;
 }
 
 /** How a fetch ended: the body is in the store, or there is no room for it, or no source has it. */
@@ -121,8 +124,8 @@ export class BodyFetches {
   }
 
   /** Returns whether to ask the sources once more, after a pause. */
-  async #mayTryAgain({ body, isMixed }: Fetch): Promise<boolean> {
-    if (body.size === 0 || body.stillForMs > patienceMs || isMixed || this.#isClosed) return false;
+  async #mayTryAgain({ body, isMixed, signal }: Fetch): Promise<boolean> {
+    if (signal?.aborted || body.size === 0 || body.stillForMs > patienceMs || isMixed || this.#isClosed) return false;
     const pause = Promise.withResolvers<void>();
     const timer = setTimeout(() => pause.resolve(), pauseMs);
     await Promise.race([pause.promise, this.#closing.promise]);
@@ -132,6 +135,7 @@ export class BodyFetches {
 
   async #fetchFrom(address: Address, fetch: Fetch): Promise<Attempted> {
     const { connections } = this.#options;
+    if (fetch.signal?.aborted) return "broken";
     if (fetch.usesPieces) {
       const patched = await this.#attempt(fetch, () => this.#addPieces(address, fetch));
       if (patched !== "mixed" && patched !== "missing") return patched;
@@ -141,7 +145,7 @@ export class BodyFetches {
     const attempt = (opened: Promise<BodyConnection>) => this.#attempt(fetch, () => this.#addRest(opened, fetch));
     // The other side may be closing a connection that was kept: then a new one is tried.
     let fetched = kept === undefined ? "broken" : await attempt(Promise.resolve(kept));
-    if (fetched === "broken" && !this.#isClosed) {
+    if (fetched === "broken" && !this.#isClosed && !fetch.signal?.aborted) {
       fetched = await attempt(connections.dial(address));
     }
     // If the parts did not match, asks the same source for the whole body.
@@ -149,8 +153,9 @@ export class BodyFetches {
   }
 
   /** Adds the rest of a body as the source has it. Returns whether it has. */
-  async #addRest(opened: Promise<BodyConnection>, { record, body }: Fetch): Promise<boolean> {
+  async #addRest(opened: Promise<BodyConnection>, { record, body, signal }: Fetch): Promise<boolean> {
     using source = await opened;
+    using _ = closeOnAbort(source, signal);
     source.connection.stallMs = fetchStallMs;
     const chunks = await requestBody(source, record, body.size);
     if (chunks === undefined) return false;
@@ -162,8 +167,9 @@ export class BodyFetches {
   /**
    * Adds the rest of a body from a base, and from the pieces that the base lacks. Returns whether that was possible.
    */
-  async #addPieces(address: Address, { record, body, onMoving }: Fetch): Promise<boolean> {
+  async #addPieces(address: Address, { record, body, onMoving, signal }: Fetch): Promise<boolean> {
     using source = await this.#options.connections.dial(address);
+    using _ = closeOnAbort(source, signal);
     source.connection.stallMs = fetchStallMs;
     const { store } = this.#options;
     try {
@@ -202,6 +208,11 @@ export class BodyFetches {
       return "broken";
     }
   }
+}
+
+/** Closes a connection if its fetch is cancelled, until the result is disposed of. */
+function closeOnAbort({ connection }: BodyConnection, signal: AbortSignal | undefined): Disposable | undefined {
+  return signal && addAbortListener(signal, () => connection.close());
 }
 
 /**

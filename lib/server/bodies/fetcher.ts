@@ -63,7 +63,7 @@ export class Fetcher {
       return { ok: fetched === "stored", ...(fetched === "full" ? { lacksRoom: true } : {}) };
     }
     for (const address of sources) {
-      const fetched = await this.#fetchSmall(address, record);
+      const fetched = await this.#fetchSmall(address, task);
       if (fetched.ok) return fetched;
     }
     return { ok: false };
@@ -122,9 +122,10 @@ export class Fetcher {
     for (const pipeline of this.#pipelines.values()) pipeline.close();
   }
 
-  async #fetchSmall(address: Address, record: FileRecord): Promise<Fetched> {
-    const first = await this.#pipeline(address)?.fetch(record);
-    const body = first === "closed" ? await this.#pipeline(address)?.fetch(record) : first;
+  async #fetchSmall(address: Address, { record, signal }: Pick<FetchTask, "record" | "signal">): Promise<Fetched> {
+    const attempt = () => signal?.aborted ? undefined : this.#pipeline(address)?.fetch(record, signal);
+    const first = await attempt();
+    const body = first === "closed" ? await attempt() : first;
     return body instanceof Uint8Array ? { ok: true, body } : { ok: false };
   }
 
@@ -138,7 +139,7 @@ export class Fetcher {
   }
 
   async #openSmall(address: Address, record: FileRecord): Promise<BodyReader | undefined> {
-    const { body } = await this.#fetchSmall(address, record);
+    const { body } = await this.#fetchSmall(address, { record });
     return body && new BytesReader(body);
   }
 }
@@ -186,9 +187,13 @@ class FetchPipeline {
     return this.#pending.length > 0 ? 0 : this.#connection?.idleMs ?? 0;
   }
 
-  /** Fetches the body of a record that has a small one. Never rejects. */
-  fetch(record: FileRecord): Promise<Delivery> {
+  /**
+   * Fetches the body of a record that has a small one. Never rejects. A request that was sent cannot be taken back, so
+   * `signal` closes the connection, and the other requests are repeated on a new one.
+   */
+  fetch(record: FileRecord, signal?: AbortSignal): Promise<Delivery> {
     if (this.#isClosed) return Promise.resolve("missing");
+    signal?.addEventListener("abort", () => this.#end("closed"));
     return new Promise((settle) => {
       this.#pending.push({ record, settle });
       if (this.#connection !== undefined) ask(this.#connection, record);

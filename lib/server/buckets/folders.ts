@@ -110,7 +110,7 @@ export class Folders {
 
   /** Asks another server for the mounts, while this one may lack some. */
   async learn(): Promise<void> {
-    if (this.#options.driver.isCurrent) return;
+    if (this.#areMountsHere) return;
     const { at = -Infinity } = this.#learning ?? {};
     if (performance.now() - at > learntMsMax) {
       this.#learning = { at: performance.now(), done: this.#learn() };
@@ -123,9 +123,13 @@ export class Folders {
     for (const folder of this.#folders.values()) folder.close();
   }
 
+  get #areMountsHere(): boolean {
+    return this.#options.driver.isCurrentFor(ownNames.mounts);
+  }
+
   get #current(): ReadonlyMap<Stamp, MountedFolder> {
     const { activity: { ownFiles }, driver } = this.#options;
-    if (ownFiles !== this.#version && (this.#version !== undefined || driver.isCurrent)) {
+    if (ownFiles !== this.#version && (this.#version !== undefined || this.#areMountsHere)) {
       this.#version = ownFiles;
       this.#replace(
         driver.read((store) => store.scan({ prefix: ownNames.mounts, limit: mountsMax, tombstones: false })),
@@ -138,7 +142,7 @@ export class Folders {
   async #learn(): Promise<void> {
     const { driver } = this.#options;
     const records = await this.ring.listElsewhere({ prefix: ownNames.mounts, limit: mountsMax });
-    if (records === undefined || driver.isCurrent) return;
+    if (records === undefined || this.#areMountsHere) return;
     const texts = new Map<Stamp, string>();
     for (const { name, stamp } of records) {
       if (this.#readable(stamp) !== undefined) continue;
@@ -290,20 +294,24 @@ export class RingFiles implements ServedFolder {
 
   /** Files from this server's disk; `undefined` if that may lack some. */
   listHere(query: ListQuery): readonly FileRecord[] | undefined {
-    if (!this.#options.driver.isCurrent) return undefined;
+    if (!this.#canList(query)) return undefined;
     return this.#options.driver.read((store) => scanShown(store, query));
   }
 
   /** As `listHere`, but lets other requests run while it skips tombstones: there may be millions in a row. */
   async listHereInTurns(query: ListQuery): Promise<readonly FileRecord[] | undefined> {
     const { driver } = this.#options;
-    if (query.tombstones === true || !driver.isCurrent) return this.listHere(query);
+    if (query.tombstones === true || !this.#canList(query)) return this.listHere(query);
     for (let tries = 1;; tries++) {
       const { filesVersion } = driver;
       const files = await this.#skipTombstones(query);
       // A change of many files counts for every name. The page must not show one half of it.
       if (tries === listTriesMax || !driver.hasChanged("", filesVersion)) return files;
     }
+  }
+
+  #canList({ prefix = "" }: ListQuery): boolean {
+    return this.#options.driver.isCurrentFor(prefix.slice(0, prefix.lastIndexOf("/") + 1));
   }
 
   async #skipTombstones(query: ListQuery): Promise<readonly FileRecord[]> {

@@ -10,6 +10,7 @@
  * and uses the certificate until there is one for the new key.
  */
 import { type KeyObject, X509Certificate } from "node:crypto";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { Account, AcmeError } from "../../certificates/acme/account.ts";
 import { orderCertificate, type OrderOptions, reasonsByName, validateNames } from "../../certificates/acme/order.ts";
 import { fetchRenewalInfo } from "../../certificates/acme/renewal_info.ts";
@@ -165,7 +166,8 @@ export class SiteCertificate {
   /** Chooses the certificates, and does the work that is due, unless an earlier call still does. */
   async look(): Promise<void> {
     this.#choose();
-    if (this.#working !== undefined || !this.#options.driver.isCurrentOrFull) return;
+    const { backend, driver } = this.#options;
+    if (this.#working !== undefined || !(backend.isCurrentFor(ownNames.certificates) || driver.isCurrentOrFull)) return;
     const now = performance.now();
     const asked = this.#used.find(({ askAt, validTo }) => askAt <= now && Date.now() < validTo);
     if (asked !== undefined) this.#asking ??= this.#askWhenToRenew(asked).finally(() => this.#asking = undefined);

@@ -22,17 +22,26 @@ import type { World } from "../world.ts";
 /** The last page that a member has sent. */
 type LastPage = Pick<Page, "from" | "partial">;
 
+/** The last pages that a process has received, and the receiver of each COMPARE, by its number. */
+interface Pulled {
+  readonly pages: LastPage[];
+  readonly asked: Map<number, MemberId>;
+}
+
+function pulledBy(process: Process, all: Map<Process, Pulled>): Pulled {
+  const pulled = all.get(process) ?? { pages: [], asked: new Map() };
+  all.set(process, pulled);
+  return pulled;
+}
+
 /** Checks how servers catch up. */
 export class Pulls {
   readonly #world: World;
   /** The record of itself that the sender of each COMPARE has sent. */
   readonly #askers = new Map<string, Member>();
-  /**
-   * The last pages that each process has received since it was last `alive`, and the members that it has sent a
-   * COMPARE.
-   */
-  readonly #lastPages = new Map<Process, LastPage[]>();
-  readonly #asked = new Map<Process, ReadonlySet<MemberId>>();
+  /** The pulls of all files since each process was last `alive`, and those of its first files since it had them. */
+  readonly #ofAll = new Map<Process, Pulled>();
+  readonly #ofFirst = new Map<Process, Pulled>();
 
   /**
    * The members that were gone when a process became `alive` without having received everything from one member: it
@@ -66,41 +75,57 @@ export class Pulls {
   }
 
   /** Handles a COMPARE that a server sends. */
-  handleAsking({ process }: Server, { to }: Compare): void {
-    if (process === undefined) return;
-    this.#asked.set(process, new Set([...this.#asked.get(process) ?? [], to]));
+  handleAsking({ process }: Server, { to, sequence, within }: Compare): void {
+    if (process !== undefined) pulledBy(process, within ? this.#ofFirst : this.#ofAll).asked.set(sequence, to);
   }
 
   /** Handles a PAGE that a server receives. */
-  handleGiven({ process }: Server, { from, next, partial }: Page): void {
+  handleGiven({ process }: Server, { from, sequence, next, partial }: Page): void {
     if (process === undefined || next !== undefined) return;
-    const page = { from, ...(partial && { partial }) };
-    this.#lastPages.set(process, [...this.#lastPages.get(process) ?? [], page]);
+    const isFirst = this.#ofFirst.get(process)?.asked.has(sequence);
+    pulledBy(process, isFirst ? this.#ofFirst : this.#ofAll).pages.push({ from, ...(partial && { partial }) });
   }
 
   /** Notes that a server is not `alive` any more: earlier pages do not contain what it lacks now. */
   handleLapsed({ process }: Server): void {
-    if (process === undefined) return;
-    this.#lastPages.delete(process);
-    this.#asked.delete(process);
+    if (process !== undefined) this.#ofAll.delete(process);
+  }
+
+  /** The same for the first files. */
+  handleFirstLapsed(process: Process): void {
+    this.#ofFirst.delete(process);
   }
 
   /** Checks a server that has just marked itself as `alive`. */
-  handleAlive({ process, disk, name }: Server, members: readonly Member[]): void {
+  handleAlive(server: Server, members: readonly Member[]): void {
+    const { process } = server;
     if (process === undefined) return;
-    const pages = this.#lastPages.get(process) ?? [];
+    const pulled = pulledBy(process, this.#ofAll);
+    this.#assertPulled(server, { ...pulled, members, claim: "is alive" });
+    this.#noteOwed(process, { members, pages: pulled.pages });
+  }
+
+  /** Checks a joining server that has just begun to answer for its first files. */
+  handleFirstFiles(server: Server, members: readonly Member[]): void {
+    if (server.process === undefined) return;
+    this.#assertPulled(server, { ...pulledBy(server.process, this.#ofFirst), members, claim: "has the site" });
+  }
+
+  #assertPulled(
+    { disk, name }: Server,
+    { pages, asked, members, claim }: Pulled & { members: readonly Member[]; claim: string },
+  ): void {
     const others = members.filter((member) => member.id !== disk.id && isLive(member));
     assertCheck(
       pages.some(({ partial }) => !partial) || others.every(({ id }) => pages.some(({ from }) => from === id)),
       "pulls",
-      () => `${name} is alive, but has not received everything`,
+      () => `${name} ${claim}, but has not received everything`,
     );
-    this.#noteOwed(process, { members, pages });
-    const unasked = others.find(({ id }) => !this.#asked.get(process)?.has(id));
+    const unasked = others.find(({ id }) => ![...asked.values()].includes(id));
     assertCheck(
       unasked === undefined,
       "pulls",
-      () => `${name} is alive, but has sent no COMPARE to ${this.#nameOf(unasked?.id ?? "")}`,
+      () => `${name} ${claim}, but has sent no COMPARE to ${this.#nameOf(unasked?.id ?? "")}`,
     );
   }
 
@@ -150,6 +175,8 @@ interface Account {
    * which it waits for the member, if the member is gone itself.
    */
   readonly unasked: Map<MemberId, number>;
+  /** Those of them that it has asked for the first files. */
+  readonly askedForFirst: Set<MemberId>;
 }
 
 /** Checks how members are treated that return. */
@@ -205,21 +232,23 @@ export class Returns {
 
   handleSend({ process }: Server, message: MemberMessage): void {
     if (process === undefined) return;
-    const { untold, unasked } = this.#accountOf(process);
+    const { untold, unasked, askedForFirst } = this.#accountOf(process);
     if (message.type === "MISSED") {
       untold.delete(message.to);
       this.#comparedSince.set(`${process.id} ${message.to}`, false);
     }
-    if (message.type === "COMPARE") unasked.delete(message.to);
+    if (message.type !== "COMPARE") return;
+    if (message.within === undefined) unasked.delete(message.to);
+    else askedForFirst.add(message.to);
   }
 
-  /** Checks a server that has just marked itself as `alive`. */
-  handleAlive({ process, name }: Server, members: readonly Member[]): void {
+  /** Checks a server that has just marked itself as `alive`, or that answers for its first files. */
+  handleAlive({ process, name }: Server, members: readonly Member[], { isFirst = false } = {}): void {
     if (process === undefined) return;
-    const { unasked } = this.#accountOf(process);
+    const { unasked, askedForFirst } = this.#accountOf(process);
     const { now } = this.#world;
     const passed = members.find((member) => {
-      const awaitedUntil = unasked.get(member.id);
+      const awaitedUntil = isFirst && askedForFirst.has(member.id) ? undefined : unasked.get(member.id);
       return awaitedUntil !== undefined && (isLive(member) || now < awaitedUntil);
     });
     assertCheck(
@@ -252,6 +281,7 @@ export class Returns {
     // If the member dies later, the process need not wait for it.
     const until = isLive(sender) ? -Infinity : this.#world.now + awaitedMsMin;
     this.#accountOf(process).unasked.set(from, until);
+    this.#accountOf(process).askedForFirst.delete(from);
   }
 
   #accountOf(process: Process): Account {
@@ -263,6 +293,7 @@ export class Returns {
         comparing: undefined,
         untold: new Set(),
         unasked: new Map(),
+        askedForFirst: new Set(),
       };
     this.#accounts.set(process, account);
     return account;

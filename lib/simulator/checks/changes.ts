@@ -76,7 +76,7 @@ export class Changes {
   #assertStored({ name }: ListedFile, { stamp, process }: { stamp: Stamp; process: Process }): void {
     const live = new Set(process.members.filter(isLive).map(({ id }) => id));
     for (const { name: server, disk, process } of this.#world.servers) {
-      if (process?.isAlive !== true || !live.has(disk.id) || disk.wasDamaged) continue;
+      if (process?.isAliveFor(name) !== true || !live.has(disk.id) || disk.wasDamaged) continue;
       assertCheck(
         (disk.look(name)?.stamp ?? "") >= stamp,
         "whole",
@@ -87,7 +87,7 @@ export class Changes {
 
   #handleRead({ name: server, disk }: Server, answering: Answering): void {
     const { ask: { item }, askedAt, answer: { stamp = "" }, process } = answering;
-    if (!process.isAlive || disk.wasDamaged) return;
+    if (!process.isAliveFor(item) || disk.wasDamaged) return;
     const shown = this.#shown.get(process) ?? new Map<Stamp, number>();
     this.#shown.set(process, shown);
     const newest = stamp === "" ? disk.look(item)?.stamp : stamp;

@@ -16,6 +16,7 @@ import { Changes, isOfChange } from "./changes.ts";
 import { Conditions, Locks } from "./conditions.ts";
 import { assertService, isGood } from "./deadline.ts";
 import type { Disk } from "../disk.ts";
+import { FirstFileChecks } from "./first_files.ts";
 import { History, type Knowledge } from "./history.ts";
 import type { Process, StopReason } from "../process.ts";
 import { Pulls, Returns } from "./catching_up.ts";
@@ -65,11 +66,12 @@ export class Checks {
   readonly versions: Versions;
   readonly conditions: Conditions;
   readonly changes: Changes;
+  readonly firstFiles: FirstFileChecks;
   readonly locks: Locks;
   readonly links: LinkChecks;
   readonly #circulation: Circulation;
-  readonly #pulls: Pulls;
-  readonly #returns: Returns;
+  readonly pulls: Pulls;
+  readonly returns: Returns;
   readonly #world: World;
   /** The highest incarnation that each member has saved. */
   readonly #incarnations = new Map<MemberId, number>();
@@ -91,16 +93,17 @@ export class Checks {
     this.versions = new Versions(world);
     this.conditions = new Conditions(world);
     this.changes = new Changes(world);
+    this.firstFiles = new FirstFileChecks(world);
     this.locks = new Locks(world);
     this.links = new LinkChecks(world);
     this.#circulation = new Circulation(world);
-    this.#pulls = new Pulls(world);
-    this.#returns = new Returns(world);
+    this.pulls = new Pulls(world);
+    this.returns = new Returns(world);
   }
 
   onInput(server: Server, input: Input): void {
     const { statistics } = this.#world;
-    this.#returns.handleInput(server, input);
+    this.returns.handleInput(server, input);
     if (input.type === "message") this.#noteMessage(server, input.message);
     if (input.type === "message" && input.message.type === "INSERT") {
       const joining = this.#world.servers.filter(({ process, running }) =>
@@ -123,8 +126,8 @@ export class Checks {
   }
 
   #notePull(server: Server, message: MemberMessage): void {
-    if (message.type === "COMPARE") this.#pulls.handleAsked(server, message);
-    if (message.type === "PAGE") this.#pulls.handleGiven(server, message);
+    if (message.type === "COMPARE") this.pulls.handleAsked(server, message);
+    if (message.type === "PAGE") this.pulls.handleGiven(server, message);
   }
 
   #noteMessage(server: Server, message: MemberMessage): void {
@@ -177,7 +180,7 @@ export class Checks {
     this.#assertPositions(server, members);
     this.#assertCaughtUp(server, members);
     this.#assertComplete(server, members);
-    this.#pulls.handleSave(server, members);
+    this.pulls.handleSave(server, members);
     this.#assertNothingForgotten(server, { incarnation, members });
     const isStarting = server.process?.startedAt === this.#world.now;
     if (before > 0 && incarnation > before && !isStarting) {
@@ -187,7 +190,7 @@ export class Checks {
 
   onSend(server: Server, message: MemberMessage): void {
     this.#assertQuiet(server, message);
-    this.#returns.handleSend(server, message);
+    this.returns.handleSend(server, message);
     if ("members" in message && message.members) this.#assertMembers(server, message.members);
     switch (message.type) {
       case "INSERT":
@@ -205,16 +208,16 @@ export class Checks {
         if (message.errand.type !== "FIND") return;
         return this.#world.statistics.countSituation("a GET asks all servers");
       case "COMPARE":
-        if (message.after === "") this.#heldDead.delete(server.disk);
+        if (message.after === "" && message.within === undefined) this.#heldDead.delete(server.disk);
         if (message.member.status === "joining") this.#assertLive(server, message);
-        return this.#pulls.handleAsking(server, message);
+        return this.pulls.handleAsking(server, message);
       case "PAGE":
         assertCheck(
           server.process?.isAlive === true || message.partial === true,
           "reads",
           () => `${server.name} is not alive, but does not mark its page as partial`,
         );
-        return this.#pulls.handleGiving(server, message);
+        return this.pulls.handleGiving(server, message);
       case "REPORT":
         this.coverage.handleReport(server, message);
         if (message.deed === "failed") this.history.handleFailed(server, message.circle);
@@ -360,10 +363,10 @@ export class Checks {
     const { disk } = server;
     const isAlive = (list: readonly Member[]) => list.some(({ id, status }) => id === disk.id && status === "alive");
     const before = this.#lists.get(disk)?.members ?? [];
-    if (isAlive(before) && !isAlive(members)) this.#pulls.handleLapsed(server);
+    if (isAlive(before) && !isAlive(members)) this.pulls.handleLapsed(server);
     if (isAlive(before) || !isAlive(members)) return;
-    this.#pulls.handleAlive(server, members);
-    this.#returns.handleAlive(server, members);
+    this.pulls.handleAlive(server, members);
+    this.returns.handleAlive(server, members);
     this.history.handleAlive(server, members);
   }
 
@@ -388,7 +391,7 @@ export class Checks {
     { incarnation, members }: { incarnation: number; members: readonly Member[] },
   ): void {
     const before = this.#lists.get(server.disk)?.members ?? [];
-    this.#returns.handleSave(server, { before, members, incarnation });
+    this.returns.handleSave(server, { before, members, incarnation });
     const now = new Map(members.map((member) => [member.id, member]));
     for (const member of before) {
       // A server that asks to be inserted again does not know its own position yet.

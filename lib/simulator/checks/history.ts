@@ -287,7 +287,13 @@ export class History {
   handleAlive(server: Server, members: readonly Member[]): void {
     // While links are cut, a server may join another one that is cut off.
     if (this.#world.isCalm) this.#established.add(server.disk);
+    this.assertCaughtUp(server, members);
+  }
+
+  /** The same for a joining server, and the files for which it answers from its disk. */
+  assertCaughtUp(server: Server, members: readonly Member[]): void {
     if (!this.#world.network.wasReliable || this.#wasDamaged()) return;
+    const isJoining = members.some(({ id, status }) => id === server.disk.id && status === "joining");
     const sources = this.#world.servers.filter((other) =>
       other !== server && other.process?.isAlive === true && members.some((member) => isCurrent(member, other))
     );
@@ -296,7 +302,7 @@ export class History {
         const held = disk.look(record.name);
         return held !== undefined && held.stamp >= record.stamp && this.isAcknowledged(held);
       });
-      if (!isKnown) continue;
+      if (!isKnown || (isJoining && !server.process?.isAliveFor(record.name))) continue;
       assertCheck(
         this.holds(server.disk, record),
         "reads",
@@ -326,7 +332,7 @@ export class History {
   /** Checks that a server which could not store an acknowledged write does not mark itself as `alive`. */
   #assertLapsed(disk: Disk, record: FileRecord): void {
     const server = this.#world.servers.find((server) => server.disk === disk);
-    if (server?.process?.isAlive !== true || disk.wasDamaged) return;
+    if (server?.process?.isAliveFor(record.name) !== true || disk.wasDamaged) return;
     // A server that was cut off learns only now that it has missed something.
     if (!this.#world.network.wasReliable) return;
     assertCheck(
@@ -406,7 +412,7 @@ export class History {
     if (believed.has(disk) && holders.includes(disk)) return true;
     const { isCalm, isBrisk } = this.#world;
     // If servers were only slow, this also applies to one that catches up.
-    if (isCalm && (process.isAlive || !isBrisk)) return true;
+    if (isCalm && (process.isAliveFor(answering.ask.item) || !isBrisk)) return true;
     if (!this.#wasDamaged() && this.#world.checks.isUnited) {
       return this.#world.servers.some((holder) => holder.isUp && holders.includes(holder.disk));
     }

@@ -314,6 +314,7 @@ export class FormatMark {
 const readCompleteness = objectOf({}, {
   lacks: listOf(objectOf({ id: readId, files: readCount }), membersMax),
   collectedUpTo: readStamp,
+  firstFilesAt: listOf(readId, membersMax),
 });
 
 /** The state of a server and its list of members. Every write needs a transaction of the caller. */

@@ -36,6 +36,13 @@ const locksMax = 1000;
 
 const textType = "text/plain; charset=utf-8";
 
+const servingTexts = {
+  here: "serving\n",
+  behind: "This server may lack the newest files of the site\n",
+  lacking: "This server was left alone before it had the site: start the other server, forget it, or deploy again\n",
+  stopping: "This server is stopping\n",
+};
+
 /** Settings of {@linkcode Control}. */
 export interface ControlOptions extends Pick<WebOptions, "secret" | "takesInvitations"> {
   /** The key of these clients; absent for those with the ring's secret, and for visitors. */
@@ -107,6 +114,15 @@ export class Control {
       ? "This server is full, and lacks files that others have\n"
       : "This server does not have every file yet, or is stopping\n";
     return { ...textReply(textType, text), status: isReady ? 200 : 503 };
+  }
+
+  /** Says whether a visitor gets the site from this server's own disk. */
+  async serving(): Promise<Reply> {
+    await this.#backend.waitForSite?.();
+    const { privacy, siteState, isStopping } = this.#backend;
+    if (privacy.now.site === undefined) return this.ready();
+    const state = isStopping ? "stopping" : siteState;
+    return { ...textReply(textType, servingTexts[state]), status: state === "here" ? 200 : 503 };
   }
 
   /** @param own The login of the client, and its computer: the page calls their changes the user's own. */

@@ -24,6 +24,7 @@ import { reusedNames } from "./reused_names.ts";
 import { comeBack, idle, leave, newServer, reboot, remount, replace, restart, wait } from "./servers.ts";
 import { endSite, setSite } from "./site_setting.ts";
 import type { StepKind } from "./step.ts";
+import { fullServerSite, siteFirst } from "./visits.ts";
 import { startWith, wholeRing } from "./whole_ring.ts";
 
 /** All kinds of steps. */
@@ -97,6 +98,8 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     comeBack,
     newServer,
     replace,
+    siteFirst,
+    fullServerSite,
     wait,
     remount,
     overfill,

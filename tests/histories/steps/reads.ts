@@ -45,7 +45,7 @@ const s3Reads = [...operations.keys()].flatMap((operation): Read[] => {
   ];
 });
 
-const pagePaths = [...["", "health", "ready", "status.json", "locks.json", "metrics", "log.json"], ...[
+const pagePaths = [...["", "health", "ready", "serving", "status.json", "locks.json", "metrics", "log.json"], ...[
   "previews.json",
   "shares.json",
   "mirrors.json",

@@ -153,6 +153,8 @@ Deno.test("decode refuses each message with a required field missing or null", (
     "busy",
     "safely",
     "undone",
+    "within",
+    "firstFilesAt",
   ];
   const ofAnswers = ["sha256", "stamp", "copies", "error", "dropped"];
   const ofVerify = ["checked", "damaged", "damagedCount", "lost", "lostCount"];

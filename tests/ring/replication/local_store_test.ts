@@ -16,7 +16,9 @@ const sources = [addressOf("B"), addressOf("C")];
 /** The local store of A, and its results. */
 class StoreHarness extends PartHarness {
   override readonly clock = new StampClock(idOf("A"), stampZero);
-  readonly localStore = new LocalStore(partsFrom({ effects: this.effects, clock: this.clock }));
+  readonly localStore = new LocalStore(
+    partsFrom({ effects: this.effects, clock: this.clock, firstFiles: this.firstFiles }),
+  );
   readonly results: StoreResult[] = [];
   readonly events: string[] = [];
   #writes: readonly { readonly token: number }[] = [];

@@ -5,6 +5,7 @@ import { type FileRecord, inlineBytesMax } from "../../../lib/ring/file_record.t
 import type { Member } from "../../../lib/ring/membership/member.ts";
 import { BodyTransfers } from "../../../lib/server/bodies/body_transfers.ts";
 import { type Fetched, Fetcher } from "../../../lib/server/bodies/fetcher.ts";
+import { GrowingBody } from "../../../lib/server/bodies/growing_body.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
 import { peerIdleMs } from "../../../lib/server/peers/peers.ts";
 import { Refusals } from "../../../lib/status/traffic/activity.ts";
@@ -499,5 +500,57 @@ Deno.test({
     assertEquals(await connecting, nothing);
     assertEquals(await started.fetchAll(files, [source]), nothing);
     assertEquals(source.connections, 1);
+  },
+});
+
+Deno.test({
+  name: "a cancelled fetch of a large body closes its connection, and the next one asks only for the rest",
+  ...net,
+  fn: async () => {
+    const [file] = filesOf(1, 1_000_000);
+    assert(file !== undefined);
+    const { record, body } = file;
+    const offsets: number[] = [];
+    await using source = new FakeSource(bodiesOf([file]), async (connection, number) => {
+      await connection.nextFetch();
+      offsets.push(connection.offset);
+      if (number > 1) await connection.answerRest(record.sha256);
+      else await connection.send(fetchAnswer(record.sha256, body), body.subarray(0, body.length / 2));
+      await connection.untilClosed();
+    });
+    using started = startFetcher();
+    const cancel = new AbortController();
+    const bodies: GrowingBody[] = [];
+    using _ = replaceMethod(GrowingBody.prototype, "add", (add) =>
+      function (this: GrowingBody, chunks) {
+        bodies.push(this);
+        return add.call(this, chunks);
+      });
+    const cancelled = started.fetcher.fetch({ record, sources: [source.address], signal: cancel.signal });
+    await eventually(() => bodies[0]?.size === body.length / 2);
+    cancel.abort();
+    assertEquals(await cancelled, { ok: false });
+    assertEquals(await started.fetchAll([file], [source]), [{ ok: true }]);
+    assertEquals(offsets, [0, body.length / 2]);
+  },
+});
+
+Deno.test({
+  name: "if the fetch of a small body is cancelled, those behind it go on at once on a new connection",
+  ...net,
+  fn: async () => {
+    const [first, ...others] = filesOf(3);
+    assert(first !== undefined);
+    const cancel = new AbortController();
+    await using source = new FakeSource(bodiesOf([first, ...others]), async (connection, number) => {
+      if (number > 1) return await connection.answerAll();
+      await connection.nextFetch();
+      cancel.abort();
+      await connection.untilClosed();
+    });
+    using started = startFetcher();
+    const cancelled = started.fetcher.fetch({ record: first.record, sources: [source.address], signal: cancel.signal });
+    assertFetched(await started.fetchAll(others, [source]), others);
+    assertEquals(await cancelled, { ok: false });
   },
 });

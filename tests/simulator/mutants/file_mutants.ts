@@ -107,19 +107,19 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a server that missed a write stays alive",
     file: "lib/ring/replication/writes.ts",
-    find: "        if (hasFailed) repair.requireSync(this.#settledAt(circle, command));\n",
+    find: "        if (hasFailed) repair.noteUnstored(unstored, this.#settledAt(circle, command));\n",
     replace: "",
   },
   {
     name: "a server that missed a write catches up before the write is settled",
     file: "lib/ring/replication/writes.ts",
-    find: "repair.requireSync(this.#settledAt(circle, command));",
-    replace: "repair.requireSync();",
+    find: "repair.noteUnstored(unstored, this.#settledAt(circle, command));",
+    replace: "repair.noteUnstored(unstored);",
   },
   {
     name: "a creator that has no room for its own write stays alive",
     file: "lib/ring/replication/writes.ts",
-    find: "      if (isMissedHere(write) && !hasFailed) repair.requireSync();\n",
+    find: "      if (isMissedHere(write) && !hasFailed) repair.noteUnstored([write.record]);\n",
     replace: "",
   },
   {
@@ -150,8 +150,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a server that has stored one of several writes reports all as stored",
     file: "lib/ring/replication/writes.ts",
-    find: 'if (status === "failed") hasFailed = true;',
-    replace: 'hasFailed = status === "failed";',
+    find: 'if (status === "failed") unstored.push(record);',
+    replace: 'if (status === "failed") unstored.push(record); else unstored.length = 0;',
   },
   {
     name: "a creator that has stored one of several writes counts all as stored",
@@ -211,7 +211,7 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a record that could not be stored does not fail a pull",
     file: "lib/ring/repair/pull.ts",
-    find: '      if (result.status === "failed") this.#noteFailure();\n',
+    find: '      if (result.status === "failed") this.#noteFailure(record);\n',
     replace: "",
   },
   {

@@ -8,6 +8,7 @@ import { fileMutants } from "./file_mutants.ts";
 import { linkMutants } from "./link_mutants.ts";
 import { memberMutants } from "./member_mutants.ts";
 import type { Mutant } from "./mutant.ts";
+import { siteMutants } from "./site_mutants.ts";
 import { versionMutants } from "./version_mutants.ts";
 
 /** All planted bugs. */
@@ -19,6 +20,7 @@ export const mutants: readonly Mutant[] = [
   ...contestMutants,
   ...versionMutants,
   ...changeMutants,
+  ...siteMutants,
   ...certificateMutants,
   ...http2Mutants,
 ];

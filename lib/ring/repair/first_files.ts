@@ -1,0 +1,143 @@
+/**
+ * First files: the files that a joining server pulls before all others, because visitors need them. The shell names
+ * their places: the permissions and the published folders.
+ *
+ * After that first round the server answers for these files as if it were alive, whatever other files it lacks. This
+ * ends when it may have missed a write to one of them. For the other servers it stays `joining`.
+ */
+import { changeName, type FileRecord, ownFolder } from "../file_record.ts";
+import type { Parts } from "../parts.ts";
+import { findTimeoutMs } from "../replication/reads.ts";
+import { writeMovingMsMax } from "../replication/writes.ts";
+import type { Stamp } from "../stamp.ts";
+import type { Input } from "../step.ts";
+
+/** How many claimed changes are remembered. A forgotten one counts as a change of first files. */
+const changesMax = 64;
+
+/** How long a first round usually takes at most if nothing has changed, in milliseconds: a few round trips. */
+const roundMsMax = 1500;
+
+/** A change of many files whose claim has reached this server. */
+interface ClaimedChange {
+  readonly claim: Stamp;
+  /** Whether its list has a first file. */
+  isFirst: boolean;
+  /** The monotonic time until which it may still arrive. */
+  expectedUntil: number;
+}
+
+/** The first files of one server. */
+export class FirstFiles {
+  /** Whether this server has never had the first files of a ring. */
+  isServerNew = false;
+  readonly #parts: Parts;
+  #places: ReadonlySet<string> = new Set();
+  /** Whether this server has missed no write to a first file, as far as it knows. */
+  #hasCaughtUp = false;
+  #lapses = 0;
+  #lapsedAt = -Infinity;
+  /** By the hashes of their lists, the newest last. */
+  readonly #changes = new Map<string, ClaimedChange>();
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** The names of files, and of folders with a slash at their end. */
+  get places(): readonly string[] {
+    return [...this.#places];
+  }
+
+  get areChosen(): boolean {
+    return this.#places.size > 0;
+  }
+
+  /** Whether this server's disk has the newest record of every first file. */
+  get areHere(): boolean {
+    const status = this.#parts.membership.self?.status;
+    return status === "alive" || (status === "joining" && this.#hasCaughtUp && this.areChosen);
+  }
+
+  /** How often {@linkcode areHere} has ended while this server was joining. The list does not show that. */
+  get lapses(): number {
+    return this.#lapses;
+  }
+
+  /** Sets the places. A joining server may have missed writes to a new one. */
+  choose({ places, isNew = false }: Extract<Input, { type: "first" }>): void {
+    this.isServerNew = isNew;
+    const isWider = !places.every((place) => this.has(place));
+    this.#places = new Set(places);
+    if (!isWider) return;
+    for (const change of this.#changes.values()) change.isFirst = true;
+    this.#parts.repair.requireFirstRound({ isWider });
+  }
+
+  /** Whether a file, or a folder with all its files, is in one of the places. */
+  has(name: string): boolean {
+    for (let end = name.indexOf("/"); end !== -1; end = name.indexOf("/", end + 1)) {
+      if (this.#places.has(name.slice(0, end + 1))) return true;
+    }
+    return this.#places.has(name);
+  }
+
+  /** Whether this server's disk has the newest record of a file, or of all files in a folder. */
+  isCurrentFor(name: string): boolean {
+    return this.#parts.membership.self?.status === "alive" || (this.areHere && this.has(name));
+  }
+
+  noteCaughtUp(): void {
+    this.#hasCaughtUp = true;
+  }
+
+  /** This server may have missed a write to a first file. */
+  lapse(): void {
+    const { membership, effects } = this.#parts;
+    if (this.#hasCaughtUp && this.areChosen) {
+      if (membership.self?.status === "joining") this.#lapses++;
+      this.#lapsedAt = effects.now.monotonic;
+    }
+    this.#hasCaughtUp = false;
+  }
+
+  /** Whether this server had the first files a moment ago, and is checking that it still has. */
+  areAlmostHereAt(monotonic: number): boolean {
+    return !this.areHere && monotonic < this.#lapsedAt + roundMsMax && !this.#parts.repair.isFirstRoundPaused;
+  }
+
+  /** Whether a write may change a first file. */
+  areIn({ name, sha256 }: FileRecord): boolean {
+    return name === changeName ? this.#changes.get(sha256)?.isFirst ?? true : this.has(name);
+  }
+
+  /** Notes the names of a change. Its write has only the hash of their list, which a full server cannot store. */
+  noteClaim(list: string, { claim, names }: { readonly claim: Stamp; readonly names: ReadonlySet<string> }): void {
+    if (!this.areChosen) return;
+    const isFirst = [...names].some((name) => this.has(name));
+    const expectedUntil = this.#parts.effects.now.monotonic + findTimeoutMs + writeMovingMsMax;
+    this.#changes.delete(list);
+    this.#changes.set(list, { claim, isFirst, expectedUntil });
+    const [oldest = ""] = this.#changes.keys();
+    if (this.#changes.size > changesMax) this.#changes.delete(oldest);
+  }
+
+  /** Notes that a write has arrived, whether or not there was room for it. */
+  noteArrival({ name, sha256 }: FileRecord): void {
+    const change = name === changeName ? this.#changes.get(sha256) : undefined;
+    if (change !== undefined) change.expectedUntil = -Infinity;
+  }
+
+  /** The stamps of the changes of first files that are on their way here. Another server may already show them. */
+  expectedAt(monotonic: number): readonly Stamp[] {
+    const changes = [...this.#changes.values()];
+    return changes.filter(({ isFirst, expectedUntil }) => isFirst && monotonic < expectedUntil).map(({ claim }) =>
+      claim
+    );
+  }
+}
+
+/** Whether a record may hide a file from visitors: a deletion, one of the ring's own, or the rules of a site. */
+export function mayProtect({ name, deleted }: FileRecord): boolean {
+  return deleted === true || name.startsWith(ownFolder) || /(?:^|\/)_(?:headers|redirects)$/.test(name);
+}

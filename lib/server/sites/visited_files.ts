@@ -1,0 +1,94 @@
+/**
+ * Visited files: all files on which the reply to a visitor depends. This part names them to the core, which pulls them
+ * before all others (`lib/ring/repair/first_files.ts`). A late choice costs only time: for any other name, a server that
+ * catches up asks the others.
+ */
+import { privacyQuery } from "../../files/access/ring_privacy.ts";
+import { nameForms } from "../../files/file_request.ts";
+import { endOf } from "../../files/folder.ts";
+import { markerNameOf } from "../../protocol/own_files/marker.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { privacyOf } from "../../protocol/own_files/privacy.ts";
+import { commandKindOf } from "../../protocol/records/command_kind.ts";
+import { headersName, isLongerThan, isOwnFile } from "../../protocol/records/name.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import { type FileRecord, nameBytesMax, ownFolder } from "../../ring/file_record.ts";
+import { placesMax } from "../../ring/message.ts";
+import type { Privacy } from "../../ring/request.ts";
+import type { RecordWrite, StoredRing } from "../../ring/step.ts";
+import type { Store } from "../../storage/store.ts";
+import type { Driver } from "../driver.ts";
+import { decodeDeploys } from "./deploys.ts";
+
+/** The visited files and folders. A ring without a site folder has none: any of its files may be public. */
+export function visitedPlaces({ site, published = [] }: Privacy): readonly string[] {
+  if (site === undefined) return [];
+  const folders = published.flatMap(nameForms).flatMap((one) => [one, markerNameOf(one), ownNames.markers + one]);
+  const places = [ownNames.privacy, ownNames.mounts, ownNames.certificates, headersName, ...folders];
+  return places.filter((place) => !isLongerThan(place, nameBytesMax)).slice(0, placesMax);
+}
+
+/** Tells the core of one server which files are visited, and when the site was deployed. */
+export class VisitedFiles {
+  readonly #driver: Driver;
+  readonly #store: Store;
+  /**
+   * Whether this server has neither files of its own, nor the first files of other servers. It may be alive: the
+   * replacement of a rented machine starts alone, and the servers at home join it.
+   */
+  #isNew: boolean;
+
+  constructor(driver: Driver, { store, stored }: { readonly store: Store; readonly stored: StoredRing }) {
+    this.#driver = driver;
+    this.#store = store;
+    this.#isNew = (stored.members.length <= 1 && !hasUserFiles(store)) ||
+      stored.completeness?.firstFilesAt !== undefined;
+  }
+
+  /** Names the places by the privacy on this server's disk. A new server begins with the privacy itself. */
+  choose(): void {
+    const places = visitedPlaces(this.#privacy);
+    const isNew = this.#isNew;
+    this.#driver.handle({ type: "first", places: isNew && places.length === 0 ? [ownNames.privacy] : places, isNew });
+  }
+
+  /** Looks for the end of the first round. Called after each step of the core. */
+  noteStep(): void {
+    const driver = this.#driver;
+    if (this.#isNew && !driver.node.isCurrent && driver.hasFirstFiles && !driver.node.lacksFirstFiles) this.#endNew();
+  }
+
+  /** Called before the core learns that a write is stored, so that no first round ends with too few places. */
+  noteStored({ record, listed }: RecordWrite): void {
+    const records = listed ?? [record];
+    const { isCurrent, lacksFirstFiles } = this.#driver.node;
+    if (records.some(({ name }) => name.startsWith(ownNames.privacy))) this.choose();
+    if (this.#isNew && isCurrent && !lacksFirstFiles && records.some(({ name }) => !isOwnFile(name))) this.#endNew();
+    // Moves and deletions of folders are in the file of deploys, too.
+    const isAwaited = lacksFirstFiles && commandKindOf(originOf(record)).type === "deploy";
+    const deploys = isAwaited && listed?.find(({ name }) => name === ownNames.deploys);
+    if (deploys && this.#isSiteLastIn(deploys)) this.#driver.handle({ type: "deployed" });
+  }
+
+  #endNew(): void {
+    this.#isNew = false;
+    this.choose();
+  }
+
+  /** Whether the last deploy in the file of deploys has replaced the whole site. */
+  #isSiteLastIn({ sha256 }: FileRecord): boolean {
+    const body = this.#store.openBody(sha256);
+    body?.close();
+    const [last] = decodeDeploys(new TextDecoder().decode(body?.bytes));
+    return last !== undefined && this.#privacy.site?.startsWith(last.folder) === true;
+  }
+
+  get #privacy(): Privacy {
+    return privacyOf(this.#store.scan(privacyQuery));
+  }
+}
+
+function hasUserFiles(store: Store): boolean {
+  return ["", endOf(ownFolder)].flatMap((after) => store.scan({ after, limit: 1, tombstones: true }))
+    .some(({ name }) => !isOwnFile(name));
+}

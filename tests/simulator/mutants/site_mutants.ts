@@ -1,0 +1,146 @@
+/** Bugs in the first files: those that a joining server pulls before all others, and then answers for. */
+import type { Mutant } from "./mutant.ts";
+
+const bugs: readonly Mutant[] = [
+  {
+    name: "the first files never end",
+    file: "lib/ring/repair/repair.ts",
+    find: "this.#parts.firstFiles.lapse();",
+    replace: "",
+  },
+  {
+    name: "the first files outlast every missed write",
+    file: "lib/ring/repair/repair.ts",
+    find: "records.some((record) => firstFiles.areIn(record))",
+    replace: "false",
+  },
+  {
+    name: "the first files outlast every missed change",
+    file: "lib/ring/repair/first_files.ts",
+    find: "this.#changes.get(sha256)?.isFirst ?? true",
+    replace: "false",
+  },
+  {
+    name: "the first files end with a missed private write",
+    file: "lib/ring/repair/repair.ts",
+    find: "records.some((record) => firstFiles.areIn(record))",
+    replace: "true",
+  },
+  {
+    name: "the first files end with a missed private change",
+    file: "lib/ring/repair/first_files.ts",
+    find: "this.#changes.get(sha256)?.isFirst ?? true",
+    replace: "true",
+  },
+  {
+    name: "the first files are not stored by their round",
+    file: "lib/ring/repair/pull.ts",
+    find: "page.filter(({ name }) => this.#parts.firstFiles.has(name))",
+    replace: "page.slice(0, 0)",
+  },
+  {
+    name: "the first files are here at the start",
+    file: "lib/ring/repair/first_files.ts",
+    find: '(status === "joining" && this.#hasCaughtUp &&',
+    replace: '(status === "joining" && (this.#hasCaughtUp || this.#lapsedAt === -Infinity) &&',
+  },
+  {
+    name: "the first files outlast a pause",
+    file: "lib/ring/node.ts",
+    find: "firstFiles.isCurrentFor(name) && !this.#parts.ownDelays.isDelayedAt(now)",
+    replace: "firstFiles.isCurrentFor(name)",
+  },
+  {
+    name: "the first files outlast MISSED",
+    file: "lib/ring/repair/repair.ts",
+    find: "if (firstFiles.areHere) this.#beginSync();",
+    replace: 'if (this.#parts.membership.self?.status === "alive") this.#beginSync();',
+  },
+  {
+    name: "the first files outlast the entry of a member",
+    file: "lib/ring/repair/repair.ts",
+    find: "this.#noticeEntries();",
+    replace: "",
+  },
+  {
+    name: "the first files outlast damage",
+    file: "lib/ring/node.ts",
+    find: "input.names.some((name) => parts.firstFiles.has(name))",
+    replace: "false",
+  },
+  {
+    name: "the first files outlast a further place",
+    file: "lib/ring/repair/first_files.ts",
+    find: "this.#parts.repair.requireFirstRound({ isWider });",
+    replace: "",
+  },
+  {
+    name: "the first files outlast a pull that cannot store one",
+    file: "lib/ring/repair/pull.ts",
+    find: 'stamp > (own?.stamp ?? "")',
+    replace: "false",
+  },
+  {
+    name: "the first files are pulled from one member only",
+    file: "lib/ring/repair/round.ts",
+    find: 'return pull !== "complete" &&',
+    replace: 'return pull !== "complete" && !(this.isFirst && this.#hasAll) &&',
+  },
+  {
+    name: "the first files are pulled before a missed write is settled",
+    file: "lib/ring/repair/repair.ts",
+    find: "this.#firstRound.require(settledAt);",
+    replace: "this.#firstRound.require(-Infinity);",
+  },
+  {
+    name: "the first files count as a comparison of all files",
+    file: "lib/ring/repair/round.ts",
+    find: "!this.isFirst && !pull.hasLeftOut",
+    replace: "!pull.hasLeftOut",
+  },
+  {
+    name: "the first files end the duty to pull from their source",
+    file: "lib/ring/repair/round.ts",
+    find: "peers.of(source).syncRequiredUntil ??= effects.now.monotonic;",
+    replace: "",
+  },
+  {
+    name: "the first files are pulled again after each missed private write",
+    file: "lib/ring/repair/repair.ts",
+    find: "this.completeness.noteAway(); this.#round.require(settledAt);",
+    replace: "this.completeness.noteAway(); this.#round.require(settledAt); this.#firstRound.require(settledAt);",
+  },
+  {
+    name: "the first files keep all others away if one is lost",
+    file: "lib/ring/repair/repair.ts",
+    find: "else if (!this.#firstRound.hasFailed) return;",
+    replace: "else return;",
+  },
+  {
+    name: "the first files get half of a deploy from a pull",
+    file: "lib/ring/repair/pull.ts",
+    find: "expected.includes(stamp) &&",
+    replace: "false &&",
+  },
+  {
+    name: "the first files end without a repeat of the reads under way",
+    file: "lib/ring/node.ts",
+    find: " + this.#parts.firstFiles.lapses",
+    replace: "",
+  },
+  {
+    name: "the first files come before their passwords",
+    file: "lib/ring/repair/pull.ts",
+    find: "this.#heldBack.length >= heldBackMax",
+    replace: "true",
+  },
+  {
+    name: "the first files wait for private bodies",
+    file: "lib/ring/repair/round.ts",
+    find: "localStore.cancelUnwanted();",
+    replace: "",
+  },
+];
+
+/** Bugs that show in a ring with a site. */
+export const siteMutants: readonly Mutant[] = bugs.map((bug) => ({ ...bug, kind: "site" }));
