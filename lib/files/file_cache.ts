@@ -14,6 +14,7 @@ import { SeenKeys } from "../runtime/seen_keys.ts";
 import { BodyDamagedError, type BodyReader } from "../storage/store.ts";
 import { askRing, type ClientFile, lookHere, type LookOptions, type NameOptions } from "./backend.ts";
 import { ByteCache } from "./byte_cache.ts";
+import { searchedForms } from "./file_request.ts";
 import { type Folder, folderOf, isOnDisk } from "./folder.ts";
 import type { Problem } from "./problem.ts";
 import type { Backend } from "./server_backend.ts";
@@ -112,10 +113,10 @@ export class FileCache<Form> {
 
   #find(name: string, options?: LookOptions & FindOptions): FoundFile<Form> | Promise<FoundFile<Form>> {
     const entry = this.#getNewest(name, options);
-    if (entry === "missing") return "missing";
-    if (entry === "unknown") {
-      const isMissing = isOnDisk(this, name) && options?.isVisitor?.() && this.#backend.knowsAbsence(name);
-      return isMissing ? "missing" : this.#ask({ type: "GET", item: name }, options);
+    if (typeof entry === "string") {
+      const isMissing = entry === "missing" ||
+        (isOnDisk(this, name) && options?.isVisitor?.() && this.#backend.knowsAbsence(name));
+      return isMissing && !this.isDamaged(name) ? "missing" : this.#ask({ type: "GET", item: name }, options);
     }
     if (entry.bytes !== undefined || entry.isInspected || !this.#needsStart(entry.stored)) {
       return entry;
@@ -140,13 +141,21 @@ export class FileCache<Form> {
   #getFromDisk(name: string): StoredFile<Form> | undefined {
     const valid = this.#getValid(name);
     if (valid !== undefined) return valid;
-    const { filesVersion } = this.#backend;
-    const absentAt = this.#absent.get(name);
-    if (absentAt !== undefined && !this.#backend.hasChanged(name, absentAt)) return undefined;
+    if (this.#isKnownAbsent(name)) return undefined;
     const record = this.#backend.look(name);
     if (record !== undefined && record.deleted !== true) return this.#entryOf(name, record);
-    this.#absent.set(name, filesVersion);
+    if (!this.isDamaged(name)) this.#absent.set(name, this.#backend.filesVersion);
     return undefined;
+  }
+
+  /** Whether this server lacks the record of a name because of damage. Another server may have it. */
+  isDamaged(name: string): boolean {
+    return !this.#isKnownAbsent(name) && searchedForms(name).some((form) => this.#backend.isDamaged?.(form));
+  }
+
+  #isKnownAbsent(name: string): boolean {
+    const absentAt = this.#absent.get(name);
+    return absentAt !== undefined && !this.#backend.hasChanged(name, absentAt);
   }
 
   /**

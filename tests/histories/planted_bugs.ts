@@ -164,8 +164,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a server that is catching up takes passwords from its own disk",
     rule: "privacy",
     file: "lib/files/access/site_rules.ts",
-    find: "    if (!this.#backend.isCurrentFor(name)) {",
-    replace: "    if (false) {",
+    find: "if (this.#backend.isCurrentFor(name)) {",
+    replace: "if (true) {",
   },
   {
     name: "a server that is catching up lets in a key that has ended while it was away",

@@ -345,12 +345,13 @@ export class SiteRules {
 
   #newestHeaders(folder: string): FoundHeaders | Promise<FoundHeaders> {
     const name = folder + headersName;
-    if (!this.#backend.isCurrentFor(name)) {
-      if (nameError(name) !== undefined) return undefined;
-      return this.#asked.get(name, async () => this.#read(await this.#files.find(name)));
+    if (this.#backend.isCurrentFor(name)) {
+      const file = this.#files.getRuleFromDisk(name);
+      if (file !== undefined) return this.#parseHeaders(file) ?? this.#read(file);
+      if (!this.#files.isDamaged(name)) return undefined;
     }
-    const file = this.#files.getRuleFromDisk(name);
-    return file && (this.#parseHeaders(file) ?? this.#read(file));
+    if (nameError(name) !== undefined) return undefined;
+    return this.#asked.get(name, async () => this.#read(await this.#files.find(name)));
   }
 
   /** Reads a file that is not in memory: it is large, its body is lost here, or it comes from another server. */

@@ -8,7 +8,7 @@ import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { RunningServer } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { needs } from "../../support/permission.ts";
-import { ip, Ring } from "../ring.ts";
+import { ip, Ring, untilAlive } from "../ring.ts";
 
 const secret = new Secret(Secret.generate());
 
@@ -54,3 +54,25 @@ for (const [what, name, lines] of places) {
     },
   );
 }
+
+Deno.test(
+  "a password holds if its record is damaged, and another server has it",
+  needs("net", "read", "write"),
+  async () => {
+    const options = { secret, web: { ip, port: 0 } };
+    await using ring = await Ring.start({ size: 2, onDisk: true, server: options });
+    const [directory = ""] = ring.directories;
+    const body = new TextEncoder().encode("/*\n  Basic-Auth: ada:password\n");
+    await ask(ring.server(), async (client) => {
+      for (const name of ["club/_headers", "club/a"]) await client.put(name, { size: body.length, body });
+    });
+    await ring.server().stop();
+    {
+      using database = new DatabaseSync(`${directory}/ring.db`);
+      assertEquals(database.prepare("UPDATE records SET size = 7 WHERE name = 'club/_headers'").run().changes, 1);
+    }
+    const server = ring.servers[0] = await startServer({ ...options, ip, port: 0, dataDirectory: () => directory });
+    await untilAlive(server.address, 2, secret);
+    assertEquals((await fetch(`${server.web}club/a`, { method: "HEAD" })).status, 401);
+  },
+);
