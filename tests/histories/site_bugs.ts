@@ -1,7 +1,7 @@
 /** The planted bugs of rings with a site folder. */
 import type { PlantedBug } from "./planted_bugs.ts";
 
-/** Bugs that break "visitors read the site's folder, and nothing else". */
+/** Bugs that break "visitors read the site's folder, and nothing else", or make them wait for another server. */
 export const siteBugs: readonly PlantedBug[] = [
   {
     name: "a request for privacy within the site is stored as public",
@@ -93,5 +93,96 @@ export const siteBugs: readonly PlantedBug[] = [
     file: "lib/files/access/listed_readers.ts",
     find: "rules.protectionOf(name, { isPast })",
     replace: "privacy.site ? undefined : rules.protectionOf(name, { isPast })",
+  },
+  {
+    name: "a visitor's missing page goes round the ring",
+    rule: "visitors",
+    file: "lib/server/backend.ts",
+    find: "this.#driver.knowsAbsence(name)",
+    replace: "false",
+  },
+  {
+    name: "a member's missing page goes round the ring",
+    rule: "visitors",
+    file: "lib/web/files/reads.ts",
+    find: "this.passwords.isVisitor(request)",
+    replace: "request.headers.authorization === undefined",
+  },
+  {
+    name: "a visitor gets 404 for the script of a deploy that is on its way",
+    rule: "visitors",
+    file: "lib/ring/node.ts",
+    find: " && firstFiles.expectedAt(now.monotonic).length === 0",
+    replace: "",
+  },
+  {
+    name: "a visitor gets 404 for a page whose record is damaged",
+    rule: "visitors",
+    file: "lib/files/file_cache.ts",
+    find: "isMissing && !this.isDamaged(name)",
+    replace: "isMissing",
+  },
+  {
+    name: "a _headers whose record is damaged protects nothing",
+    rule: "visitors",
+    file: "lib/files/access/site_rules.ts",
+    find: "if (!this.#files.isDamaged(name)) return undefined;",
+    replace: "return undefined;",
+  },
+  {
+    name: "the privacy is not pulled first",
+    rule: "visitors",
+    file: "lib/server/sites/visited_files.ts",
+    find: "[ownNames.privacy, ownNames.mounts,",
+    replace: "[ownNames.mounts,",
+  },
+  {
+    name: "the mounts are not pulled first",
+    rule: "visitors",
+    file: "lib/server/sites/visited_files.ts",
+    find: "ownNames.mounts, ownNames.certificates",
+    replace: "ownNames.certificates",
+  },
+  {
+    name: "the certificates are not pulled first",
+    rule: "visitors",
+    file: "lib/server/sites/visited_files.ts",
+    find: "ownNames.certificates, headersName",
+    replace: "headersName",
+  },
+  {
+    name: "the _headers at the top is not pulled first",
+    rule: "visitors",
+    file: "lib/server/sites/visited_files.ts",
+    find: "headersName, ...folders",
+    replace: "...folders",
+  },
+  {
+    name: "the published folders are not pulled first",
+    rule: "visitors",
+    file: "lib/server/sites/visited_files.ts",
+    find: "[one, markerNameOf(one)",
+    replace: "[markerNameOf(one)",
+  },
+  {
+    name: "the markers of published folders are not pulled first",
+    rule: "visitors",
+    file: "lib/server/sites/visited_files.ts",
+    find: "[one, markerNameOf(one),",
+    replace: "[one,",
+  },
+  {
+    name: "the markers in published folders are not pulled first",
+    rule: "visitors",
+    file: "lib/server/sites/visited_files.ts",
+    find: "markerNameOf(one), ownNames.markers + one]",
+    replace: "markerNameOf(one)]",
+  },
+  {
+    name: "a preview trusts a server that has only the site",
+    rule: "visitors",
+    file: "lib/files/access/previewed_files.ts",
+    find: "isCurrentFor: () => backend.isCurrent,",
+    replace: "",
   },
 ];

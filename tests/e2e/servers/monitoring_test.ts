@@ -73,7 +73,7 @@ testOnMachine("the manual's outside check sends a message only when no server is
     await server.stop("SIGKILL");
   }
   await check();
-  assertEquals(messages, ["No server of the ring is ready"]);
+  assertEquals(messages, ["No server of the ring has the site"]);
 }, needsProgram("curl"));
 
 testOnMachine("the manual's line for cron prints something only if the ring has a problem", async (machine) => {

@@ -103,6 +103,25 @@ const troubles = {
     const lacks = full.store.look(ownNames.certificates + name) === undefined ? ["a certificate is missing"] : [];
     return [...lacks, ...await findFaults(full, { path: `${name}/a.txt`, statuses: [404] })];
   },
+
+  /** The full server misses the purge of a file in a preview. */
+  async purge(club, name) {
+    const { full, actor, folder } = club;
+    actor.save(`${folder}${name}.txt`, "text2");
+    const { text } = await actor.ring("sync", folder, "--preview");
+    Deno.removeSync(`${folder}${name}.txt`);
+    const [address = ""] = /_ring\/preview\S*/.exec(text) ?? [];
+    const [, cookie = ""] = /^set-cookie: ([^;]*)/im.exec((await visit(full, { path: address })).head) ?? [];
+    const request = {
+      path: `${name}.txt`,
+      person: { ...visitors.stranger, fields: { cookie } },
+      mayAsk: true,
+    } as const;
+    const before = await findFaults(full, { ...request, statuses: [200] });
+    // The command finds no published file, but its mark removes the file from previews.
+    await restart(club, async () => void await actor.ring("purge", `www/${name}.txt`, "--yes"));
+    return [...before, ...await findFaults(full, { ...request, statuses: [404] })];
+  },
 } satisfies Record<string, (club: Club, name: string) => Promise<readonly string[]>>;
 
 const clubFiles = {
@@ -129,7 +148,7 @@ export const fullServerSite: StepKind<{ readonly events: readonly (keyof typeof 
   weight: 1,
   choose: (dice) => ({
     events: [1, 2].map(() =>
-      dice.pick(["photos", "deploy", "damage", "damageCleanUrl", "damagePasswords", "absence"] as const)
+      dice.pick(["photos", "deploy", "damage", "damageCleanUrl", "damagePasswords", "absence", "purge"] as const)
     ),
   }),
   plan: ({ id, events }, scene) =>
