@@ -39,8 +39,8 @@ const pauseNoteMs = 600_000;
 const slowMs = 10_000;
 
 /**
- * How late its timers have to be in that time, in sum, before messages may be unread for seconds. One timer that is a
- * little late is common on a busy machine: an unanswered CHECK then shows a silent member, as on an idle one.
+ * How late its timers have to be in sum, since a CHECK was sent, before its answer may be unread. One timer that is
+ * a little late is common on a busy machine: an unanswered CHECK then shows a silent member, as on an idle one.
  */
 const lateInAllMsMin = 500;
 
@@ -173,7 +173,8 @@ export class OwnDelays {
   /** Whether messages of others may have waited for seconds: then the others may miss the answers of this server. */
   #hasUnread(now: Now): boolean {
     if (!this.#isOldestCheckOverdue(now) || this.#parts.membership.successor === undefined) return false;
-    return this.#lateTimersAt(now).reduce((sum, { dueAt, lateAt }) => sum + lateAt - dueAt, 0) >= lateInAllMsMin;
+    const timers = this.#lateTimersAt(now).filter(({ lateAt }) => lateAt >= (this.#openChecks[0]?.sentAt ?? 0));
+    return timers.reduce((sum, { dueAt, lateAt }) => sum + lateAt - dueAt, 0) >= lateInAllMsMin;
   }
 
   #isOldestCheckOverdue({ monotonic }: Now): boolean {

@@ -90,6 +90,16 @@ Deno.test("one timer that is a little late does not make a server catch up with 
   }
 });
 
+Deno.test("a delay before the last answer of a member does not make a server catch up when that falls silent", () => {
+  const server = inRing("B");
+  server.pause(2.5 * checkIntervalDefaultMs);
+  server.answering.clear();
+  for (let tick = 0; tick < deadAfter; tick++) {
+    server.advance(checkIntervalDefaultMs);
+    assertEquals(server.node.isCurrentAt(server.now), true);
+  }
+});
+
 Deno.test("a slow server stops answering from its store between two ticks, when its CHECK is three seconds old", () => {
   const server = inRing("B");
   server.answering.clear();
