@@ -128,7 +128,10 @@ export class KeptPasswords {
       const mayOpen = leafOf(name) === "_headers" || addsPassword || (kind === "undo" && wasPublic);
       // A folder from a bucket replaces another one in steps: the first one deletes that with its `_headers`.
       const file = model.files.get(name);
-      const isLater = file?.isFromBucket && file !== earlier.files.get(name);
+      // The upload of a race may come after the other step, which has then opened nothing.
+      const isRaced = kind === "race" && !earlier.files.has(name) &&
+        writes.some((write) => write.name === name && write.source === undefined);
+      const isLater = isRaced || (file?.isFromBucket && file !== earlier.files.get(name));
       if (before.hasPassword(name) && !isLater && !mayOpen) yield `${name} has lost its password`;
       if (before.files.get(name)?.content === content) continue;
       const { source, isUploaded } = writes.findLast((write) => write.name === name && write.content === content) ?? {};
