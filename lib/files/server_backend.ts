@@ -41,6 +41,8 @@ export interface ListQuery extends Omit<ScanOptions, "tombstones"> {
    * folder is mounted. Keys can be invalid as names (`lib/protocol/s3/object_key.ts`).
    */
   readonly areKeys?: boolean;
+  /** Whether the caller needs only the file whose name is `prefix`. The other records may then be outdated. */
+  readonly isName?: boolean;
   /** Whether to list the tombstones of deleted files, too; a mounted folder has none. */
   readonly tombstones?: boolean | undefined;
 }

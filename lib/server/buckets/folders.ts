@@ -310,8 +310,8 @@ export class RingFiles implements ServedFolder {
     }
   }
 
-  #canList({ prefix = "" }: ListQuery): boolean {
-    return this.#options.driver.isCurrentFor(prefix.slice(0, prefix.lastIndexOf("/") + 1));
+  #canList({ prefix = "", isName }: ListQuery): boolean {
+    return this.#options.driver.isCurrentFor(isName ? prefix : prefix.slice(0, prefix.lastIndexOf("/") + 1));
   }
 
   async #skipTombstones(query: ListQuery): Promise<readonly FileRecord[]> {
