@@ -66,6 +66,8 @@ export interface ServerOptions {
   readonly scrubIntervalMs?: number;
   /** How long requests that are under way may take when the server stops, in milliseconds; five seconds if absent. */
   readonly stopTimeoutMs?: number;
+  /** The same for downloads over HTTP. If absent, `stopTimeoutMs` if that is given, or else 30 seconds. */
+  readonly downloadsTimeoutMs?: number;
   /** The secret that servers and clients must know. If absent, anybody may connect. */
   readonly secret?: Secret;
   /**
