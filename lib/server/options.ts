@@ -131,7 +131,7 @@ export interface RunningServer {
    * @throws {ServerError} of kind `tls` if it is not for this server, which goes on with the old one.
    */
   renew(credentials: Credentials): void;
-  /** Finishes the requests that are under way, for at most 5 s, leaves the ring, and closes the store. */
+  /** Finishes running downloads within 30 s and other requests within 5 s, leaves the ring, and closes the store. */
   stop(): Promise<void>;
 }
 

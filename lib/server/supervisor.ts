@@ -30,6 +30,8 @@ const log = logger("server");
 /** A server, and the port on which it listens for the ring. */
 export interface StartedServer extends RunningServer {
   readonly port: number;
+  /** With `isMoving`, downloads get no more time than other requests: their address is gone. */
+  stop(options?: { readonly isMoving?: boolean }): Promise<void>;
 }
 
 /** Starts one server; `isDamaged` means that its database was found to be damaged. */
@@ -140,7 +142,7 @@ export class Supervisor implements RunningServer {
     this.#options = { ...this.#options, ip };
     this.#isMoving = true;
     follow.onMove?.(ip);
-    await this.#server.stop();
+    await this.#server.stop({ isMoving: true });
   }
 
   #mayRestart(error: unknown): boolean {

@@ -13,6 +13,7 @@
  * - With `--http-ip`. The ring's port would serve HTTP at an address where the user has not asked for it.
  * - If browsers refuse the ring's port, as they do 4045, that of the third server on a machine.
  */
+import { setTimeout as delay } from "node:timers/promises";
 import { makeSelfSignedCertificate } from "../certificates/certificate.ts";
 import { isGranted, refuseHostWithoutPrompt } from "../runtime/permissions.ts";
 import type { Traffic } from "../status/traffic/activity.ts";
@@ -23,7 +24,7 @@ import { Credentials } from "../protocol/wire/credentials.ts";
 import { type Address, formatAddress, isWildcard, parseAddress } from "../ring/address.ts";
 import type { SiteAddress } from "../ring/request.ts";
 import type { AccessLog } from "../web/http/access_log.ts";
-import type { Service } from "../web/http/connection.ts";
+import type { OpenRequest, Service } from "../web/http/connection.ts";
 import type { BegunConnection } from "../web/http/stream_socket.ts";
 import { type CertificateChoice, type WebListenOptions, WebServer } from "../web/http/web_server.ts";
 import { http2Limits } from "../web/http2/budget.ts";
@@ -118,9 +119,9 @@ export class WebFront {
     return [files, ring, plain, this.#page].filter((port) => port !== undefined);
   }
 
-  /** How many connections have a request that is being answered. */
-  get underWay(): number {
-    return this.#all.reduce((sum, { underWay }) => sum + underWay, 0);
+  /** The requests that are not answered yet, at all ports. */
+  get openRequests(): readonly OpenRequest[] {
+    return this.#all.flatMap(({ openRequests }) => openRequests);
   }
 
   /** Lets a site answer requests from now on. */
@@ -214,8 +215,15 @@ export class WebFront {
     for (const port of this.#all) port.doubt();
   }
 
+  /** See {@linkcode WebServer.confirmDownloads}. */
+  confirmDownloads(): void {
+    for (const port of this.#all) port.confirmDownloads();
+  }
+
   /** Accepts no more connections, and ends each one as soon as its requests are answered. */
-  drain(): void {
+  async drain(): Promise<void> {
+    // A turn of the event loop accepts the connections in the system's queue, which would otherwise be reset.
+    await delay(1);
     for (const port of this.#all) port.drain();
   }
 

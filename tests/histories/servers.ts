@@ -213,6 +213,11 @@ export class Server {
     if (server !== undefined) await hurry(`${this.name} stops`, server.stop());
   }
 
+  /** Gives the signal for {@linkcode stop}, and does not wait. */
+  beginStop(): void {
+    void this.#require().server.stop();
+  }
+
   /** Closes the connections of all people. */
   async disconnect(): Promise<void> {
     for (const connection of [...this.#connections.values(), ...this.#pageConnections.values()]) connection.close();
@@ -420,6 +425,7 @@ export class Ring implements AsyncDisposable {
     { isAlone = false, stall, withoutFlags = [], ...options }: {
       withoutFlags?: readonly string[];
       isAlone?: boolean;
+      isHidden?: boolean;
       bytesMax?: number;
       keepAtLeastMs?: number;
       port?: number;
@@ -450,7 +456,7 @@ export class Ring implements AsyncDisposable {
   }
 
   async #startServer(
-    options: Partial<Pick<ServerOptions, "bytesMax" | "keepAtLeastMs" | "port">> = {},
+    options: Partial<Pick<ServerOptions, "bytesMax" | "keepAtLeastMs" | "port" | "isHidden">> = {},
     { hasFlag = false, isAlone = false, stall, withoutFlags = [] }: {
       withoutFlags?: readonly string[];
       hasFlag?: boolean;

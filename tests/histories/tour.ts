@@ -122,6 +122,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "move", place: "ggg/x.txt", to: "www/x.txt", via: "cli" },
   { do: "siteFirst" },
   { do: "fullServerSite", events: ["photos", "deploy", "absence"] },
+  { do: "stopInDownload", other: "public" },
   { do: "endSite" },
 ];
 

@@ -193,6 +193,7 @@ export const quickFiles = {
   "server/find_gone_test.ts": () => import("../server/find_gone_test.ts"),
   "server/hidden/switchboard_test.ts": () => import("../server/hidden/switchboard_test.ts"),
   "server/jobs_test.ts": () => import("../server/jobs_test.ts"),
+  "server/last_requests_test.ts": () => import("../server/last_requests_test.ts"),
   "server/log_test.ts": () => import("../server/log_test.ts"),
   "server/long_records_test.ts": () => import("../server/long_records_test.ts"),
   "server/lost_versions_test.ts": () => import("../server/lost_versions_test.ts"),

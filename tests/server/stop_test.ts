@@ -1,6 +1,8 @@
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
 import { configureLog } from "../../lib/runtime/log.ts";
+import { Jobs } from "../../lib/server/jobs.ts";
+import { Peers } from "../../lib/server/peers/peers.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { main } from "../../main.ts";
 import { bytesOf as textOf } from "../protocol/bytes.ts";
@@ -169,3 +171,25 @@ Deno.test({
     assertEquals((await leave(address)).status, 404);
   },
 });
+
+for (const part of [Jobs, Peers]) {
+  Deno.test({
+    name: `the store is closed even if ${part.name} fails to close`,
+    ...needs("net", "read", "write"),
+    fn: async () => {
+      await using ring = await Ring.start({ onDisk: true });
+      {
+        const prototype: { close(): unknown } = part.prototype;
+        using _ = replaceMethod(prototype, "close", (close) =>
+          function (this: unknown) {
+            close.call(this);
+            throw new Error("broken");
+          });
+        await ring.server().stop();
+      }
+      await assertRejects(() => ring.server().finished, Error, "broken");
+      // An open store would still lock its folder.
+      ring.servers.push(await startServer({ ip, port: 0, dataDirectory: () => ring.directories[0] ?? "" }));
+    },
+  });
+}

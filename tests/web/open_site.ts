@@ -51,7 +51,7 @@ export async function openSite(
     port,
     ringPort,
     get underWay() {
-      return webs.reduce((sum, { underWay }) => sum + underWay, 0);
+      return webs.flatMap(({ openRequests }) => openRequests).filter(({ kind }) => kind !== "expected").length;
     },
     ask: (request) => ask(port, request),
     askRing: (request) => ask(ringPort, request),

@@ -196,10 +196,11 @@ testWithNet("a preflight request is not permitted without --cors", async () => {
   assert(answer.fields.every(([name]) => !name.startsWith("access-control-")));
 });
 
-testWithNet("a server that stops refuses new requests, and says when to try again", async () => {
+testWithNet("a server that stops answers reads, refuses writes, and says when to try again", async () => {
   await using site = await openSite({}, { "a": "abc" });
   site.backend.isStopping = true;
-  for (const method of ["GET", "HEAD", "PUT", "DELETE"]) {
+  for (const method of ["GET", "HEAD"]) assertEquals((await site.ask({ method, target: "/a" })).status, 200);
+  for (const method of ["PUT", "DELETE"]) {
     using connection = await site.connect();
     const answer = await connection.ask({ method, target: "/a" });
     assertEquals([answer.status, answer.header("retry-after")], [503, "1"]);

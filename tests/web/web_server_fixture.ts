@@ -44,6 +44,11 @@ export class Fixture implements AsyncDisposable {
     return fixture;
   }
 
+  /** How many requests are being answered. */
+  get underWay(): number {
+    return this.web.openRequests.filter(({ kind }) => kind !== "expected").length;
+  }
+
   /** Connects to the server, or to a relay at another port. */
   connect(port = this.web.port): Promise<HttpConnection> {
     if (this.#authority === undefined) return HttpConnection.open(port);

@@ -31,6 +31,11 @@ export class StallDetector {
   #movedAt = performance.now();
   #bytes = 0;
 
+  /** The time since `look` has last seen progress, in milliseconds. */
+  get stalledMs(): number {
+    return performance.now() - this.#movedAt;
+  }
+
   /**
    * Returns for how long the connection has made no progress, in milliseconds.
    *

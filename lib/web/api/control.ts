@@ -16,6 +16,7 @@ import {
   isTicket,
   isVisitorTicket,
 } from "../../protocol/wire/token.ts";
+import { isHidden } from "../../ring/address.ts";
 import { modifiedAt } from "../../ring/file_record.ts";
 import { Locks } from "../dav/locks.ts";
 import { FileTree } from "../files/file_tree.ts";
@@ -121,8 +122,14 @@ export class Control {
     await this.#backend.waitForSite?.();
     const { privacy, siteState, isStopping } = this.#backend;
     if (privacy.now.site === undefined) return this.ready();
-    const state = isStopping ? "stopping" : siteState;
+    const state = isStopping && this.#hasOtherForVisitors ? "stopping" : siteState;
     return { ...textReply(textType, servingTexts[state]), status: state === "here" ? 200 : 503 };
+  }
+
+  /** Whether a load balancer can send visitors to another server. */
+  get #hasOtherForVisitors(): boolean {
+    const { members, id } = this.#backend.status();
+    return members.some((one) => one.id !== id && one.status === "alive" && one.web && !isHidden(one.address));
   }
 
   /** @param own The login of the client, and its computer: the page calls their changes the user's own. */

@@ -79,9 +79,18 @@ export interface EarlyReply {
   readonly begunAt: number;
 }
 
+/**
+ * A request that is not answered yet. It is `expected` on a connection that has had none. A `download` is a GET, or
+ * any request whose reply has begun, such as the POST for an archive. Times are milliseconds of `performance.now()`.
+ */
+export type OpenRequest =
+  | { readonly kind: "expected" | "other"; readonly begunAt: number }
+  | { readonly kind: "download"; readonly begunAt: number; readonly stalledMs: number };
+
 /** A connection with any version of HTTP, as its web server sees it. */
 export interface ClientConnection {
   readonly requests: RequestLog;
+  readonly openRequests: readonly OpenRequest[];
   /** Whether a request is being answered. */
   readonly isBusy: boolean;
   /** Whether no request has come yet. */
@@ -96,8 +105,10 @@ export interface ClientConnection {
   isForgotten(now: number): boolean;
   /** Begins to read requests. */
   start(): void;
-  /** Ends the connection as soon as all requests that have come are answered. */
+  /** Ends the connection as soon as all requests that have come are answered, and at least one. */
   end(): void;
+  /** See `WebServer.confirmDownloads`. Absent if the system delivers all written bytes by itself. */
+  confirmDownloads?(): void;
   /** Closes the connection at once. */
   close(): void;
   /** Whether a transfer has made no progress for longer than `stallMs`. Call this at regular intervals. */
@@ -111,7 +122,9 @@ export class Connection implements ClientConnection {
   readonly #context: ConnectionContext;
   readonly #waiting: Exchange[] = [];
   #current: Exchange | undefined;
-  #begunAt = 0;
+  /** When the current request has begun; before the first one, when the connection has. */
+  #begunAt = performance.now();
+  #method: string | undefined;
   /** Whether the whole reply to the current request is in memory. */
   #isInMemory = false;
   /** The latest request, answered or not. Only the latest one can have a body that is still arriving. */
@@ -144,6 +157,14 @@ export class Connection implements ClientConnection {
 
   get service(): Service | undefined {
     return this.#context.service;
+  }
+
+  get openRequests(): readonly OpenRequest[] {
+    const begunAt = this.#begunAt;
+    if (!this.isBusy) return this.isUnused ? [{ kind: "expected", begunAt }] : [];
+    const { stalledMs } = this.#stall;
+    const isDownload = this.#method === "GET" || (this.#current?.response.headersSent && !this.#isReceiving);
+    return [isDownload ? { kind: "download", begunAt, stalledMs } : { kind: "other", begunAt }];
   }
 
   get isBusy(): boolean {
@@ -186,7 +207,9 @@ export class Connection implements ClientConnection {
   }
 
   /** The quick reader waits for a reply, or has begun to send a large one. */
-  beginReply(): void {
+  beginReply(method: string | undefined, begunAt: number): void {
+    this.#method = method;
+    this.#begunAt = begunAt;
     this.#isReplying = true;
   }
 
@@ -241,6 +264,7 @@ export class Connection implements ClientConnection {
 
   #answer(exchange: Exchange): void {
     this.#begunAt = performance.now();
+    this.#method = exchange.request.method;
     this.#isInMemory = false;
     const reply = this.#replyTo(exchange.request);
     if (reply instanceof Promise) reply.then((reply) => this.#send(exchange, reply));
@@ -347,7 +371,7 @@ export class Connection implements ClientConnection {
 
   end(): void {
     this.#isEnding = true;
-    if (this.#isReplying) return;
+    if (this.#isReplying || this.isUnused) return;
     if (this.#current === undefined) return void this.#socket.destroySoon();
     // Sends "Connection: close" with the last reply, if that has not begun.
     const last = this.#waiting.at(-1) ?? this.#current;

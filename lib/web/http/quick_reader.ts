@@ -112,10 +112,10 @@ export class QuickReader {
     // The size of the last reply. The client may send the next request before it has received all of that reply.
     let lastBytes = 0;
     const stop = () => socket.off("data", read).off("end", end);
-    const pause = () => {
+    const pause = (method: string | undefined, begunAt: number) => {
       isWaiting = true;
       socket.pause();
-      connection.beginReply();
+      connection.beginReply(method, begunAt);
     };
     const resume = (bytes: Buffer) => {
       isWaiting = false;
@@ -150,7 +150,7 @@ export class QuickReader {
         finish(true);
         return !isLast;
       }
-      pause();
+      pause(method, begunAt);
       const onEnd = (isComplete: boolean) => {
         finish(isComplete);
         if (!isLast && isComplete) resume(next);
@@ -162,7 +162,7 @@ export class QuickReader {
     /** Waits for the reply to the first request in `bytes`, and then reads the `next` ones. */
     const wait = async (other: OtherReply, begunAt: number, bytes: Buffer, next: Buffer) => {
       const { request } = other;
-      pause();
+      pause(request.method, begunAt);
       const reply = await other.reply;
       if (!socket.writable) {
         releaseReply(reply);

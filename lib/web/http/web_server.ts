@@ -25,6 +25,7 @@ import {
   Connection,
   type ConnectionContext,
   listenForRequests,
+  type OpenRequest,
   type Service,
 } from "./connection.ts";
 import { ListenerCheck } from "./listener_check.ts";
@@ -122,8 +123,8 @@ export class WebServer {
   readonly #context: ConnectionContext;
   /** The same for the connections that it has adopted. */
   #adoptedContext: ConnectionContext | undefined;
-  /** Sockets whose TLS handshake has not ended. */
-  readonly #handshaking = new Set<Socket>();
+  /** Sockets whose TLS handshake has not ended, and when they were accepted. */
+  readonly #handshaking = new Map<Socket, number>();
   readonly #connections = new Map<Socket, ClientConnection>();
   readonly #listenerCheck: ListenerCheck;
   readonly #stopChecks: () => void;
@@ -210,9 +211,12 @@ export class WebServer {
     return this.#listenerCheck.port;
   }
 
-  /** How many connections have a request that is being answered. */
-  get underWay(): number {
-    return [...this.#connections.values()].filter(({ isBusy }) => isBusy).length;
+  /** The requests that are not answered yet. */
+  get openRequests(): readonly OpenRequest[] {
+    return [
+      ...this.#handshaking.values().map((begunAt): OpenRequest => ({ kind: "expected", begunAt })),
+      ...this.#connections.values().flatMap(({ openRequests }) => openRequests),
+    ];
   }
 
   /**
@@ -260,6 +264,11 @@ export class WebServer {
     this.#listenerCheck.doubt();
   }
 
+  /** Keeps each running download in {@linkcode openRequests} until the end of the process cannot cut it. */
+  confirmDownloads(): void {
+    for (const connection of this.#connections.values()) connection.confirmDownloads?.();
+  }
+
   /** Stops listening, and ends each connection as soon as its requests are answered. */
   drain(): void {
     if (this.#isDraining) return;
@@ -277,7 +286,7 @@ export class WebServer {
     }
     this.#stopChecks();
     for (const connection of this.#connections.values()) connection.close();
-    for (const socket of this.#handshaking) socket.destroy();
+    for (const socket of this.#handshaking.keys()) socket.destroy();
     await Promise.all([this.#listenerClosed, this.#closed]);
   }
 
@@ -297,7 +306,7 @@ export class WebServer {
   async #encrypt(socket: Socket): Promise<void> {
     const context = this.#secureContext;
     if (context === undefined) return void socket.destroy();
-    this.#handshaking.add(socket);
+    this.#handshaking.set(socket, performance.now());
     try {
       const opened = await openClientSocket(socket, {
         contextFor: (host) => {
@@ -350,7 +359,7 @@ export class WebServer {
     this.#connectionsMost = Math.max(this.#connectionsMost, this.#connections.size);
     socket.once("close", () => this.#connections.delete(socket));
     if (this.#isDraining) connection.end();
-    else connection.start();
+    connection.start();
   }
 
   /** Closes idle connections and lowers the limit for connections, so that the ring can still open files. */

@@ -6,15 +6,20 @@
  * 3. An idle connection gets GOAWAY; that of a browser also with a stream of events: the next click must not use it.
  * 4. A stalled upload fails alone. `Deno.serve` cannot reset a stalled download. So its connection is closed once it has
  *    no healthy stream. An earlier GOAWAY would break those for clients that answer it with their own, as Node.js does.
+ * 5. A client sends frames while it receives. After the end of the process, the system would answer these with a reset,
+ *    and drop the rest of a download. So a server that stops waits until the client has acknowledged its GOAWAY.
  */
 import type { Socket } from "node:net";
 import { StallDetector } from "../../protocol/wire/stall.ts";
-import type { ClientConnection, ConnectionContext } from "../http/connection.ts";
+import type { ClientConnection, ConnectionContext, OpenRequest } from "../http/connection.ts";
 import { idleMsAfter } from "../http/request.ts";
 import { RequestLog } from "../http/request_log.ts";
 import type { Budget, Share } from "./budget.ts";
 import { Pipe } from "./pipe.ts";
 import { Stream } from "./stream.ts";
+
+/** A connection that has sent fewer bytes has left none in the system's buffers for long. */
+const bufferedBytesMin = 64 * 1024;
 
 /** One connection of a client. {@linkcode ClientConnection} describes its public members. */
 export class Http2Connection implements ClientConnection {
@@ -30,6 +35,11 @@ export class Http2Connection implements ClientConnection {
   #quietSince = performance.now();
   #idleMsMax: number;
   #isEnding = false;
+  /** Whether it sends GOAWAY as soon as it has no stream. */
+  #endsWhenIdle = false;
+  /** Whether it counts as a download until the client has acknowledged that GOAWAY. */
+  #isConfirming = false;
+  readonly #openedAt = performance.now();
 
   /** @throws {Error} The error of the operating system if it has no port or file descriptor left. */
   constructor(socket: Socket, { context, budget }: { context: ConnectionContext; budget: Budget }) {
@@ -50,6 +60,18 @@ export class Http2Connection implements ClientConnection {
     });
   }
 
+  get openRequests(): readonly OpenRequest[] {
+    const begunAt = this.#openedAt;
+    if (this.isUnused) return [{ kind: "expected", begunAt }];
+    if (this.#isConfirming && !this.isBusy && !this.#socket.writableFinished) {
+      return [{ kind: "download", begunAt, stalledMs: performance.now() - this.#quietSince }];
+    }
+    // A stream that waits for a stalled socket has stalled, too.
+    return [...this.#streams].map(({ openRequest: one }) =>
+      one.kind === "download" ? { ...one, stalledMs: Math.max(one.stalledMs, this.#stall.stalledMs) } : one
+    );
+  }
+
   get isBusy(): boolean {
     return this.#streams.size > 0;
   }
@@ -59,6 +81,7 @@ export class Http2Connection implements ClientConnection {
   }
 
   get isFlushing(): boolean {
+    if (this.isUnused || (this.#isConfirming && !this.isBusy)) return false;
     return !this.#socket.writableFinished && this.#streams.values().every(({ isReplying }) => isReplying);
   }
 
@@ -76,9 +99,16 @@ export class Http2Connection implements ClientConnection {
   }
 
   end(): void {
-    if (this.#isEnding) return;
+    this.#endsWhenIdle = true;
+    if (this.#isEnding || this.isUnused) return;
     this.#isEnding = true;
     this.#pipe.end();
+  }
+
+  confirmDownloads(): void {
+    if (!this.isBusy && this.#socket.bytesWritten < bufferedBytesMin) return;
+    this.#isConfirming = this.#endsWhenIdle = true;
+    if (!this.isBusy) this.end();
   }
 
   close(): void {
@@ -120,6 +150,7 @@ export class Http2Connection implements ClientConnection {
       this.#quietSince = performance.now();
       this.#budget.leave(this.#share, stream);
       this.requests.add(answered);
+      if (this.#endsWhenIdle && !this.isBusy) this.end();
     });
     if (!this.#budget.enter(this.#share, stream)) {
       this.#context.traffic.refusals.note("requests");

@@ -7,7 +7,7 @@
 import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { StallDetector } from "../../protocol/wire/stall.ts";
-import { type ConnectionContext, replyOfService } from "../http/connection.ts";
+import { type ConnectionContext, type OpenRequest, replyOfService } from "../http/connection.ts";
 import { discard } from "../http/discard.ts";
 import { failureReply, type PreparedReply, prepareReply, releaseReply, type Reply } from "../http/reply.ts";
 import type { AnsweredRequest } from "../http/request_log.ts";
@@ -46,6 +46,7 @@ export class Stream implements Claim {
   /** Resolves with whether the whole reply was sent. */
   readonly #sent = Promise.withResolvers<boolean>();
   readonly #stall = new StallDetector();
+  readonly #begunAt = performance.now();
   #reply: Reply | undefined;
   #pieces: AsyncGenerator<Uint8Array> | undefined;
   /** Absent until the reply begins. */
@@ -67,6 +68,12 @@ export class Stream implements Claim {
     options.completed.then(() => this.#sent.resolve(true), () => this.cancel());
     this.response = this.#respond();
     this.ended = this.#end();
+  }
+
+  get openRequest(): OpenRequest {
+    const [begunAt, { stalledMs }] = [this.#begunAt, this.#stall];
+    const isDownload = this.request.method === "GET" || this.isReplying;
+    return isDownload ? { kind: "download", begunAt, stalledMs } : { kind: "other", begunAt };
   }
 
   /** Whether its reply lasts as long as the client listens. */
@@ -167,7 +174,7 @@ export class Stream implements Claim {
   }
 
   async #end(): Promise<AnsweredRequest> {
-    const begunAt = performance.now();
+    const begunAt = this.#begunAt;
     const [isComplete] = await Promise.all([this.#sent.promise, this.response]);
     this.cancel();
     this.#output?.destroy();

@@ -1,5 +1,5 @@
 /** The certificates of a public site, from a released ring to today's. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { needsPebble, Pebble } from "../../certificates/acme/pebble.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_port.ts";
@@ -10,6 +10,12 @@ import { testReleases } from "./release.ts";
 /** Pebble's clock cannot be moved, so this stands for 90 days. */
 const validSeconds = 45;
 const [club, bakery, shop] = ["club.test", "bakery.test", "shop.test"];
+
+/** The system refuses a connection, or resets one that was still in its queue when the port closed. */
+const notAccepted = /^curl: (\(7\)|\(35\) .*(reset by peer|Broken pipe))/;
+
+/** Older releases also close the connections that have sent no request yet. */
+const cut = /^curl: \((7|35|52|55|56)\)/;
 
 testReleases(
   "two servers are upgraded, a domain is added and one lapses, and a visitor gets no error",
@@ -25,11 +31,16 @@ testReleases(
     await Deno.writeTextFile(machine.path("secret"), (await machine.run(["secret"])).stdout, { mode: 0o600 });
     const secret = ["--secret-file", "secret"];
     const running = new Map<typeof first, ServerProcess>();
+    /** The places whose latest server is of the release. */
+    const older = new Set<typeof first>();
     let [visits, isOver] = [0, false];
     const start = async (at: typeof first, { names, ...options }: ServerOptions & { names: readonly string[] }) => {
       const stopped = running.get(at);
       running.delete(at);
-      await stopped?.stop("SIGTERM");
+      if (stopped === undefined || older.has(at)) await stopped?.stop("SIGTERM");
+      else await stopBeforeHandshake(stopped, { host: ip, port: at.https, servername: club, ca });
+      if (options.program === undefined) older.delete(at);
+      else older.add(at);
       const server = await machine.startServer([
         ...["--port", `${at.port}`, "--site", "www/", ...secret, ...at === second ? ["--prev-port", "4043"] : []],
         ...[
@@ -54,10 +65,10 @@ testReleases(
     const visitBoth = (servername: string) =>
       Promise.all([first, second].map(async (at) => {
         const server = running.get(at);
+        const isOlder = older.has(at);
         const result = await visit({ host: ip, port: at.https, servername, ca });
-        // A server that stops closes the connections that have sent no request yet.
         const isRestarting = server === undefined || server !== running.get(at);
-        return isRestarting && /^curl: \((7|35|52|55|56)\)/.test(result) ? "down" : result;
+        return isRestarting && (isOlder ? cut : notAccepted).test(result) ? "down" : result;
       }));
     const untilBoth = (name: string, expected: RegExp) =>
       eventually(async () => (await visitBoth(name)).every((result) => expected.test(result)), {
@@ -114,11 +125,31 @@ testReleases(
   { only: ["c5a9f00d"], ignore: needsPebble.ignore || needsProgram("curl").ignore },
 );
 
+/** A site at one server, and the path of its authority's certificate. */
+interface Place {
+  readonly host: string;
+  readonly port: number;
+  readonly servername: string;
+  readonly ca: string;
+}
+
+/** Stops a server that has accepted a connection, which then has to get its page. */
+async function stopBeforeHandshake(server: ServerProcess, { host, port, servername, ca }: Place): Promise<void> {
+  const caCerts = [await Deno.readTextFile(ca)];
+  const socket = await Deno.connect({ hostname: host, port });
+  const stopped = server.stop("SIGTERM");
+  await eventually(() => server.stderr.includes("SIGTERM"), { what: "the signal" });
+  const encrypted = await Deno.startTls(socket, { hostname: servername, caCerts });
+  await encrypted.write(new TextEncoder().encode(`GET / HTTP/1.0\r\nHost: ${servername}\r\n\r\n`));
+  assertMatch(await new Response(encrypted.readable).text(), /^HTTP\S+ 200 .*the site$/s);
+  await stopped;
+}
+
 /**
  * Requests the first page. Returns `ok`, or the error. Each visit is a new
  * process, as a resumed TLS session would not check the certificate.
  */
-async function visit({ host, port, servername, ca }: { host: string; port: number; servername: string; ca: string }) {
+async function visit({ host, port, servername, ca }: Place) {
   const site = `${servername}:${port}`;
   const args = [
     "-fsS",

@@ -24,6 +24,7 @@ import { reusedNames } from "./reused_names.ts";
 import { comeBack, idle, leave, newServer, reboot, remount, replace, restart, wait } from "./servers.ts";
 import { endSite, setSite } from "./site_setting.ts";
 import type { StepKind } from "./step.ts";
+import { stopInDownload } from "./stop_in_download.ts";
 import { fullServerSite, siteFirst } from "./visits.ts";
 import { startWith, wholeRing } from "./whole_ring.ts";
 
@@ -100,6 +101,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     replace,
     siteFirst,
     fullServerSite,
+    stopInDownload,
     wait,
     remount,
     overfill,

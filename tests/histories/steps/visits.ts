@@ -202,7 +202,8 @@ async function restart({ ring, full }: Club, meanwhile?: () => Promise<void>): P
   await whenServing(ring);
 }
 
-async function put(server: Server, texts: Readonly<Record<string, string>>): Promise<void> {
+/** Puts texts as the owner. */
+export async function put(server: Server, texts: Readonly<Record<string, string>>): Promise<void> {
   for (const [name, text] of Object.entries(texts)) {
     const body = new TextEncoder().encode(text);
     const stored = await server.ask(server.owner, (client) => client.put(name, { size: body.length, body }));
@@ -237,7 +238,8 @@ function visit(server: Server, { path, person = visitors.stranger }: Pick<Visit,
   return hurry("a visitor gets an answer", server.send(person, { method: "GET", path, origin: "site" }));
 }
 
-async function findFaults(server: Server, { statuses, mayAsk, ...request }: Visit): Promise<readonly string[]> {
+/** Visits a server. Returns a line for a wrong status, and one if the server has asked another. */
+export async function findFaults(server: Server, { statuses, mayAsk, ...request }: Visit): Promise<readonly string[]> {
   const { answer: { status }, questions } = await withQuestions(() => visit(server, request));
   const what = `for /${request.path}, ${server.name}`;
   return [

@@ -52,7 +52,7 @@ const endings: readonly Ending[] = [
   {
     what: "invalid bytes behind a request that is being answered",
     bytes: "GET /held HTTP/1.1\r\nHost: a\r\n\r\nhello\r\n\r\n",
-    isOver: ({ web }) => web.underWay === 1,
+    isOver: ({ underWay }) => underWay === 1,
   },
   {
     what: "a stalled body",

@@ -60,7 +60,7 @@ Deno.test({
     using deaf = await fixture.connect();
     await deaf.send(encodeRequest({ target: "/large" }));
     await eventually(() => traffic.connections === 6, { what: "all connections" });
-    await eventually(() => fixture.web.underWay >= 4, { what: "the requests" });
+    await eventually(() => fixture.underWay >= 4, { what: "the requests" });
     let sent = 0;
     await clock.advanceUntil(async () => {
       await slow.send("x".repeat(stepBytes));
@@ -129,13 +129,13 @@ Deno.test({
     await using fixture = await Fixture.open(echoAfter(gate), { admission });
     using busy = await fixture.connect();
     await busy.send(encodeRequest({ target: "/busy" }));
-    await eventually(() => fixture.web.underWay === 1, { what: "the request" });
+    await eventually(() => fixture.underWay === 1, { what: "the request" });
     using idle = await fixture.connect();
     await eventually(() => fixture.traffic.connections === 2, { what: "both connections" });
     using newcomer = await fixture.connect();
     assert(await idle.isEnded());
     await newcomer.send(encodeRequest({ target: "/new" }));
-    await eventually(() => fixture.web.underWay === 2, { what: "the second request" });
+    await eventually(() => fixture.underWay === 2, { what: "the second request" });
     using late = await fixture.connect();
     assert(await late.isEnded(), "no connection is idle");
     assertEquals(fixture.traffic.refusals.counts.get("connections"), 1);
@@ -160,7 +160,7 @@ Deno.test({
       });
     using busy = await fixture.connect();
     await busy.send(encodeRequest({ target: "/busy" }));
-    await eventually(() => fixture.web.underWay === 1, { what: "the request" });
+    await eventually(() => fixture.underWay === 1, { what: "the request" });
     // Enough connections to make the server check its listener more than once.
     for (let count = 0; count < 5000; count++) {
       // The server may close the connection before `connect` returns.
@@ -264,23 +264,26 @@ for (const parser of ["QuickReader", "node:http"]) {
 }
 
 Deno.test({
-  name: "drain() ends idle connections at once, and busy ones after their replies",
+  name: "drain() ends idle connections at once, and busy or new ones after their replies",
   ...needs("net"),
   fn: async () => {
     const { promise: gate, resolve: open } = Promise.withResolvers<void>();
-    await using fixture = await Fixture.open(echoAfter(gate));
+    await using fixture = await Fixture.open((request) => request.url === "/first" ? {} : echoAfter(gate)(request));
     using idle = await fixture.connect();
+    await idle.ask({ target: "/first" });
     using busy = await fixture.connect();
+    using unused = await fixture.connect();
     await busy.send(encodeRequest({ target: "/a" }));
-    await eventually(() => fixture.web.underWay === 1, { what: "the request" });
-    await eventually(() => fixture.traffic.connections === 2, { what: "both connections" });
+    await eventually(() => fixture.underWay === 1, { what: "the request" });
+    await eventually(() => fixture.traffic.connections === 3, { what: "all connections" });
     fixture.web.drain();
     assert(await idle.isEnded());
     open();
+    assertEquals([(await unused.ask({ target: "/b" })).text, await unused.isEnded()], ["/b 0", true]);
     const answer = await busy.receive();
     assertEquals([answer.text, answer.header("connection")], ["/a 0", "close"]);
     assert(await busy.isEnded());
-    assertEquals(fixture.web.underWay, 0);
+    assertEquals(fixture.underWay, 0);
     await untilRefused(() => fixture.connect());
   },
 });
@@ -332,7 +335,7 @@ Deno.test({
     {
       const socket = connect(fixture.web.port, "127.0.0.1");
       socket.write(encodeRequest({ target: "/never" }));
-      await eventually(() => fixture.web.underWay === 1, { what: "the request" });
+      await eventually(() => fixture.underWay === 1, { what: "the request" });
       socket.resetAndDestroy();
     }
     await eventually(() => traffic.connections === 0, { what: "the connections to end" });

@@ -64,8 +64,15 @@ export class Http2Client implements AsyncDisposable {
   }
 
   /** @throws {Error} if the server does not offer HTTP/2. */
-  static async open(port: number, { host = "127.0.0.1", windowBytes = largeWindow } = {}): Promise<Http2Client> {
-    const socket = connect({ host, port, rejectUnauthorized: false, ALPNProtocols: ["h2", "http/1.1"] });
+  static async open(
+    port: number,
+    { host = "127.0.0.1", windowBytes = largeWindow, ...below }: {
+      host?: string;
+      windowBytes?: number;
+      socket?: Socket;
+    } = {},
+  ): Promise<Http2Client> {
+    const socket = connect({ host, port, ...below, rejectUnauthorized: false, ALPNProtocols: ["h2", "http/1.1"] });
     await once(socket, "secureConnect");
     if (socket.alpnProtocol === "h2") return new Http2Client(socket, windowBytes);
     await once(socket.destroy(), "close");

@@ -1,6 +1,8 @@
 /** The web server over HTTP/2: cancelled and stalled streams, the budget, and the end of connections. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
+import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
+import { connect } from "node:net";
 import type { Writable } from "node:stream";
 import { sha256Of } from "../../../lib/storage/body.ts";
 import type { Handler } from "../../../lib/web/http/reply.ts";
@@ -178,7 +180,7 @@ test("a server that stops finishes its downloads", async () => {
   fixture.web.drain();
   await eventually(() => client.hasGoAway);
   for (const stream of streams) client.resume(stream);
-  await eventually(() => fixture.web.underWay === 0);
+  await eventually(() => fixture.underWay === 0);
   await fixture.web.close();
   for (const stream of streams) assertEquals(sha256Of((await stream.answer()).body), sha256Of(film));
 });
@@ -213,6 +215,32 @@ test("a cancelled stream counts until its handler returns, and its reply is rele
   }
   assertEquals(called, 6);
   gate.resolve();
-  await eventually(() => fixture.web.underWay === 0);
+  await eventually(() => fixture.underWay === 0);
   assert(released === called && called <= 7);
+});
+
+test("a server that stops answers a connection that it has accepted, also before the handshake", async () => {
+  await using fixture = await open(echo);
+  await using unused = await Http2Client.open(fixture.web.port);
+  const socket = connect(fixture.web.port, "127.0.0.1");
+  await eventually(() => fixture.web.openRequests.length === 2);
+  fixture.web.drain();
+  await using late = await Http2Client.open(fixture.web.port, { socket });
+  for (const client of [unused, late]) {
+    assertEquals([client.hasGoAway, (await client.ask({ target: "/a" })).text], [false, "/a 0"]);
+    await client.closed;
+  }
+});
+
+test("at a stop, a download counts until the client has read its last byte", async () => {
+  await using fixture = await open(() => ({ body: film.subarray(0, 500_000) }));
+  await using client = await Http2Client.open(fixture.web.port);
+  client.socket.pause();
+  const stream = client.begin({ target: "/" });
+  await eventually(() => fixture.traffic.requests === 1, { what: "the reply to be in the system's buffers" });
+  fixture.web.confirmDownloads();
+  assertEquals(fixture.web.openRequests.map(({ kind }) => kind), ["download"]);
+  client.socket.resume();
+  await eventually(() => fixture.underWay === 0);
+  assertEquals(Buffer.concat(stream.chunks).length, 500_000);
 });

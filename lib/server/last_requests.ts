@@ -1,0 +1,108 @@
+/**
+ * The last requests of a server that stops. It is still a member of its ring meanwhile, and refuses new writes.
+ *
+ * 1. It answers reads, also on new connections, until the requests from before the stop have ended. Downloads have a
+ *    longer limit than other requests.
+ * 2. The downloads that have begun meanwhile get the shorter limit. Otherwise a busy server would never stop.
+ * 3. It stops listening, and answers the connections that it has just accepted.
+ *
+ * The ports close last, because the next server can start only when this one has ended.
+ */
+import { logger } from "../runtime/log.ts";
+import type { OpenRequest } from "../web/http/connection.ts";
+import type { Driver } from "./driver.ts";
+import type { RingPort } from "./port/ring_port.ts";
+import type { WebFront } from "./web_front.ts";
+
+/** A download is not awaited after so many milliseconds without progress, as in a paused film. */
+const stalledMsMax = 10_000;
+
+/** How long a new connection may take for its request, and one of the last requests for its answer, in milliseconds. */
+const lastMs = 2000;
+
+/** The wait for downloads is logged after so many milliseconds. */
+const unloggedMs = 250;
+
+/** How often the requests are checked, in milliseconds. */
+const lookMs = 10;
+
+const log = logger("server");
+
+/** How long requests may take at a stop, in milliseconds. */
+export interface StopLimits {
+  readonly requestsMs: number;
+  readonly downloadsMs: number;
+}
+
+/** The parts of a server that have requests. */
+export interface BusyParts {
+  readonly webFront: Pick<WebFront, "openRequests" | "confirmDownloads" | "drain"> | undefined;
+  readonly ringPort: Pick<RingPort, "isBusy">;
+  readonly driver: Pick<Driver, "requestsUnderWay">;
+}
+
+/** Waits for the last requests of one server. */
+export class LastRequests {
+  readonly #parts: BusyParts;
+  #isCancelled = false;
+
+  constructor(parts: BusyParts) {
+    this.#parts = parts;
+  }
+
+  /** Resolves when the server can leave its ring. */
+  async finish(limits: StopLimits): Promise<void> {
+    const { webFront, ringPort, driver } = this.#parts;
+    const stoppedAt = performance.now();
+    const end = stoppedAt + limits.requestsMs;
+    const isEarlier = (request: OpenRequest) =>
+      request.begunAt <= stoppedAt && (request.kind === "other" || (request.kind === "expected" && isNew(request)));
+    await Promise.all([
+      this.#waitWhile(() => ringPort.isBusy || this.#count(isEarlier) > 0, end),
+      this.#finishDownloads(limits),
+    ]);
+    await webFront?.drain();
+    await this.#waitWhile(() => this.#count(isNew) > 0, performance.now() + Math.min(lastMs, limits.requestsMs));
+    await this.#waitWhile(() => ringPort.isBusy || driver.requestsUnderWay > 0, end);
+  }
+
+  /** Waits no longer: the server has failed. */
+  cancel(): void {
+    this.#isCancelled = true;
+  }
+
+  async #finishDownloads({ downloadsMs, requestsMs }: StopLimits): Promise<void> {
+    const end = performance.now() + downloadsMs;
+    const countEarlier = this.#watchDownloads();
+    await this.#waitWhile(() => countEarlier() > 0, Math.min(end, performance.now() + unloggedMs));
+    const count = countEarlier();
+    if (count > 0) {
+      const downloads = count === 1 ? "1 download" : `${count} downloads`;
+      log.info(`Waits up to ${downloadsMs / 1000} s for ${downloads}, and answers visitors meanwhile`);
+    }
+    await this.#waitWhile(() => countEarlier() > 0, end);
+    const countLater = this.#watchDownloads();
+    await this.#waitWhile(() => countLater() > 0, Math.min(end, performance.now() + requestsMs));
+  }
+
+  /** Returns a function that counts how many of the downloads of this moment still make progress. */
+  #watchDownloads(): () => number {
+    const now = performance.now();
+    this.#parts.webFront?.confirmDownloads();
+    return () => this.#count((one) => one.kind === "download" && one.begunAt <= now && one.stalledMs < stalledMsMax);
+  }
+
+  #count(matches: (request: OpenRequest) => boolean): number {
+    return this.#parts.webFront?.openRequests.filter(matches).length ?? 0;
+  }
+
+  async #waitWhile(isBusy: () => boolean, end: number): Promise<void> {
+    while (!this.#isCancelled && performance.now() < end && isBusy()) {
+      await new Promise((resolve) => setTimeout(resolve, lookMs));
+    }
+  }
+}
+
+function isNew({ begunAt }: OpenRequest): boolean {
+  return performance.now() - begunAt < lastMs;
+}
