@@ -16,6 +16,7 @@ import { Admission } from "../../status/traffic/admission.ts";
 import { logger } from "../../runtime/log.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { every } from "../../runtime/shared_timer.ts";
+import { expectVisitor, forgetVisitors } from "../../runtime/turn.ts";
 import { Budget, type Http2Limits } from "../http2/budget.ts";
 import { Http2Connection } from "../http2/connection.ts";
 import type { AccessLog } from "./access_log.ts";
@@ -288,6 +289,7 @@ export class WebServer {
     for (const connection of this.#connections.values()) connection.close();
     for (const socket of this.#handshaking.keys()) socket.destroy();
     await Promise.all([this.#listenerClosed, this.#closed]);
+    forgetVisitors();
   }
 
   get #isFlushing(): boolean {
@@ -307,6 +309,7 @@ export class WebServer {
     const context = this.#secureContext;
     if (context === undefined) return void socket.destroy();
     this.#handshaking.set(socket, performance.now());
+    using _ = expectVisitor();
     try {
       const opened = await openClientSocket(socket, {
         contextFor: (host) => {
