@@ -4,8 +4,8 @@
  * `deno task bench [--rounds N] [--only NAME]`: prints the figures of ring first, as medians of three rounds. Then it
  * prints the tables that compare ring with other programs, as medians of five rounds; `--only peers` prints only these.
  * `--only` may be repeated. `huge-file` writes 10 GiB, `huge-upload` 30 GiB, `idle` waits for eleven minutes, `links`
- * for slow links, `s3` fills a bucket, `mount` reads from one, `many-files` stores 200,000 files, and `grade` needs
- * four languages. These run only if `--only` names them.
+ * for slow links, `s3` fills a bucket, `mount` reads from one, `many-files` stores 200,000 files, `meanwhile` visits a
+ * busy ring, and `grade` needs four languages. These run only if `--only` names them.
  *
  * So does `bad-day [--scene NAME] [--files N]`, which needs root, and is played once (`bad_day/bad_day.ts`).
  */
@@ -27,6 +27,7 @@ import { measureKill } from "./kill.ts";
 import { measureLargeFile } from "./large_file.ts";
 import { measureLinks } from "./links.ts";
 import { measureManyFiles } from "./many_files.ts";
+import { measureMeanwhile } from "./meanwhile.ts";
 import { measureMount } from "./mount.ts";
 import { measureRequests } from "./requests.ts";
 import { measureS3 } from "./s3.ts";
@@ -53,6 +54,7 @@ const measurements: ReadonlyMap<string, () => Promise<Figures>> = new Map([
   ["s3", measureS3],
   ["mount", measureMount],
   ["many-files", measureManyFiles],
+  ["meanwhile", measureMeanwhile],
 ]);
 
 const badDayName = "bad-day";
@@ -66,6 +68,7 @@ const onDemand: ReadonlySet<string> = new Set([...[
   "s3",
   "mount",
   "many-files",
+  "meanwhile",
   "grade",
   badDayName,
 ]]);

@@ -1,4 +1,4 @@
-/** Caddy's `file_server` with files of a directory, defaults otherwise, without HTTPS. */
+/** Caddy's `file_server` with files of a directory, defaults otherwise. */
 import type { Machine } from "../../../e2e/ring_process.ts";
 import { freePort } from "../../../support/free_port.ts";
 import { PeerProcess } from "./peer_process.ts";
@@ -10,17 +10,21 @@ export interface CaddyOptions {
   readonly processors?: number;
   /** Further lines for the site in the Caddyfile. */
   readonly directives?: readonly string[];
+  /** The paths of a certificate and its key, for HTTPS. */
+  readonly tls?: { readonly certificate: string; readonly key: string };
 }
 
 /** Serves the files in `root`, and returns the URL and the process, which the caller has to dispose of. */
 export async function startCaddy(
   machine: Machine,
-  { root, processors, directives = [] }: CaddyOptions,
+  { root, processors, directives = [], tls }: CaddyOptions,
 ): Promise<{ readonly url: string; readonly process: PeerProcess }> {
   const port = freePort(machine.ip);
   const directory = machine.path(`caddy-${port}`);
   await Deno.mkdir(directory);
-  await Deno.writeTextFile(`${directory}/Caddyfile`, configuration(machine.ip, { port, root, directives }));
+  const origin = `${tls === undefined ? "http" : "https"}://${machine.ip}:${port}`;
+  if (tls !== undefined) directives = [...directives, `tls ${tls.certificate} ${tls.key}`];
+  await Deno.writeTextFile(`${directory}/Caddyfile`, configuration(machine.ip, { origin, root, directives }));
   const limit = processors === undefined ? {} : { GOMAXPROCS: `${processors}` };
   const process = await PeerProcess.listening("caddy", {
     cwd: directory,
@@ -30,20 +34,25 @@ export async function startCaddy(
     ip: machine.ip,
     port,
   });
-  return { url: `http://${machine.ip}:${port}/`, process };
+  return { url: `${origin}/`, process };
 }
 
 /** The configuration of Caddy. By default Caddy writes no access log. */
 function configuration(
   ip: string,
-  { port, root, directives }: { readonly port: number; readonly root: string; readonly directives: readonly string[] },
+  { origin, root, directives }: {
+    readonly origin: string;
+    readonly root: string;
+    readonly directives: readonly string[];
+  },
 ): string {
   return `
 {
   admin off
   auto_https off
+  default_sni ${ip}
 }
-http://${ip}:${port} {
+${origin} {
   bind ${ip}
   root * ${root}
   ${directives.join("\n  ")}
