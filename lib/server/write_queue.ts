@@ -8,6 +8,7 @@ import type { EffectOf, ResultOf } from "../ring/effects.ts";
 import { changeName, isChangeList, purgedFolder } from "../ring/file_record.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
 import { isStaged } from "../storage/versions/version_rules.ts";
+import { giveWay, nextTurn, StepSize } from "../runtime/turn.ts";
 import type { Driver, DriverOptions } from "./driver.ts";
 import type { FileVersions } from "./file_versions.ts";
 import type { ChangeLists, PreparedChange } from "./sites/change_lists.ts";
@@ -15,6 +16,9 @@ import type { VisitedFiles } from "./sites/visited_files.ts";
 
 /** How many writes share one transaction at most: it blocks the event loop while it runs. */
 export const batchWritesMax = 256;
+
+/** How many waiting writes share a transaction even while visitors wait. Fewer writes are no long work. */
+const batchWritesMin = 16;
 
 /** A record that waits for its transaction. */
 interface QueuedWrite {
@@ -38,6 +42,7 @@ export class WriteQueue {
   /** Resolves when the last change is in the store. */
   #lastChange = Promise.resolve();
   #writes: QueuedWrite[] = [];
+  readonly #batchSize = new StepSize({ first: batchWritesMax, min: batchWritesMin, max: batchWritesMax });
   /** Resolves when all writes are done. */
   #writing: Promise<void> | undefined;
   /**
@@ -72,6 +77,18 @@ export class WriteQueue {
   /** Resolves when all records of the last change are applied: then lists of versions are quick. */
   async whenChangeApplied(): Promise<void> {
     if (this.#isApplyingChange) await new Promise<void>((resolve) => this.#whenChangeApplied.push(resolve));
+  }
+
+  /**
+   * Lets the store finish its last change and the trimming, also if no write of this queue has begun them. Takes no steps
+   * while the queue does: these would double each turn, and keep the log from being copied in the background.
+   */
+  async finishSteps(): Promise<void> {
+    while (!this.#isClosed) {
+      if (this.#isApplyingChange) await Promise.race([this.whenChangeApplied(), this.#writing]);
+      else if (!this.#driver.read((store) => store.applyChange())) return;
+      await nextTurn();
+    }
   }
 
   /** Queues a write. Calls `then` when it is durable. */
@@ -124,12 +141,12 @@ export class WriteQueue {
   async #writeAll(): Promise<void> {
     const { store } = this.#options;
     while (this.#writes.length > 0 || this.#isApplyingChange) {
-      await new Promise((resolve) => setImmediate(resolve));
+      await this.#waitForTurn();
       await store.whenWritable();
       if (this.#isClosed) return;
-      const batch = this.#writes.slice(0, batchWritesMax);
-      this.#writes = this.#writes.slice(batchWritesMax);
-      const outcomes = store.write(batch.map(({ write }) => write));
+      const batch = this.#writes.slice(0, this.#batchSize.next());
+      this.#writes = this.#writes.slice(batch.length);
+      const outcomes = this.#batchSize.measure(batch.length, () => store.write(batch.map(({ write }) => write)));
       for (const { stored } of batch) stored?.resolve();
       this.#noteVersions(batch, outcomes);
       const wasApplying = this.#isApplyingChange;
@@ -140,6 +157,13 @@ export class WriteQueue {
       if (wasApplying && !this.#isApplyingChange) this.#endApplying();
     }
     this.#writing = undefined;
+  }
+
+  /** Lets other work run before a transaction. A timer would add a millisecond to each single write. */
+  #waitForTurn(): Promise<void> {
+    if (this.#isApplyingChange || this.#writes.length > batchWritesMax) return nextTurn();
+    const pause = this.#writes.length > batchWritesMin ? giveWay() : undefined;
+    return pause ?? new Promise((resolve) => setImmediate(resolve));
   }
 
   /**

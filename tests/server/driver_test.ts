@@ -5,7 +5,7 @@ import { changeListType, changeName, emptySha256, stagingFolder } from "../../li
 import { checkIntervalDefaultMs, lateMsMax } from "../../lib/ring/membership/failure_detector.ts";
 import { collectRecordsMax } from "../../lib/ring/repair/tombstone_gc.ts";
 import type { FileRequest } from "../../lib/ring/step.ts";
-import { nextTurn } from "../../lib/runtime/turn.ts";
+import { forgetVisitors, nextTurn, noteVisitor } from "../../lib/runtime/turn.ts";
 import { BodyTransfers } from "../../lib/server/bodies/body_transfers.ts";
 import { Fetcher } from "../../lib/server/bodies/fetcher.ts";
 import { Driver } from "../../lib/server/driver.ts";
@@ -18,6 +18,7 @@ import { StoreFailedError } from "../../lib/storage/store.ts";
 import { sha256Of, tombstone } from "../storage/sample.ts";
 import { eventually } from "../support/eventually.ts";
 import { countCalls, longestTurn } from "../support/longest_turn.ts";
+import { replaceMethod } from "./double.ts";
 import { needs } from "../support/permission.ts";
 
 const body = new Uint8Array([1]);
@@ -123,6 +124,41 @@ Deno.test({
     accepted.close();
     sender.close();
   },
+});
+
+Deno.test("Driver stores many writes in short transactions while visitors come", async () => {
+  await using fixture = new Fixture();
+  const { driver, batches } = fixture;
+  const putMany = () => Promise.all(Array.from({ length: 96 }, (_, i) => driver.request(put(`${i}`))));
+  // Each write takes half a millisecond.
+  const start = Math.ceil(performance.now());
+  using _clock = replaceMethod(performance, "now", () => () => batches.reduce((ms, size) => ms + size / 2, start));
+  using _visitors = { [Symbol.dispose]: forgetVisitors };
+  await putMany();
+  noteVisitor();
+  await putMany();
+  forgetVisitors();
+  await putMany();
+  assertEquals(batches, [96, 24, 24, 24, 24, 96]);
+});
+
+Deno.test("a job waits for the steps of the write queue, and takes none of its own meanwhile", async () => {
+  await using fixture = new Fixture();
+  const { driver, batches, store } = fixture;
+  let stepsLeft = 10;
+  store.applyChange = () => --stepsLeft > 0;
+  await driver.request(put("a"));
+  await driver.writes.finishSteps();
+  // The queue writes a batch before each of its steps.
+  assertEquals(batches.length, 10);
+
+  stepsLeft = 3;
+  await driver.writes.finishSteps();
+  assertEquals(stepsLeft, 0);
+
+  stepsLeft = Infinity;
+  await driver.request(put("a"));
+  await Promise.all([driver.writes.finishSteps(), driver.close()]);
 });
 
 Deno.test("Driver stores many writes in transactions of bounded size, in order", async () => {

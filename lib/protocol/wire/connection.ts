@@ -13,6 +13,7 @@ import { assert } from "../../ring/assert.ts";
 export { ConnectionError, StalledError } from "./byte_stream.ts";
 export type { ByteStream } from "./byte_stream.ts";
 import { messageOf } from "../../runtime/errors.ts";
+import { giveWay } from "../../runtime/turn.ts";
 import { type ByteStream, ConnectionError, readChunk, StalledError } from "./byte_stream.ts";
 import { frameBytesMax, FrameDecoder, type FrameEvent, type JsonObject, sendQueueBytesMax } from "./frame.ts";
 import { ProgressReporter, reportsPerTimeout } from "./progress.ts";
@@ -24,6 +25,9 @@ export type Encode = () => readonly Uint8Array[];
 
 /** The most bytes that one read takes from the stream. */
 const readBytesMax = 64 * 1024;
+
+/** After so many received bytes, a connection gives way to visitors. Single requests and CHECKs seldom wait. */
+const turnBytes = 32 * 1024;
 
 /** A received frame. If it has a `size`, a body of `size` raw bytes follows it. */
 export interface Received {
@@ -43,6 +47,8 @@ export class FrameConnection {
   readonly #buffer = new Uint8Array(readBytesMax);
   #receiving = false;
   #isReading = false;
+  /** The number of received bytes at which this connection gives way next. */
+  #turnEndBytes = turnBytes;
   /** When bytes were last received, in milliseconds of `performance.now()`. */
   #receivedAt = performance.now();
   /** The size of the body that follows the last frame; `undefined` if there is none, or all of it was received. */
@@ -296,7 +302,11 @@ export class FrameConnection {
       while (!this.#closed) {
         const event = this.#decoder.next(bytesMax);
         if (event !== undefined || this.#ended) return event;
-        await this.#read();
+        if (this.#bytesReceived < this.#turnEndBytes) await this.#read();
+        else {
+          this.#turnEndBytes = this.#bytesReceived + turnBytes;
+          await giveWay();
+        }
       }
     } finally {
       this.#receiving = false;
@@ -573,6 +583,7 @@ export class SendQueue {
       sent += chunk.length;
       if (sent > body.size) break;
       await this.#write(chunk);
+      if (sent < body.size) await giveWay();
     }
     if (this.#failure !== undefined) return;
     if (sent !== body.size) {

@@ -20,6 +20,7 @@ import { type Store, StoreFullError } from "../../storage/store.ts";
 import { fileNameOf } from "../../storage/versions/version_rules.ts";
 import { nextTurn } from "../../runtime/turn.ts";
 import type { Driver } from "../driver.ts";
+import type { WriteQueue } from "../write_queue.ts";
 import type { LostBodies } from "./lost_bodies.ts";
 
 /** The default for the shortest time from the start of one pass to the next, in milliseconds. */
@@ -58,8 +59,8 @@ const log = logger("scrub");
 
 /** Dependencies and settings of {@linkcode Scrub}. */
 export interface ScrubOptions {
-  readonly store: Pick<Store, "applyChange" | "scan" | "scrub" | "versions">;
-  readonly driver: Pick<Driver, "fail" | "isCurrentOrFull">;
+  readonly store: Pick<Store, "scan" | "scrub" | "versions">;
+  readonly driver: Pick<Driver, "fail" | "isCurrentOrFull"> & { readonly writes: Pick<WriteQueue, "finishSteps"> };
   readonly lost: LostBodies;
   /** Called when records are missing whose names are not known. */
   readonly onShort?: () => void;
@@ -244,9 +245,9 @@ export class Scrub {
   }
 
   async #step(after: string, options: { readonly ifTouched?: boolean } = {}): Promise<Step> {
-    const { store } = this.#options;
+    const { driver, store } = this.#options;
     // Finishes the last change first, in small steps. Otherwise `versions` would do it in one long step.
-    while (store.applyChange()) await nextTurn();
+    await driver.writes.finishSteps();
     // Lists the records in the same turn of the event loop in which the store begins to check them, so that they are
     // the same ones. A pass begins with the versions.
     const limit = stepRecordsMax;

@@ -35,9 +35,9 @@ import type { Store } from "../../storage/store.ts";
 import { keptBody } from "../../storage/store_rules.ts";
 import { Gaps } from "../../storage/versions/version_gaps.ts";
 import { bytesOfVersion, keepMsDefault } from "../../storage/versions/version_rules.ts";
-import { nextTurn } from "../../runtime/turn.ts";
 import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
 import type { Driver } from "../driver.ts";
+import type { WriteQueue } from "../write_queue.ts";
 import { askOn, type Dialler } from "./dialler.ts";
 
 /** How often to check whether versions may be missing, in milliseconds: normally, and until all are here. */
@@ -70,7 +70,10 @@ const log = logger("fetch");
 /** Dependencies and settings of {@linkcode MissedVersions}. */
 export interface MissedVersionsOptions {
   readonly store: Store;
-  readonly driver: Pick<Driver, "isCurrent" | "read"> & { readonly node: Pick<Node, "circle" | "allServersKeepFacts"> };
+  readonly driver: Pick<Driver, "isCurrent" | "read"> & {
+    readonly node: Pick<Node, "circle" | "allServersKeepFacts">;
+    readonly writes: Pick<WriteQueue, "finishSteps">;
+  };
   readonly dialler: Pick<Dialler, "dial">;
   readonly fetcher: Pick<Fetcher, "fetch">;
   /** How long versions are kept here, in milliseconds. */
@@ -424,7 +427,7 @@ export class MissedVersions {
         return { ...version, ...(body && { body }) };
       });
       this.#use((store) => store.keepVersions(whole));
-      while (this.#use((store) => store.applyChange())) await nextTurn();
+      await this.#options.driver.writes.finishSteps();
       // Leaves half of the time to the clients of both servers.
       const pauseMs = Math.min(pauseMsMax, performance.now() - began);
       await delay(pauseMs);

@@ -57,7 +57,7 @@ import type { BodyName } from "../../ring/step.ts";
 import { BytesReader, sha256Of } from "../../storage/body.ts";
 import { randomId } from "../../storage/store.ts";
 import { stagedMs } from "../../storage/versions/version_rules.ts";
-import { forEachInTurns, Turns } from "../../runtime/turn.ts";
+import { forEachInTurns, giveWay, Turns } from "../../runtime/turn.ts";
 import { findGains } from "../access/gains.ts";
 import type { LinkEnds } from "../access/link_ends.ts";
 import type { PrivacyKeeper } from "../access/privacy_keeper.ts";
@@ -472,6 +472,7 @@ export class SiteChanges {
       packed.push({ sha256, size, body });
       const isNew = this.isNew(name);
       facts.push({ sha256, contentType, modified: put.modified ?? modified, isNew });
+      await giveWay();
     }
     const body = encodePack(packed);
     const [sha256, size] = [sha256Of(body), body.length];

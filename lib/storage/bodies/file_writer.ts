@@ -8,6 +8,7 @@ import { chunkBytesMax, type SpareChunks } from "../body.ts";
 import { ifFound } from "../disk/data_directory.ts";
 import { diskError, fullError, isFull } from "../disk/disk_error.ts";
 import type { BodyWriter, NewBody, WrittenBody } from "../store.ts";
+import { giveWay } from "../../runtime/turn.ts";
 
 /**
  * How many bytes are written to a file before it is synced in the background ({@linkcode Flusher}). A larger
@@ -141,6 +142,7 @@ export class FileWriter implements BodyWriter {
     this.#gatheredBytes = 0;
     this.#writtenBytes += bytes.length;
     this.#flusher.noteGrowth(bytes.length);
+    await giveWay();
   }
 
   async #append(bytes: Uint8Array): Promise<void> {

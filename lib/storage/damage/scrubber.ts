@@ -10,7 +10,7 @@
  */
 import { assert } from "../../ring/assert.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import { nextTurn } from "../../runtime/turn.ts";
+import { Turns } from "../../runtime/turn.ts";
 import { sha256Of } from "../body.ts";
 import type { StoredRecord } from "../database/record_row.ts";
 import type { RecordPage, RecordTable } from "../database/record_table.ts";
@@ -21,9 +21,6 @@ import { attempt, ifRoom } from "../disk/disk_error.ts";
 import type { LostBody, LostPage, ScrubResult } from "../store.ts";
 import { compareName, higherStamp, keptBody, type RecordChange, RecordTotals } from "../store_rules.ts";
 import { fileNameOf } from "../versions/version_rules.ts";
-
-/** How many bytes of small bodies are hashed before other work continues: some milliseconds. */
-const turnBytesMax = 1024 * 1024;
 
 /** The store that is scrubbed. */
 export interface ScrubberOptions {
@@ -76,7 +73,7 @@ export class Scrubber {
   async scrubBodies({ records, damaged, repairedTotals, next }: ScrubStep): Promise<ScrubResult> {
     const names = [...damaged];
     const bodies = new Set<string>();
-    let bytes = 0;
+    const turns = new Turns();
     for (const stored of records) {
       if (this.#isClosed) break;
       const { record } = stored;
@@ -84,10 +81,7 @@ export class Scrubber {
         if (fileNameOf(record.name) === undefined) names.push(record.name);
         else bodies.add(record.sha256);
       }
-      bytes += record.size;
-      if (bytes < turnBytesMax) continue;
-      bytes = 0;
-      await nextTurn();
+      await turns.share();
     }
     if (this.#isClosed) return { damaged: [], totalsRepaired: false };
     const totalsRepaired = repairedTotals !== undefined;

@@ -9,6 +9,7 @@ import { type FileRecord, newerOf } from "../../ring/file_record.ts";
 import type { WriteOutcome } from "../../ring/step.ts";
 import type { PendingRecords } from "../pending_records.ts";
 import { StoreDamagedError } from "../store.ts";
+import { StepSize } from "../../runtime/turn.ts";
 import { attempt, ifRoom } from "./disk_error.ts";
 import type { StoreParts } from "./store_parts.ts";
 
@@ -19,8 +20,8 @@ import type { StoreParts } from "./store_parts.ts";
 const appliedRecords = { first: 128, min: 32, max: 1280 };
 
 /**
- * How long such a step should take, in milliseconds. While so many files arrive that the log is long (`long_log.ts`),
- * short steps would write a third more into it.
+ * How long such a step should take without visitors, in milliseconds. While so many files arrive that the log is long
+ * (`long_log.ts`), short steps would write a third more into it.
  */
 const applyMs = { usual: 40, longLog: 200 };
 
@@ -30,8 +31,7 @@ export class ChangeWriter {
   /** The last change, until all its records are in the table. */
   #change: FileRecord | undefined;
   #pending: PendingRecords | undefined;
-  /** How many of its records are written in the next step. */
-  #appliedAtOnce = appliedRecords.first;
+  readonly #stepSize = new StepSize(appliedRecords);
 
   /** `unfinished` is the change that the last run has left. */
   constructor(parts: StoreParts, unfinished: FileRecord | undefined) {
@@ -92,15 +92,9 @@ export class ChangeWriter {
   /** Writes as many of the remaining records as fit into one step. */
   applySome(): void {
     if (this.#pending === undefined) return;
-    const beganAt = performance.now();
-    const records = this.#pending.first(this.#appliedAtOnce);
-    this.#apply(records);
-    // A change has no records if newer writes have replaced all its files. 0 / 0 would be NaN.
-    if (records.length === 0) return;
-    const ms = this.#parts.log.extraBytes > 0 ? applyMs.longLog : applyMs.usual;
-    const fitting = records.length * ms / (performance.now() - beganAt);
-    const { min, max } = appliedRecords;
-    this.#appliedAtOnce = Math.round(Math.min(max, Math.max(min, fitting)));
+    const quietMs = this.#parts.log.extraBytes > 0 ? applyMs.longLog : applyMs.usual;
+    const records = this.#pending.first(this.#stepSize.next(quietMs));
+    this.#stepSize.measure(records.length, () => this.#apply(records));
   }
 
   /**

@@ -25,6 +25,7 @@ import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import type { EndedVersion, NewBody } from "../store.ts";
 import { keptBody } from "../store_rules.ts";
+import { hasVisitors } from "../../runtime/turn.ts";
 import type { DroppedCopy } from "./dropped_files.ts";
 import { type ReadRecords, splitIntoFiles, withCurrent } from "./named_files.ts";
 import { bytesOfVersion, versionsMax } from "./version_rules.ts";
@@ -154,7 +155,12 @@ export function* takeCensus(kept: KeptVersions, { wantedBytes, unsized }: Census
       if (body.use.versions <= 1) rank(body.best);
     }
   }
-  for (const { best } of shared.values()) if (best !== undefined) rank(best);
+  let ranked = 0;
+  for (const { best } of shared.values()) {
+    if (best === undefined) continue;
+    rank(best);
+    if (++ranked % censusStep === 0) yield;
+  }
   return census;
 }
 
@@ -214,7 +220,9 @@ export function takeCensusNow(kept: KeptVersions, options: CensusOptions): Censu
 function* versionsOf(kept: KeptVersions): Generator<Counted | undefined> {
   const protectedFrom = kept.keepAtLeastMs === 0 ? Infinity : kept.date - kept.keepAtLeastMs;
   for (let after = "";; yield undefined) {
-    const page = kept.page({ after, limit: censusStep });
+    // The first step is always whole, so that a small store has its result at once.
+    const limit = after !== "" && hasVisitors() ? Math.ceil(censusStep / 4) : censusStep;
+    const page = kept.page({ after, limit });
     // The temporary files of all saves ask for the same document.
     const known = new Map<string, readonly FileRecord[]>();
     const read = (name: string) => known.getOrInsertComputed(name, () => kept.recordsOf(name));
@@ -222,7 +230,7 @@ function* versionsOf(kept: KeptVersions): Generator<Counted | undefined> {
       yield* countName(versions, { current: kept.look(name), read, protectedFrom });
       after = name;
     }
-    if (page.length < censusStep) return;
+    if (page.length < limit) return;
   }
 }
 

@@ -72,10 +72,6 @@ class FakeStore {
 
   keepVersions(): void {}
 
-  applyChange(): boolean {
-    return false;
-  }
-
   async scrub(
     after: string,
     limit: number,
@@ -115,6 +111,7 @@ class Fixture implements AsyncDisposable {
       fail: (error: unknown) => this.failures.push(error),
       isCurrent: true,
       isCurrentOrFull: true,
+      writes: { finishSteps: () => Promise.resolve() },
       members: [],
     };
     const lost = new LostBodies({ store, driver, fetcher });
@@ -163,6 +160,7 @@ testInDirectory("verify() counts every file once, and no versions", async (direc
       fail: () => {},
       isCurrent: true,
       isCurrentOrFull: true,
+      writes: { finishSteps: () => Promise.resolve() },
       members: [],
     };
     const lost = new LostBodies({ store, driver, fetcher });

@@ -148,6 +148,7 @@ Deno.test({
     const versions = new MissedVersions({
       store,
       driver: {
+        writes: { finishSteps: () => Promise.resolve() },
         isCurrent: true,
         node: { allServersKeepFacts: true, circle: [memberOf("A"), { ...memberOf("B"), address }] },
         read: (read) => read(store),
@@ -198,6 +199,7 @@ Deno.test({
       const versions = new MissedVersions({
         store,
         driver: {
+          writes: { finishSteps: () => Promise.resolve() },
           isCurrent: true,
           node: { allServersKeepFacts: true, circle: [memberOf("A"), { ...memberOf("B"), address }] },
           read: (read) => read(store),
@@ -223,6 +225,7 @@ Deno.test("a server that is alive before the other one still fetches the version
   const versions = new MissedVersions({
     store,
     driver: {
+      writes: { finishSteps: () => Promise.resolve() },
       get isCurrent() {
         looks += 1;
         return node.circle[0]?.status === "alive";
