@@ -373,6 +373,7 @@ export const quickFiles = {
   "web/http/server_name_test.ts": () => import("../web/http/server_name_test.ts"),
   "web/http/web_server_test.ts": () => import("../web/http/web_server_test.ts"),
   "web/http2/budget_test.ts": () => import("../web/http2/budget_test.ts"),
+  "web/http2/priority_test.ts": () => import("../web/http2/priority_test.ts"),
   "web/keys_test.ts": () => import("../web/keys_test.ts"),
   "web/previews_test.ts": () => import("../web/previews_test.ts"),
   "web/private_files_test.ts": () => import("../web/private_files_test.ts"),

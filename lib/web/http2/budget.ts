@@ -5,6 +5,7 @@
  * So beyond the budget, streams wait before their handler is called. When many wait, or when there are many connections,
  * new clients get HTTP/1.1 instead of a refusal.
  */
+import { compareRanked, type Ranked } from "./priority.ts";
 
 /** How many connections use HTTP/2. Each takes four file descriptors, and up to 1 MiB for uploads. */
 const connectionsMax = 64;
@@ -25,7 +26,7 @@ export type Http2Limits = Readonly<Record<"connectionsMax" | "streamsMax" | "own
 export const http2Limits: Http2Limits = { connectionsMax, streamsMax, ownStreams, waitingMax };
 
 /** A stream, as the budget sees it. */
-export interface Claim {
+export interface Claim extends Ranked {
   /** False for an upload: its unread bytes would block the other uploads of its connection. */
   readonly canWait: boolean;
   start(): void;
@@ -34,7 +35,6 @@ export interface Claim {
 /** The streams of one connection. */
 export interface Share {
   readonly active: Set<Claim>;
-  /** The oldest first. */
   readonly waiting: Set<Claim>;
 }
 
@@ -84,7 +84,7 @@ export class Budget {
     return true;
   }
 
-  /** Ends a stream. The connection with the fewest active streams gets its place. */
+  /** Ends a stream. The connection with the fewest active streams gets its place, for its most urgent one. */
   leave(share: Share, stream: Claim): void {
     if (share.waiting.delete(stream)) this.#waiting--;
     if (!share.active.delete(stream)) return;
@@ -92,7 +92,7 @@ export class Budget {
     if (this.#waiting === 0) return;
     const [neediest] = [...this.#shares].filter(({ waiting }) => waiting.size > 0)
       .sort((one, other) => one.active.size - other.active.size);
-    const [next] = neediest?.waiting ?? [];
+    const [next] = [...neediest?.waiting ?? []].sort(compareRanked);
     if (neediest === undefined || next === undefined || !this.#mayStart(neediest)) return;
     neediest.waiting.delete(next);
     this.#waiting--;

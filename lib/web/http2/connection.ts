@@ -2,7 +2,7 @@
  * Connections with HTTP/2. Their requests get the same handlers, timeouts and logs as those of `../http/connection.ts`.
  *
  * 1. `pipe.ts` passes the bytes to `Deno.serve`, which speaks the protocol.
- * 2. `budget.ts` decides when a stream is answered, and `stream.ts` answers it.
+ * 2. `budget.ts` decides when a stream is answered, `stream.ts` answers it, and `priority.ts` orders the bytes.
  * 3. An idle connection gets GOAWAY; that of a browser also with a stream of events: the next click must not use it.
  * 4. A stalled upload fails alone. `Deno.serve` cannot reset a stalled download. So its connection is closed once it has
  *    no healthy stream. An earlier GOAWAY would break those for clients that answer it with their own, as Node.js does.
@@ -24,7 +24,6 @@ const bufferedBytesMin = 64 * 1024;
 /** One connection of a client. {@linkcode ClientConnection} describes its public members. */
 export class Http2Connection implements ClientConnection {
   readonly requests: RequestLog;
-  isUnused = true;
   readonly #socket: Socket;
   readonly #context: ConnectionContext;
   readonly #budget: Budget;
@@ -33,6 +32,7 @@ export class Http2Connection implements ClientConnection {
   readonly #streams = new Set<Stream>();
   readonly #stall = new StallDetector();
   #quietSince = performance.now();
+  #requestCount = 0;
   #idleMsMax: number;
   #isEnding = false;
   /** Whether it sends GOAWAY as soon as it has no stream. */
@@ -45,7 +45,11 @@ export class Http2Connection implements ClientConnection {
   constructor(socket: Socket, { context, budget }: { context: ConnectionContext; budget: Budget }) {
     // The socket closes after an error.
     socket.on("error", () => {});
-    this.#pipe = new Pipe(socket, { budget, handle: (request, completed) => this.#take(request, completed) });
+    this.#pipe = new Pipe(socket, {
+      budget,
+      handle: (request, completed) => this.#take(request, completed),
+      isUploading: () => this.#streams.values().some(({ canWait }) => !canWait),
+    });
     this.#socket = socket;
     this.#context = context;
     this.#budget = budget;
@@ -70,6 +74,10 @@ export class Http2Connection implements ClientConnection {
     return [...this.#streams].map(({ openRequest: one }) =>
       one.kind === "download" ? { ...one, stalledMs: Math.max(one.stalledMs, this.#stall.stalledMs) } : one
     );
+  }
+
+  get isUnused(): boolean {
+    return this.#requestCount === 0;
   }
 
   get isBusy(): boolean {
@@ -140,8 +148,8 @@ export class Http2Connection implements ClientConnection {
       budget: this.#budget,
       context: this.#context,
       completed,
+      serial: this.#requestCount++,
     });
-    this.isUnused = false;
     this.#quietSince = performance.now();
     this.#idleMsMax = idleMsAfter(stream.request, this.#context.idle);
     this.#streams.add(stream);

@@ -1,7 +1,7 @@
 /**
  * One request over HTTP/2, and its reply.
  *
- * Every body goes to `Deno.serve` as a stream of small pieces. It would take a whole body at once, and keep it outside
+ * A large body goes to `Deno.serve` as a stream of pieces. It would take a whole body at once, and keep it outside
  * the budget for as long as the client does not read.
  */
 import type { Socket } from "node:net";
@@ -13,10 +13,8 @@ import { failureReply, type PreparedReply, prepareReply, releaseReply, type Repl
 import type { AnsweredRequest } from "../http/request_log.ts";
 import type { Budget, Claim } from "./budget.ts";
 import type { Pipe } from "./pipe.ts";
+import { isLargeDownload, rankOf } from "./priority.ts";
 import { StreamRequest } from "./stream_request.ts";
-
-/** The most bytes that `Deno.serve` gets at once. */
-const pieceBytes = 16 * 1024;
 
 /** How long a refusal waits for the end of its upload. curl 7.88 drops a reply that comes earlier. */
 const refusalDelay = { msMax: 2000, silenceMs: 500 };
@@ -29,6 +27,7 @@ export interface StreamOptions {
   readonly pipe: Pipe;
   readonly budget: Budget;
   readonly context: ConnectionContext;
+  readonly serial: number;
   /** Settles when `Deno.serve` no longer needs the response. */
   readonly completed: Promise<void>;
 }
@@ -37,6 +36,8 @@ export interface StreamOptions {
 export class Stream implements Claim {
   readonly request: StreamRequest;
   readonly canWait: boolean;
+  readonly rank: number;
+  readonly serial: number;
   readonly response: Promise<Response>;
   /** Resolves when the handler has returned, and the reply was sent or cancelled. */
   readonly ended: Promise<AnsweredRequest>;
@@ -64,6 +65,8 @@ export class Stream implements Claim {
     this.#options = options;
     this.request = new StreamRequest(request, options);
     this.canWait = request.body === null;
+    this.rank = rankOf(`${this.request.headers.priority ?? ""}`);
+    this.serial = options.serial;
     request.signal.addEventListener("abort", () => queueMicrotask(() => this.cancel()));
     options.completed.then(() => this.#sent.resolve(true), () => this.cancel());
     this.response = this.#respond();
@@ -116,10 +119,10 @@ export class Stream implements Claim {
     this.#reply = await this.#turn.promise ?? this.request.problem ?? await this.#handle();
     if (this.#isCancelled) return new Response(null, { status: 503 });
     try {
-      return this.#responseOf(this.#reply);
+      return await this.#responseOf(this.#reply);
     } catch (error) {
       // A header field has characters that are not allowed.
-      return this.#responseOf(failureReply(this.request, error));
+      return await this.#responseOf(failureReply(this.request, error));
     }
   }
 
@@ -132,23 +135,35 @@ export class Stream implements Claim {
     return reply;
   }
 
-  #responseOf(reply: Reply): Response {
+  async #responseOf(reply: Reply): Promise<Response> {
     const { status, fields, body } = prepareReply(this.request, reply, this.#options.context.fields);
-    const headers = new Headers();
-    for (let i = 0; i < fields.length; i += 2) headers.append(fields[i] ?? "", fields[i + 1] ?? "");
-    this.#pieces = body && this.#piecesOf(body);
-    const response = new Response(this.#pieces && ReadableStream.from(this.#pieces), { status, headers });
+    const isWhole = body instanceof Uint8Array && body.length <= this.#options.pipe.pieceBytes;
+    if (isWhole) await this.#options.pipe.reserve(this, { bytes: body.length, isLarge: false });
+    else this.#pieces = body && this.#piecesOf(body, reply.headers);
+    if (this.#isCancelled) return new Response(null, { status: 503 });
+    // `Response` copies the bytes, which are never in shared memory.
+    const content = isWhole ? body as Uint8Array<ArrayBuffer> : this.#pieces && ReadableStream.from(this.#pieces);
+    const response = new Response(content, { status });
+    // `Response` would copy and sort the fields of a `Headers`.
+    for (let i = 0; i < fields.length; i += 2) response.headers.append(fields[i] ?? "", fields[i + 1] ?? "");
     this.#status = status;
+    if (isWhole) [this.#replyBytes, this.#isBlocked] = [body.length, true];
     return response;
   }
 
-  async *#piecesOf(body: NonNullable<PreparedReply["body"]>): AsyncGenerator<Uint8Array> {
+  async *#piecesOf(
+    body: NonNullable<PreparedReply["body"]>,
+    headers: Reply["headers"] = {},
+  ): AsyncGenerator<Uint8Array> {
+    const { "Content-Type": type = "", "Content-Length": length = 0 } = headers;
     try {
       for await (const chunk of this.#chunksOf(body)) {
         const bytes = typeof chunk === "string" ? encoder.encode(chunk) : chunk;
-        for (let start = 0; start < bytes.length; start += pieceBytes) {
-          const piece = bytes.subarray(start, start + pieceBytes);
-          if (!this.#isCancelled) await this.#options.pipe.reserve(this, piece.length);
+        const isLarge = isLargeDownload(type, Math.max(Number(length), this.#replyBytes + bytes.length));
+        for (let start = 0; start < bytes.length;) {
+          const piece = bytes.subarray(start, start + this.#options.pipe.pieceBytes);
+          start += piece.length;
+          if (!this.#isCancelled) await this.#options.pipe.reserve(this, { bytes: piece.length, isLarge });
           if (this.#isCancelled) throw new Error("The stream was cancelled");
           this.#replyBytes += piece.length;
           this.#isBlocked = true;

@@ -41,7 +41,8 @@ export class StreamRequest extends Readable implements WebRequest {
     const [, authority = "", target = request.url] = /^[^:/]+:\/\/([^/?*]*)(.*)$/s.exec(request.url) ?? [];
     this.method = request.method;
     this.url = encodeQuery(target);
-    this.headers = { host: authority, ...Object.fromEntries(request.headers) };
+    this.headers = { host: authority };
+    request.headers.forEach((value, name) => this.headers[name] = value);
     this.problem = problemOf(this, authority);
     this.#reader = request.body?.getReader();
     // A handler that reads the body gets the error.

@@ -20,7 +20,7 @@ Deno.test("the budget keeps its limits, and lets no stream wait that could start
     const started = new Set<Claim>();
     for (const [at, action, index] of steps) {
       const { share, streams } = connections[at]!;
-      const stream: Claim = { canWait: action === "get", start: () => started.add(stream) };
+      const stream: Claim = { rank: index, serial: 0, canWait: action === "get", start: () => started.add(stream) };
       if (action === "end") {
         for (const ended of streams.splice(index % streams.length, 1)) {
           started.delete(ended);

@@ -244,3 +244,52 @@ test("at a stop, a download counts until the client has read its last byte", asy
   await eventually(() => fixture.underWay === 0);
   assertEquals(Buffer.concat(stream.chunks).length, 500_000);
 });
+
+test("a script and the first photos arrive early, also beside a film and a paused download", async () => {
+  const photo = film.subarray(0, 500_000);
+  await using fixture = await open(({ url }) => ({ body: url === "/film" ? new Uint8Array(30e6) : photo }));
+  await using client = await Http2Client.open(fixture.web.port, paused);
+  const begin = (target: string, Priority: string) => client.begin({ target, headers: { Priority } });
+  client.socket.cork();
+  begin("/paused", "u=0");
+  const large = begin("/film", "u=0");
+  const photos = Array.from({ length: 40 }, () => begin("/photo", "i"));
+  const script = begin("/script", "u=3");
+  const all = [large, ...photos, script];
+  for (const stream of all) client.resume(stream);
+  client.socket.uncork();
+  await Promise.all([script, ...photos.slice(0, 3)].map((stream) => stream.answer()));
+  const { length } = Buffer.concat(all.flatMap(({ chunks }) => chunks));
+  assert(length < 20 * photo.length, `${length} bytes came first`);
+  await Promise.all(all.map((stream) => stream.answer()));
+});
+
+test("sixty cancelled pictures that arrive at once do not end a download", async () => {
+  await using fixture = await open(filmOrEcho);
+  await using client = await Http2Client.open(fixture.web.port, paused);
+  const download = client.begin({ target: "/film" });
+  await eventually(() => download.status === 200);
+  for (let round = 0; round < 4; round++) {
+    client.socket.cork();
+    const pictures = Array.from({ length: 60 }, (_, n) => {
+      const picture = client.begin({ target: `/${round}-${n}.jpg` });
+      if (round % 2 === 0) client.reset(picture);
+      return picture;
+    });
+    if (round % 2 === 1) { for (const picture of pictures) client.reset(picture); }
+    client.socket.uncork();
+    await client.ask({ target: "/" });
+  }
+  client.resume(download);
+  assertEquals((await download.answer()).body.length, film.length);
+});
+
+test("small replies that a client does not take stay in the budget, except for the first few", async () => {
+  await using fixture = await open(() => ({ body: film.subarray(0, 65_000) }));
+  await using client = await Http2Client.open(fixture.web.port, paused);
+  for (let n = 0; n < 20; n++) {
+    const stream = client.begin({ target: "/" });
+    await eventually(() => stream.chunks.length > 0);
+  }
+  assert(fixture.underWay >= 12, `${fixture.underWay} streams count`);
+});
