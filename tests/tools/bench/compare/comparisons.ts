@@ -9,6 +9,7 @@ import { getThree } from "./get_three.ts";
 import { household } from "./household.ts";
 import { kill } from "./kill.ts";
 import { manyFiles } from "./many_files.ts";
+import { manyVisitors } from "./many_visitors.ts";
 import { mirror } from "./mirror.ts";
 import { putHttp } from "./put_http.ts";
 import { putLarge } from "./put_large.ts";
@@ -17,6 +18,7 @@ import { ringSize } from "./ring_size.ts";
 import { smallMeanwhile } from "./small_meanwhile.ts";
 import { stores } from "./stores.ts";
 import { syncFolder } from "./sync_folder.ts";
+import { thinLine } from "./thin_line.ts";
 
 export const comparisons: ReadonlyMap<string, Comparison> = new Map([
   ["household", household],
@@ -27,6 +29,8 @@ export const comparisons: ReadonlyMap<string, Comparison> = new Map([
   ["get-http", getHttp],
   ["get-browser", getBrowser],
   ["get-three", getThree],
+  ["thin-line", thinLine],
+  ["many-visitors", manyVisitors],
   ["put-large", putLarge],
   ["kill-one", kill],
   ["form", form],

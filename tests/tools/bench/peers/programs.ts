@@ -28,6 +28,8 @@ const programs: ReadonlyMap<string, Program> = new Map([
   ["garage", { package: "garage", isConda: true, versionArgs: ["--version"] }],
   ["weed", { package: "seaweedfs", isConda: true, versionArgs: ["version"] }],
   ["syncthing", { package: "syncthing", isConda: true, versionArgs: ["--version"] }],
+  ["h2load", { package: "nghttp2-client", versionArgs: ["--version"] }],
+  ["chromium", { package: "chromium", versionArgs: ["--version"] }],
   ["wrk", { package: "wrk", versionArgs: ["--version"] }],
 ]);
 
