@@ -124,6 +124,7 @@ export async function writeSelfExtracting(options: SelfExtractingOptions): Promi
     NAMES: names.join(" "),
     PACKED_BYTES: String(packed.length),
     RUNTIME_BYTES: String(runtimeBytes),
+    RUNTIME_CRC: String(cksum(await Deno.readFile(runtime))),
   });
   await Deno.writeFile(output, padHead(script), { createNew: true, mode: 0o755 });
   await Deno.writeFile(output, packed, { append: true });
@@ -150,6 +151,20 @@ async function hashContent(runtime: string, programs: Uint8Array): Promise<strin
   const file = await Deno.open(runtime);
   for await (const chunk of file.readable) hash.update(chunk);
   return hash.digest("hex");
+}
+
+/** The CRC that the command `cksum` of POSIX prints. Unlike that of gzip, it includes the length. */
+function cksum(bytes: Uint8Array): number {
+  const table = Int32Array.from({ length: 256 }, (_, byte) => {
+    let crc = byte << 24;
+    for (let bit = 0; bit < 8; bit++) crc = (crc << 1) ^ (crc < 0 ? 0x04c11db7 : 0);
+    return crc;
+  });
+  const add = (crc: number, byte = 0) => (crc << 8) ^ (table[(crc >>> 24) ^ byte] ?? 0);
+  let crc = 0;
+  for (let at = 0; at < bytes.length; at++) crc = add(crc, bytes[at]);
+  for (let length = bytes.length; length > 0; length >>>= 8) crc = add(crc, length & 0xff);
+  return ~crc >>> 0;
 }
 
 /** Compresses bytes. The same bytes give the same result. */

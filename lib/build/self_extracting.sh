@@ -11,6 +11,7 @@ packed_bytes='@PACKED_BYTES@' # the compressed files of the program; the rest of
 names='@NAMES@' # the files of the program and deno, sorted
 files='@FILES@' # the same as NAME:BYTES
 runtime_bytes='@RUNTIME_BYTES@'
+runtime_crc='@RUNTIME_CRC@' # as cksum prints it
 
 self=$0
 case $self in */*) ;; *) [ -f "./$self" ] && self=./$self || self=$(command -v -- "$self") ;; esac
@@ -49,6 +50,17 @@ $(cd "$1" 2>/dev/null && LC_ALL=C ls -lnd . .. $names 2>/dev/null)
 END
 }
 
+# Copies the same Deno from another version beside directory $1 to the file $2. That is much quicker
+# than gzip, and after an upgrade, visitors wait for it.
+copy_runtime() {
+  for other in "${1%/*}"/*; do
+    [ -O "$other" ] && [ ! -L "$other" ] && [ -O "$other/deno" ] &&
+      [ -n "$(find "$other/deno" -prune -type f -perm 500 -size "${runtime_bytes}c")" ] || continue
+    cat "$other/deno" >"$2" && [ "$(cksum <"$2")" = "$runtime_crc $runtime_bytes" ] && return
+  done
+  return 1
+}
+
 # Unpacks into directory $1. Each file is checked (gzip checks its CRC-32 and length, and Deno must
 # run) and then moved into place. So two starts at the same time do not disturb each other, and a
 # damaged directory can be repaired while it is in use.
@@ -65,10 +77,11 @@ unpack() (
   end=0
   for file in $files; do
     case $file in deno:*) continue ;; esac
+    tail -c "+$((end + 1))" "$new/packed" | head -c "${file#*:}" >"$new/${file%:*}" || exit 1
     end=$((end + ${file#*:}))
-    head -c "$end" "$new/packed" | tail -c "${file#*:}" >"$new/${file%:*}" || exit 1
   done
-  tail -c "+$((head_bytes + packed_bytes + 1))" <"$self" | gzip -dc >"$new/deno" || exit 1
+  copy_runtime "$1" "$new/deno" ||
+    tail -c "+$((head_bytes + packed_bytes + 1))" <"$self" | gzip -dc >"$new/deno" || exit 1
   chmod 500 "$new"/* || exit 1
   env -i DENO_DIR="$new" "$new/deno" --version >"$new/version" || {
     # Linux programs name their processor in these bytes.

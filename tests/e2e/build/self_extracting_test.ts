@@ -327,6 +327,24 @@ for (const [damage, inflict] of Object.entries(damages)) {
   });
 }
 
+Deno.test("the self-extracting head takes Deno from another version only if it is the same", needed, async () => {
+  using setting = await buildHead();
+  const { ring, cache } = setting;
+  // Without its end, the executable starts only if it finds Deno elsewhere.
+  await Deno.truncate(ring, (await Deno.stat(ring)).size - 20);
+  const codeBeside = async (name: string, { text = standIn, mode = 0o500, uid = Deno.uid() }) => {
+    const other = join(cache, "ring", name);
+    await Deno.mkdir(other, { recursive: true });
+    await Deno.writeTextFile(`${other}/deno`, text, { mode });
+    await Deno.chown(`${other}/deno`, uid, null);
+    return (await start(ring, { env: { XDG_CACHE_HOME: cache, TMPDIR: cache } })).code;
+  };
+  assertEquals(await codeBeside("0a", { text: standIn.replace("exec env", "exec pwd") }), 1);
+  assertEquals(await codeBeside("0b", { mode: 0o777 }), 1);
+  if (Deno.uid() === 0) assertEquals(await codeBeside("0c", { uid: 1 }), 1);
+  assertEquals(await codeBeside("0d", {}), 0);
+});
+
 Deno.test("the self-extracting head works if its first start happens eight times at once", needed, async () => {
   using setting = await buildHead();
   const { ring, cache } = setting;
