@@ -35,6 +35,13 @@ const lineAnswerMs = 3000;
 const retryMs = 500;
 const olderRetryMs = 10_000;
 
+/**
+ * The pause after a refused connection, in milliseconds, and how often it is used after a line has ended. The other
+ * server is probably restarting, and its visitors will wait until it can ask this one for missed writes.
+ */
+const quickRetryMs = 100;
+const quickRetriesMax = 50;
+
 /** How long the line of an earlier process may seem to be open, in milliseconds. After that, the process is a copy. */
 const takenMsMax = 3 * lineSilenceMs;
 
@@ -71,6 +78,8 @@ type Outer = Pick<StatusAnswer, "outerPage" | "outerSites">;
 interface Line {
   readonly stop: AbortController;
   isOpen: boolean;
+  /** How many more refused connections are followed by {@linkcode quickRetryMs}. */
+  quickRetries: number;
   /** The addresses of that server's page and sites. */
   outer?: Outer;
   /** Whether that server is of an older release, which holds no lines. */
@@ -129,7 +138,7 @@ export class Lines {
       this.#lines.delete(address);
     }
     for (const address of wanted) {
-      const line = { stop: new AbortController(), isOpen: false };
+      const line = { stop: new AbortController(), isOpen: false, quickRetries: 0 };
       this.#lines.set(address, line);
       this.#track(this.#keep(address, line));
     }
@@ -151,9 +160,15 @@ export class Lines {
   async #keep(address: Address, line: Line): Promise<void> {
     const { signal } = line.stop;
     while (!signal.aborted) {
-      await this.#open(address, line).catch((error) => log.debug(() => `No line to ${address}: ${String(error)}`));
+      let pauseMs = retryMs;
+      try {
+        await this.#open(address, line);
+      } catch (error) {
+        log.debug(() => `No line to ${address}: ${String(error)}`);
+        if (error instanceof Deno.errors.ConnectionRefused && line.quickRetries-- > 0) pauseMs = quickRetryMs;
+      }
       // Rejects only if the line is stopped.
-      await delay(line.isOlder ? olderRetryMs : retryMs, undefined, { signal }).catch(() => {});
+      await delay(line.isOlder ? olderRetryMs : pauseMs, undefined, { signal }).catch(() => {});
     }
   }
 
@@ -199,6 +214,7 @@ export class Lines {
           throw new ConnectionError(answer.error);
         }
         line.isOpen = true;
+        line.quickRetries = quickRetriesMax;
         line.takenSince = undefined;
         // Of two addresses that both work, the one in the list counts.
         const listed = this.#options.members().find((member) => member.id === id);
