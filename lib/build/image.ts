@@ -116,7 +116,7 @@ function imageConfig(architecture: string, layers: readonly Layer[]): unknown {
     os: "linux",
     config: {
       User: `${userId}:${userId}`,
-      Env: ["PATH=/usr/bin:/bin", "HOME=/data"],
+      Env: ["PATH=/usr/bin:/bin", "HOME=/data", "RING_CONTAINER=true"],
       Entrypoint: ["ring"],
       Cmd: ["server"],
       WorkingDir: "/data",

@@ -35,6 +35,7 @@ export const quickFiles = {
   "cli/output_test.ts": () => import("../cli/output_test.ts"),
   "cli/progress_test.ts": () => import("../cli/progress_test.ts"),
   "cli/runner_test.ts": () => import("../cli/runner_test.ts"),
+  "cli/server/container_test.ts": () => import("../cli/server/container_test.ts"),
   "cli/server/former_flags_test.ts": () => import("../cli/server/former_flags_test.ts"),
   "cli/server/host_name_test.ts": () => import("../cli/server/host_name_test.ts"),
   "cli/server/ring_secret_test.ts": () => import("../cli/server/ring_secret_test.ts"),

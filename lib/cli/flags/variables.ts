@@ -64,7 +64,15 @@ export function isOn(text: string | undefined): boolean {
   return text === "true" || text === "1";
 }
 
-function readSwitch(text: string, { name, command }: { readonly name: string; readonly command: string }): boolean {
+/**
+ * Reads the variable of a switch.
+ *
+ * @throws {UsageError} if it is neither `true` nor `false`.
+ */
+export function readSwitch(
+  text: string,
+  { name, command }: { readonly name: string; readonly command: string },
+): boolean {
   if (isOn(text)) return true;
   if (text === "false" || text === "0") return false;
   throw new UsageError(`${variableOf(name)} must be true or false, not ${JSON.stringify(text)}`, command);

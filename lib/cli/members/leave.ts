@@ -1,4 +1,5 @@
 /** `ring leave`: removes a running server from the ring. */
+import type { RingClient } from "../../client/client.ts";
 import { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import type { JoinedRing } from "../../library/joined_rings.ts";
@@ -9,6 +10,13 @@ import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { yesFlag } from "../flags/common_flags.ts";
+import { stopMsMax } from "../server/stopping.ts";
+
+/** How often to check whether the server has closed the connection, in milliseconds. */
+const lookMs = 100;
+
+/** The wait for the server's end is explained after so many milliseconds. */
+const unexplainedMs = 3000;
 
 /** `ring leave`. */
 export const leaveCommand: Command = {
@@ -18,7 +26,8 @@ export const leaveCommand: Command = {
 
 Without --ip, it only stops a server on this machine. It takes one of the ring that you
 have joined if it finds no other, and if exactly one runs here; a terminal asks first.
-It waits until another server has all older versions of files, for \`ring undo\`.
+It waits until another server has all older versions of files, for \`ring undo\`, and
+then until the server has stopped.
 `,
   flags: [yesFlag],
   ring: "stopsServer",
@@ -27,11 +36,28 @@ It waits until another server has all older versions of files, for \`ring undo\`
     return await context.askPast(async (client) => {
       await client.leave({ safely: !given.has("yes") });
       context.print(`${client.address} leaves the ring`);
+      if (!await closesWithin(client, unexplainedMs)) {
+        context.remark("Waiting until it has finished its downloads and other requests");
+        if (!await closesWithin(client, stopMsMax)) context.warn("The server may still be running: see `ring status`");
+      }
       context.remark("This server counts as a problem until it is back. If it is gone for good: ring forget ADDRESS");
       return { json: { address: client.address } };
     }, "Waiting until another server has the older versions of files; with --yes, the command does not wait");
   },
 };
+
+/** Waits until the server closes the connection. It has left the ring then, so that `ring forget` can follow. */
+async function closesWithin(client: RingClient, msMax: number): Promise<boolean> {
+  const giveUpAt = performance.now() + msMax;
+  while (!client.closed && performance.now() < giveUpAt) {
+    await new Promise((resolve) => setTimeout(resolve, lookMs));
+    // Only a request notices the end of the connection.
+    await client.status().catch((error) => {
+      if (!(error instanceof RingError)) throw error;
+    });
+  }
+  return client.closed;
+}
 
 /** Switches to the joined ring's server on this machine, unless a server at the default address accepts the command. */
 async function chooseServer(context: CommandContext, { asks }: { readonly asks: boolean }): Promise<void> {

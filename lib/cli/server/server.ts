@@ -9,7 +9,7 @@ import { configureLog, jsonLine, logger, logsJson, logsToJournal } from "../../r
 import { flagAdvice, isGranted, readVariable } from "../../runtime/permissions.ts";
 import { mayAsk } from "../../runtime/question.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../server/options.ts";
-import { startServer } from "../../server/server.ts";
+import { startServer, stopTimeoutMs } from "../../server/server.ts";
 import type { AuthorityOptions } from "../../server/sites/site_certificate.ts";
 import { assertSystemStores } from "../../storage/disk/data_directory.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
@@ -28,6 +28,7 @@ import { exitCode } from "../errors.ts";
 import { describeFailure, refusedHostText } from "../failure.ts";
 import { variableOf } from "../flags/variables.ts";
 import { OutputClosedError, type Painter, painterFor } from "../output.ts";
+import { isContainerProgram } from "./container.ts";
 import { askForFormerFlags, type TypedCommand } from "./former_flags.ts";
 import { keepRingsApart } from "./former_ring.ts";
 import { hostNameAt } from "./host_name.ts";
@@ -45,6 +46,7 @@ import { ipDefaults, secretPathIn } from "./server_folder.ts";
 import { startAtHome, withSavedFlags } from "./server_home.ts";
 import { assertNoDataLeft } from "./service_data.ts";
 import { SettingsOnTrial } from "./settings_on_trial.ts";
+import { markStopping } from "./stopping.ts";
 import { explainForService, Systemd, writesToJournal } from "./under_systemd.ts";
 import { listVariables, warningsAbout } from "./unknown_variables.ts";
 
@@ -73,8 +75,8 @@ Output
     web http://127.0.1.1:8043/
     ring 127.0.1.1:4043 -> 127.0.1.1:4044 -> (127.0.1.1:4043)
   Open the web address in a browser to see the files, and /_ring/ there to see the ring.
-  Logs go to stderr. Ctrl-C makes the server leave the ring and stop; the second Ctrl-C
-  stops it at once.
+  Logs go to stderr. Ctrl-C makes the server leave the ring and stop, after up to 30 s for
+  running downloads; the second Ctrl-C stops it at once.
 
 Exit codes
   0 stopped as asked   1 failed   2 wrong usage   5 no server of the ring answered
@@ -118,12 +120,13 @@ async function serve(context: CommandContext, command: ServeCommand): Promise<vo
   // Somebody may have edited the settings by hand.
   if (systemd.isService) assertNoDataLeft(command, { isStarting: true });
   if (isNewcomer(command)) systemd.reportWaiting(`Waiting for the ring of ${awaitedServersText(command)}`);
-  const server = await start(command, { accessLog, systemd, output: new ServerOutput(context) });
+  const { server, folder } = await start(command, { accessLog, systemd, output: new ServerOutput(context) });
   context.printResult({ address: server.address, web: server.web });
   reload?.begin(server);
   const signal = await Promise.race([server.finished, signals.first]);
   if (signal === undefined) return systemd.reportLeft();
   log.info(`${signal}: leaving the ring, and finishing open requests; repeat it to stop at once`);
+  using _stopping = folder === undefined ? undefined : markStopping(folder);
   await server.stop();
   // Rejects if the server has failed in the meantime.
   await server.finished;
@@ -141,11 +144,17 @@ function assertWebhookAllowed({ options: { notify } }: ServeCommand): void {
   throw new LocalError(refusedHostText(host));
 }
 
+/** A server, and the folder of its data unless that is in memory. */
+interface Started {
+  readonly server: RunningServer;
+  readonly folder: string | undefined;
+}
+
 /** Reads the files that the command names, and starts the server. */
 async function start(
   command: ServeCommand,
   opened: Pick<CommandFiles, "accessLog" | "systemd" | "output">,
-): Promise<RunningServer> {
+): Promise<Started> {
   const files: CommandFiles = {
     secret: await secretOf(command),
     credentials: await credentialsOf(command),
@@ -168,7 +177,8 @@ interface CommandFiles {
 async function startWith(
   { secret, credentials, authority, accessLog, systemd, output }: CommandFiles,
   command: ServeCommand,
-): Promise<RunningServer> {
+): Promise<Started> {
+  const isContainer = isContainerProgram();
   const made: NewSecret[] = [];
   const trial = new SettingsOnTrial();
   const { ip, joining, isInvitationSpent, ...found } = await findRingSecret(command, {
@@ -187,6 +197,7 @@ async function startWith(
         ...found,
         lastingFlags: command.lastingFlags,
         keepsPorts: systemd.isService,
+        ...(isContainer && { downloadsTimeoutMs: stopTimeoutMs }),
         ...optional("authority", authority),
         ...optional("accessLog", accessLog),
         ...optional("credentials", credentials),
@@ -231,7 +242,7 @@ async function startWith(
     const remedy = others === undefined ? "With --site www/" : "After `ring site www/`";
     log.info(`Everybody who reaches this server can read its files. ${remedy}, visitors read only that folder`);
   }
-  return server;
+  return { server, folder };
 }
 
 /** Says how to protect the logins of an older ring. A file in the data `folder` notes that this was said. */

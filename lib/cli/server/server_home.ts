@@ -11,19 +11,23 @@ import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { logger } from "../../runtime/log.ts";
 import { system } from "../../runtime/system/system.ts";
-import { type RunningServer, ServerError } from "../../server/options.ts";
+import { ServerError } from "../../server/options.ts";
 import { isInUse, lockDirectory } from "../../storage/disk/data_directory.ts";
 import { StoreInUseError } from "../../storage/store.ts";
 import { assertDiskMounted } from "../../sync/folder/known_disks.ts";
 import { exists } from "../../sync/folder/write_file.ts";
 import { isNewcomer, type ServeCommand } from "./server_flags.ts";
 import { folderOf, isServerFolder, portsWithData, readSettings } from "./server_folder.ts";
+import { isStopping, stopMsMax } from "./stopping.ts";
 
-/** How long a server waits for its port and its folder, in milliseconds: as long as another one may take to stop. */
+/** How long a server waits for its port and its folder, in milliseconds, besides the wait for a marked stop. */
 const waitMsMax = 10_000;
 
 /** The time between two tries, in milliseconds. */
 const retryMs = 200;
+
+/** How often to check whether the last process has ended, in milliseconds. Visitors wait from its end on. */
+const lookMs = 20;
 
 const log = logger("server");
 
@@ -39,19 +43,26 @@ interface Home {
  * @throws {ServerError} if another program has its port or its folder.
  * @throws {LocalError} if the disk of its folder is not mounted.
  */
-export async function startAtHome(
+export async function startAtHome<Started>(
   command: ServeCommand,
-  start: (command: ServeCommand) => Promise<RunningServer>,
+  start: (command: ServeCommand) => Promise<Started>,
   waitMs = waitMsMax,
-): Promise<RunningServer> {
+): Promise<Started> {
   const { data } = command;
   if (data !== "memory") assertDiskMounted(data?.directory ?? dirname(folderOf()));
   warnIfDiskMayLack(command);
-  const giveUpAt = performance.now() + waitMs;
+  let giveUpAt = performance.now() + waitMs;
+  let hasAwaitedStop = false;
   // Explains the wait only if a person may be at the terminal.
   for (let isNoted = !Deno.stderr.isTerminal();; isNoted = true) {
     // Looks again each time: of two servers that start at once, the other one may have taken this home.
     const home = findHome(command);
+    if (home !== undefined && !hasAwaitedStop && isStopping(home.folder)) {
+      await waitForStop(home.folder);
+      hasAwaitedStop = true;
+      giveUpAt = performance.now() + waitMs;
+      continue;
+    }
     const options = {
       ...command.options,
       ...(home === undefined ? { portsInUse: portsInUse(command) } : optional("port", home.port)),
@@ -65,6 +76,13 @@ export async function startAtHome(
     }
     await delay(retryMs);
   }
+}
+
+/** Waits until the last process of this server has ended, or has taken too long. */
+async function waitForStop(folder: string): Promise<void> {
+  log.info(`The last server in ${quoteText(folder)} is stopping; waiting for up to ${stopMsMax / 1000} s`);
+  const giveUpAt = performance.now() + stopMsMax;
+  while (isStopping(folder) && performance.now() < giveUpAt) await delay(lookMs);
 }
 
 /**
@@ -105,7 +123,8 @@ export function findHome(command: ServeCommand): Home | undefined {
   }
   // The server to join is a different one, so this server cannot use its folder.
   const ports = portsWithData().filter((port) => previousIp !== undefined || port !== previousPort);
-  const own = ports.find((port) => !isInUse(folderOf(port))) ?? (isNewcomer(command) ? undefined : ports[0]);
+  const isAvailable = (port: number) => isStopping(folderOf(port)) || !isInUse(folderOf(port));
+  const own = ports.find(isAvailable) ?? (isNewcomer(command) ? undefined : ports[0]);
   return own === undefined ? undefined : { folder: folderOf(own), port: own };
 }
 

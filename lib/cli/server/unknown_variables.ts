@@ -6,7 +6,7 @@ import { variableOf } from "../flags/variables.ts";
 import { serverFlags } from "./server_flags.ts";
 
 /** The variables that stand for no flag, by the names that their flags would have. */
-const others = [{ name: "secret" }, { name: "net" }, { name: "program" }, { name: "bin" }];
+const others = [{ name: "secret" }, { name: "net" }, { name: "program" }, { name: "bin" }, { name: "container" }];
 
 /** The variables that Kubernetes and Docker set if there is a service whose name begins with `ring`. */
 const linked = /_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP|SCTP)/;

@@ -24,6 +24,7 @@ import { backupCommand } from "../history/backup.ts";
 import { printText } from "../output.ts";
 import { parseServerCommand, readServerFlags, serverFlags } from "../server/server_flags.ts";
 import { serviceFolderOf } from "../server/server_folder.ts";
+import { stopMsMax } from "../server/stopping.ts";
 import { installBackup } from "./backup_service.ts";
 import { installServer } from "./install_service.ts";
 import { checkFiles, readFolderCommand, wordsOf, writtenFolders } from "./service_flags.ts";
@@ -253,6 +254,7 @@ function launchdList({ secretFile, needsPrivilege, ...service }: FlaggedServer, 
 ${words.map((word) => `    ${string(word)}\n`).join("")}  </array>
   <key>RunAtLoad</key><true/>
   <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>
+  <key>ExitTimeOut</key><integer>${stopMsMax / 1000}</integer>
   <key>SoftResourceLimits</key>
   <dict><key>NumberOfFiles</key><integer>${openFilesMax}</integer></dict>
   <key>StandardOutPath</key>${string(`${folder}/ring.log`)}

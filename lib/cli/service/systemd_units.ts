@@ -5,6 +5,7 @@
  */
 import { ignoring } from "../../runtime/errors.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
+import { stopMsMax } from "../server/stopping.ts";
 
 /** The file with the settings of the service. Everybody can read a unit, and only root this file. */
 export const settingsFile = "/etc/ring.env";
@@ -96,6 +97,8 @@ Restart=on-failure
 RestartSec=5
 # The first start of a new version may convert the data.
 TimeoutStartSec=30min
+# A server finishes its downloads when it stops.
+TimeoutStopSec=${stopMsMax / 1000}
 WatchdogSec=60
 # A core dump would have the secret.
 WatchdogSignal=SIGKILL

@@ -1,8 +1,10 @@
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { resolve } from "node:path";
 import { startAtHome, withSavedFlags } from "../../../lib/cli/server/server_home.ts";
 import { parseServerCommand, type ServeCommand } from "../../../lib/cli/server/server_flags.ts";
 import { saveFlags, savePort } from "../../../lib/cli/server/server_folder.ts";
+import { isStopping, markStopping, stopMsMax } from "../../../lib/cli/server/stopping.ts";
+import { downloadsTimeoutMs } from "../../../lib/server/server.ts";
 import { type RunningServer, ServerError } from "../../../lib/server/options.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
@@ -42,6 +44,20 @@ testInDirectory("a server with data waits until its old port is free", async (di
   const { message: own } = await assertRejects(() => portsTried(words, options), ServerError);
   store.close();
   assertMatch(own, /it is in use by another ring server \(process \d+\); to start another .*, add --prev-port \d+$/);
+});
+
+testInDirectory("a server waits beyond its usual limit only for one that is stopping", async (directory) => {
+  const data = `${directory}/data`;
+  const store = openDiskStore(data);
+  assertEquals(isStopping(data), false);
+  using _mark = markStopping(data);
+  const started = startAtHome(parse(["--data", data]), () => Promise.resolve(openDiskStore(data)), 0);
+  store.close();
+  (await started).close();
+});
+
+Deno.test("other programs give a stop twice the time of its downloads", () => {
+  assert(stopMsMax >= 2 * downloadsTimeoutMs);
 });
 
 testInDirectory("a new server does not wait for a port that is taken", async (directory) => {

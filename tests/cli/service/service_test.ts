@@ -79,6 +79,7 @@ Deno.test("on macOS the service is described by a property list for launchd", ()
     "a<b & --c",
   ], ...["--secret-file", "/home/ada/my ring/a.secret"]]);
   assertStringIncludes(text, "<key>UserName</key><string>ada</string>");
+  assertStringIncludes(text, "<key>ExitTimeOut</key><integer>60</integer>");
   assertStringIncludes(listOf(["--http-port", "80"]), "<key>UserName</key><string>root</string>");
 });
 
