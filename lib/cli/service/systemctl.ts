@@ -12,10 +12,10 @@ export interface Output {
 export function execute(
   program: string,
   args: readonly string[],
-  env: Record<string, string> = {},
+  options: Pick<Deno.CommandOptions, "env" | "clearEnv" | "cwd" | "uid" | "gid"> = {},
 ): Output | undefined {
   try {
-    const command = new Deno.Command(program, { args: [...args], env });
+    const command = new Deno.Command(program, { args: [...args], ...options });
     const { code, stdout, stderr } = command.outputSync();
     const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
     return { code, stdout: decode(stdout), stderr: decode(stderr) };

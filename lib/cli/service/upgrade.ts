@@ -3,8 +3,9 @@
  *
  * 1. Copies the new program into the folder of the old one, and checks that it runs on this machine.
  * 2. Lets the new program open a copy of the data (`ring upgrade --check`), while the old server is running.
- * 3. Replaces the old program, keeps it as `ring.old`, and restarts the service.
- * 4. Checks that the new server answers for some seconds. If it does not, or at Ctrl-C, restores the old program.
+ * 3. Lets a self-extracting program unpack itself for the server, so that visitors do not wait for that.
+ * 4. Replaces the old program, keeps it as `ring.old`, and restarts the service.
+ * 5. Checks that the new server answers for some seconds. If it does not, or at Ctrl-C, restores the old program.
  *
  * A newer program may convert the data to a format that the old one cannot read. In this case the database is copied
  * while the service is stopped, and a rollback restores this copy, too.
@@ -35,10 +36,17 @@ import { exitCode } from "../errors.ts";
 import { flagsWithDefaults } from "../flags/common_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { findRunning, folderOf, isServerFolder, portsWithData } from "../server/server_folder.ts";
+import { stopMsMax } from "../server/stopping.ts";
 import { programPath } from "./service.ts";
 import { execute, isPackaged, systemctl } from "./systemctl.ts";
 
-/** How long the new server may take until it answers, in milliseconds. */
+/** How long the old process may take to end, in milliseconds. With an older unit, systemd kills it after 90 s. */
+const endMsMax = 2 * stopMsMax;
+
+/** The wait for the old process is explained after so many milliseconds. */
+const unexplainedMs = 3000;
+
+/** How long the new server may take from then on until it answers, in milliseconds. */
 const startMsMax = 60_000;
 
 /** How long the same process has to answer before the upgrade counts as done, in milliseconds. */
@@ -94,6 +102,8 @@ data are restored.
     }
   },
 };
+
+const interruptedText = "The upgrade was interrupted, and the old program runs again";
 
 const laptopAdvice = "run this in the folder of the server. " +
   "On a computer without a server, install the new version like the old one";
@@ -157,6 +167,8 @@ interface Service {
   readonly program: string;
   /** The folder in which it runs, or that of its data. */
   readonly folder: string;
+  /** The user of its process, and the folder for caches, if it runs and its unit names both. */
+  readonly user?: { readonly uid: number; readonly gid: number; readonly cache: string };
 }
 
 /** The answer of the new program about the data. */
@@ -198,6 +210,7 @@ async function upgrade(
     const findings = examine(staged, { file, folder });
     const { version, files, converts } = findings;
     say(`${version} opens the data: ${countText(files, "file")}`);
+    unpack(staged, service);
     keepOld(program);
     const outcome = { program, oldProgram: `${program}.old`, files, converts };
     if (service === undefined || !service.isActive) {
@@ -206,7 +219,7 @@ async function upgrade(
       if (converts) say(`before that, copy ${folder}: the old program cannot read it afterwards`);
       return { ...outcome, restarted: false };
     }
-    const url = await switchOver(service, { program, staged, folder, findings });
+    const url = await switchOver(service, { program, staged, folder, findings, say });
     say(`${program} is the new program, and ${program}.old the old one`);
     await waitUntilReady(url, say);
     return { ...outcome, restarted: true };
@@ -222,13 +235,13 @@ function examine(staged: string, { file, folder }: { readonly file: string; read
   // own, and fails if it is damaged.
   using cache = new PrivateFolder(`${staged}-cache`);
   const env = { XDG_CACHE_HOME: cache.path, HOME: cache.path, TMPDIR: cache.path };
-  const first = execute(staged, ["--version"], env);
+  const first = execute(staged, ["--version"], { env });
   if (first?.code !== 0) {
     throw new LocalError(`Cannot run ${name}: it is damaged, or for another system`);
   }
   const [version] = /^ring \S+(?=\n$)/.exec(first.stdout) ?? [];
   if (version === undefined) throw new LocalError(`${name} is not a program of ring`);
-  const answer = execute(staged, ["upgrade", "--check", "--data", folder], env);
+  const answer = execute(staged, ["upgrade", "--check", "--data", folder], { env });
   if (answer?.code === exitCode.usage) {
     throw new LocalError(
       `${name} is an older release, which may be unable to read the data: docs/versions.md says how to go back`,
@@ -251,17 +264,27 @@ function examine(staged: string, { file, folder }: { readonly file: string; read
   return { version, files, converts: next !== undefined, web: /^web (\S+)$/m.exec(found)?.[1] };
 }
 
+/** Runs the new program once with the server's cache. If that fails, the program unpacks itself when the server starts. */
+function unpack(staged: string, service: Service | undefined): void {
+  if (service === undefined) execute(staged, ["--version"]);
+  if (service?.user === undefined) return;
+  const { cache, ...ids } = service.user;
+  const env = { XDG_CACHE_HOME: cache, HOME: cache, TMPDIR: cache, PATH: "/usr/local/bin:/usr/bin:/bin" };
+  execute(staged, ["--version"], { ...ids, env, clearEnv: true, cwd: "/" });
+}
+
 /**
  * Restarts the service with the new program, and goes back to the old one if the new one does not answer. Returns the
  * web address at which it has answered, if one was asked.
  */
 async function switchOver(
   service: Service,
-  { program, staged, folder, findings }: {
+  { program, staged, folder, findings, say }: {
     readonly program: string;
     readonly staged: string;
     readonly folder: string;
     readonly findings: Findings;
+    readonly say: Say;
   },
 ): Promise<string | undefined> {
   const { converts, web } = findings;
@@ -270,11 +293,12 @@ async function switchOver(
   const url = web !== undefined && await ask(web) !== undefined ? web : undefined;
   using interruption = new Interruption();
   const before = processIn(folder);
+  const { signal } = interruption;
   const saved = converts ? saveDatabase(service, folder) : undefined;
   Deno.renameSync(staged, program);
   // The new program may hang, so this does not wait for systemd.
   const isRunning = systemctl("restart", "--no-block", service.name) &&
-    await hasStarted(service, { url, folder, before, signal: interruption.signal });
+    await hasEnded(before, { folder, signal, say }) && await hasStarted(service, { url, folder, signal });
   if (isRunning) {
     saved?.[Symbol.dispose]();
     return url;
@@ -291,8 +315,8 @@ async function switchOver(
   }
   throw new LocalError(
     systemctl("restart", service.name)
-      ? interruption.signal.aborted
-        ? "The upgrade was interrupted, and the old program runs again"
+      ? signal.aborted
+        ? interruptedText
         : `The new server did not start, and the old program runs again: journalctl -u ${service.name} says why`
       : `Cannot restart the service ${service.name}. The old program is back in its place: type ` +
         `sudo systemctl restart ${service.name}`,
@@ -305,7 +329,12 @@ async function switchOver(
  */
 function saveDatabase(service: Service, folder: string): PrivateFolder {
   if (!systemctl("stop", service.name)) {
-    throw new LocalError(`Cannot stop the service ${service.name}: run this command with sudo`);
+    // Ctrl-C ends `systemctl`, but systemd goes on stopping the service.
+    throw new LocalError(
+      systemctl("restart", service.name)
+        ? interruptedText
+        : `Cannot stop the service ${service.name}: run this command with sudo`,
+    );
   }
   using undo = new DisposableStack();
   undo.defer(() => systemctl("restart", service.name));
@@ -342,13 +371,28 @@ class Interruption implements Disposable {
   }
 }
 
+/** Waits until the old process has closed the data. */
+async function hasEnded(
+  process: number | undefined,
+  { folder, signal, say }: { readonly folder: string; readonly signal: AbortSignal; readonly say: Say },
+): Promise<boolean> {
+  const isRunning = () => process !== undefined && processIn(folder) === process;
+  const wait = async (msMax: number) => {
+    const giveUpAt = performance.now() + msMax;
+    while (isRunning() && !signal.aborted && performance.now() < giveUpAt) await delay(askIntervalMs);
+  };
+  await wait(unexplainedMs);
+  if (isRunning() && !signal.aborted) say("waiting until the old server has finished its downloads and other requests");
+  await wait(endMsMax);
+  return !isRunning();
+}
+
 /** Waits until one new process has had the data open for some seconds, and has answered at `url` if there is one. */
 async function hasStarted(
   service: Service,
-  { url, folder, before, signal }: {
+  { url, folder, signal }: {
     readonly url: string | undefined;
     readonly folder: string;
-    readonly before: number | undefined;
     readonly signal: AbortSignal;
   },
 ): Promise<boolean> {
@@ -361,7 +405,7 @@ async function hasStarted(
     if (!isActive && !isStarting) return false;
     const process = processIn(folder);
     if (serving !== undefined && process !== serving.process) return false;
-    if (!isActive || process === undefined || process === before) continue;
+    if (!isActive || process === undefined) continue;
     if (url !== undefined && await ask(url) === undefined) continue;
     serving ??= { process, since: performance.now() };
     if (performance.now() - serving.since >= steadyMs) return true;
@@ -419,14 +463,17 @@ function findData(folder: string, advice = "add --data DIR"): string {
 
 /** Finds a service of systemd; `undefined` if there is none. */
 function findService(name: string): Service | undefined {
-  const properties = "--property=LoadState,ActiveState,SubState,WorkingDirectory,ExecStart";
+  const properties = "--property=LoadState,ActiveState,SubState,WorkingDirectory,ExecStart,UID,GID,Environment";
   const text = execute("systemctl", ["show", properties, name])?.stdout ?? "";
   const valueOf = (property: string) => new RegExp(`^${property}=(.*)$`, "m").exec(text)?.[1];
   const start = valueOf("ExecStart") ?? "";
   const program = /\bpath=(.+?) ;/.exec(start)?.[1];
   if (valueOf("LoadState") !== "loaded" || program === undefined) return undefined;
   const data = / --data (\S+)/.exec(start)?.[1];
+  const [uid, gid] = [parseInt(valueOf("UID") ?? ""), parseInt(valueOf("GID") ?? "")];
+  const cache = /(?:^| )XDG_CACHE_HOME=(\S+)/.exec(valueOf("Environment") ?? "")?.[1];
   return {
+    ...(uid >= 0 && gid >= 0 && cache !== undefined && { user: { uid, gid, cache } }),
     name,
     isActive: valueOf("ActiveState") === "active",
     isStarting: /^(start|stop)/.test(valueOf("SubState") ?? ""),

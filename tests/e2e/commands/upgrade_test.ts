@@ -16,6 +16,7 @@ case $1 in
     if [ "$3" != ring ]; then echo LoadState=not-found; exit; fi
     echo LoadState=loaded
     if runs; then echo ActiveState=active; else echo ActiveState=failed; fi
+    printf '%s\\n' "UID=$(id -u)" "GID=$(id -g)" 'Environment=A=b XDG_CACHE_HOME=/cache/of/service'
     echo 'WorkingDirectory=${folder}'
     echo 'ExecStart={ path=${folder}/bin/ring ; argv[]=${folder}/bin/ring server ; pid=0 }'
     ;;
@@ -123,11 +124,12 @@ testOnMachine("ring upgrade replaces the program only if the new one works", asy
   assertEquals([failing.code, service.program], [1, old]);
   assertEquals(await service.fetch("_ring/ready"), "ready\n");
 
-  const next = programOf(ringCommand(), "# The next version");
+  const next = programOf(ringCommand(), `echo "$1 $XDG_CACHE_HOME" >>'${machine.path("calls")}'`);
   const { code, stdout, stderr } = await service.upgrade(next);
   assertEquals([code, stderr], [0, ""]);
   assertMatch(stdout, /^ring \S+ opens the data: 0 files\n.* is the new program.*\nready\n$/);
   assertEquals(service.program, next);
+  assertMatch(await Deno.readTextFile(machine.path("calls")), /^--version \/cache\/of\/service\nserver /m);
   assertEquals(await Deno.readTextFile(machine.path("bin/ring.old")), old);
   const left = [...Deno.readDirSync(machine.path("bin"))].map(({ name }) => name).sort();
   assertEquals(left, ["ring", "ring.old", "systemctl"]);

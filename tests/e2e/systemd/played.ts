@@ -290,6 +290,21 @@ Deno.test("a service of a824f753 is upgraded, and gets the new units", async (t)
       until sudo journalctl -u ring | grep hanging; do sleep 0.2; done; sudo kill -INT $(cat pid); wait $!`);
     assertStringIncludes(output, "was interrupted, and the old program runs again");
     await hasFile();
-    assertMatch(await machine.type("sudo ring upgrade /opt/new"), /^ready$/m);
+  });
+
+  await t.step("an upgrade unpacks the new program first, and waits for a download", async () => {
+    await machine.type("head -c 30000000 /dev/urandom >film && sudo ring put film && sudo rm -r /var/cache/ring/*");
+    // The download begins when the new program is checked, and is slow until the command says that it waits.
+    await script(
+      "/opt/next",
+      '[ $1 != upgrade ] || { touch checked; until [ -s got ]; do sleep 0.1; done; }; exec /opt/new "$@"',
+    );
+    const output = await machine.type(`sudo ring upgrade /opt/next >said &
+      until [ -e checked ]; do sleep 0.1; done
+      curl -kfsS https://203.0.113.9/film | {
+        until grep -q 'the old server' said; do head -c 100000; sleep 0.2; done
+        sudo find /var/cache/ring -name deno -user ring >unpacked; cat
+      } >got && wait $! && cmp film got && [ -s unpacked ] && cat said`);
+    assertMatch(output, /^ready$/m);
   });
 });
