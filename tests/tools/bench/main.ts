@@ -7,6 +7,8 @@
  * for slow links, `s3` fills a bucket, `mount` reads from one, `many-files` stores 200,000 files, `meanwhile` visits a
  * busy ring, and `grade` needs four languages. These run only if `--only` names them.
  *
+ * So does `restart`, which needs root, and boots machines with systemd (`restart.ts`).
+ *
  * So does `bad-day [--scene NAME] [--files N]`, which needs root, and is played once (`bad_day/bad_day.ts`).
  */
 import { parseArgs } from "@std/cli";
@@ -30,6 +32,7 @@ import { measureManyFiles } from "./many_files.ts";
 import { measureMeanwhile } from "./meanwhile.ts";
 import { measureMount } from "./mount.ts";
 import { measureRequests } from "./requests.ts";
+import { measureRestart } from "./restart.ts";
 import { measureS3 } from "./s3.ts";
 import { median, round } from "./statistics.ts";
 
@@ -51,6 +54,7 @@ const measurements: ReadonlyMap<string, () => Promise<Figures>> = new Map([
   ["huge-file", measureHugeFile],
   ["huge-upload", measureHugeUpload],
   ["links", measureLinks],
+  ["restart", measureRestart],
   ["s3", measureS3],
   ["mount", measureMount],
   ["many-files", measureManyFiles],
@@ -65,6 +69,7 @@ const onDemand: ReadonlySet<string> = new Set([...[
   "huge-upload",
   "idle",
   "links",
+  "restart",
   "s3",
   "mount",
   "many-files",
