@@ -44,8 +44,21 @@ async function play(round: number): Promise<Figures> {
     "app.js": Buffer.from(`// ${randomBytes(20_000).toString("base64")}`),
     "photo.bmp": noisePicture(),
   });
-  await runCommand("tc qdisc add dev lo root tbf rate 2mbit burst 16k latency 200ms".split(" "));
+  await limitLine(machine.ip);
   return await inTurn(round, () => load(sites.ours.url), () => load(sites.theirs.url));
+}
+
+/** Limits only the packets from one address: the pipe within a server uses the loopback device, too. */
+async function limitLine(ip: string): Promise<void> {
+  const commands = [
+    "tc qdisc add dev lo root handle 1: htb",
+    "tc class add dev lo parent 1: classid 1:1 htb rate 1gbit quantum 1514",
+    "tc qdisc add dev lo parent 1:1 tbf rate 2mbit burst 16k latency 200ms",
+    `tc filter add dev lo parent 1: protocol ip u32 match ip src ${ip}/32 flowid 1:1`,
+    // The default of Linux. BBR would misjudge a line without a delay.
+    "ip route replace local 127.0.0.1 dev lo table local congctl cubic",
+  ];
+  for (const command of commands) await runCommand(command.split(" "));
 }
 
 async function load(url: string): Promise<readonly number[]> {
