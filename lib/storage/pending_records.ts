@@ -16,7 +16,6 @@ const pageRecordsMax = 1000;
 /** Records by name. To add 100,000 takes some tenths of a second, so a server adds them in several turns. */
 export class PendingRecords {
   readonly #records = new Map<string, FileRecord>();
-  /** The names of records, also of those that were removed from `#records`. */
   readonly #names = new SortedNames();
   /** The hashes of the bodies of all records, also of those that were removed. */
   readonly bodies = new Set<string>();
@@ -59,7 +58,7 @@ export class PendingRecords {
 
   /** Removes records that were written to the database. */
   remove(records: readonly FileRecord[]): void {
-    for (const { name } of records) this.#records.delete(name);
+    for (const { name } of records) if (this.#records.delete(name)) this.#names.remove(name);
   }
 
   /** Lists records as {@linkcode Store.scan}; `read` lists the records in the database. */
