@@ -1,5 +1,8 @@
 import { assert, assertEquals } from "@std/assert";
+import { DatabaseSync } from "node:sqlite";
+import { expectVisitor } from "../../lib/runtime/turn.ts";
 import { extraBytesMax, nextExtraBytes, restMs, stepBytes } from "../../lib/storage/database/long_log.ts";
+import { WriteAheadLog } from "../../lib/storage/database/write_ahead_log.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import type { DiskStoreOptions } from "../../lib/storage/disk/store_parts.ts";
 import { reserveBytes } from "../../lib/storage/space/disk_space.ts";
@@ -55,4 +58,16 @@ testInDirectory("the log stays short if the quota has little room left", async (
   while (opened.store.summary().bytes < 4 * stepBytes) await addFiles(opened.store);
   assertEquals(opened.sizeOf("reserve"), reserveBytes);
   assert(opened.sizeOf("ring.db-wal") < reserveBytes);
+});
+
+testInDirectory("a very long log is copied earlier while visitors come", async (directory) => {
+  using database = new DatabaseSync(`${directory}/test.db`);
+  database.exec("PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; CREATE TABLE bodies (body)");
+  using log = new WriteAheadLog(`${directory}/test.db`, { database });
+  log.extraBytes = extraBytesMax;
+  database.exec(`INSERT INTO bodies VALUES (zeroblob(${extraBytesMax / 3}))`);
+  assertEquals(log.copyIfLong(), false);
+  using _ = expectVisitor();
+  assertEquals(log.copyIfLong(), true);
+  await log.whenWritable();
 });

@@ -20,6 +20,7 @@
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { messageOf } from "../../runtime/errors.ts";
+import { hasVisitors } from "../../runtime/turn.ts";
 import { timeAction } from "../disk/action_times.ts";
 import { changeMark, ifFound } from "../disk/data_directory.ts";
 import { ifRoom } from "../disk/disk_error.ts";
@@ -30,6 +31,9 @@ const copyBytesDefault = 4 * 1024 * 1024;
 
 /** The log is copied earlier if that makes the database file grow by this many bytes. */
 const copyGrowthBytes = 1.25 * 1024 * 1024;
+
+/** How many of its `extraBytes` the log uses while visitors come: a copy blocks for about 2 ms for each MiB. */
+const visitedExtraBytesMax = 32 * 1024 * 1024;
 
 /**
  * The process may wait for a sync if syncs take less than this on average, in milliseconds. A flash disk takes 0.1 to
@@ -318,7 +322,8 @@ export class WriteAheadLog implements Disposable {
    */
   copyIfLong(): boolean {
     if (this.#syncing !== undefined || this.#isBackgroundBusy) return false;
-    if (this.isWithin({ bytes: this.#copyBytes, growth: copyGrowthBytes })) return false;
+    const unusedBytes = hasVisitors() ? Math.max(0, this.extraBytes - visitedExtraBytesMax) : 0;
+    if (this.isWithin({ bytes: this.#copyBytes - unusedBytes, growth: copyGrowthBytes })) return false;
     this.#withoutSync.get();
     try {
       // If the disk is full, a part of the log is copied. It is copied again the next time.
