@@ -39,8 +39,18 @@ const kinds: readonly (readonly [name: string, preparation: string, command: str
   ["apt install", `sudo rm /usr/local/bin/ring && ${installPackage} && ${install}`, installPackage],
 ];
 
-/** Measures each kind in a ring of one, and then with a hidden server. */
+if (import.meta.main) console.log(JSON.stringify([...await measureLayouts()]));
+
+/** Measures in a process of its own: the machines need /proc and /sys, which Deno opens only with all permissions. */
 export async function measureRestart(): Promise<Figures> {
+  const args = ["run", "-A", fileURLToPath(import.meta.url)];
+  const { success, stdout } = await new Deno.Command(Deno.execPath(), { args, stderr: "inherit" }).output();
+  if (!success) throw new Error("Cannot measure restarts. That needs root, mmdebstrap, systemd-container and nftables");
+  return new Map(JSON.parse(new TextDecoder().decode(stdout)));
+}
+
+/** Measures each kind in a ring of one, and then with a hidden server. */
+async function measureLayouts(): Promise<Figures> {
   using folder = new TempDirectory();
   const files = await makeProgramFiles(builtReach());
   const architecture = Deno.build.arch === "aarch64" ? "arm64" : "amd64";
