@@ -25,7 +25,7 @@ const visitIntervalMs = 100;
 /** How long visitors still come after a command, while the servers finish its work. */
 const afterwardsMs = 2000;
 
-/** The timeout of a command or a visit. */
+/** The timeout of a command. */
 const withinMs = 600_000;
 
 /** Returns the duration of each kind of work, and the waits meanwhile. Throws if a visitor gets a wrong answer. */
@@ -38,7 +38,7 @@ export async function measureMeanwhile(): Promise<ReadonlyMap<string, number>> {
   await authority.issue("web", { hosts: [`IP:${machine.ip}`] });
   const tls = { certificate: authority.path("web.pem"), key: authority.path("web.key") };
   const tlsFlags = ["--tls-cert", tls.certificate, "--tls-key", tls.key, "--tls-ca", authority.path("ca.pem")];
-  using client = Deno.createHttpClient({ caCerts: [authority.certificate], poolMaxIdlePerHost: 0, http2: false });
+  using client = Deno.createHttpClient({ caCerts: [authority.certificate] });
 
   const serverFlags = ["--site", "www/", ...tlsFlags];
   const server = await machine.startServer(serverFlags);
@@ -75,6 +75,8 @@ export async function measureMeanwhile(): Promise<ReadonlyMap<string, number>> {
     undo: () => run("undo", "--yes"),
     join: addServer,
   };
+  // The first request loads parts of a program from the disk.
+  for (const url of [webUrl(server, ""), caddy.url]) await get(new URL(url), authority.certificate);
   const figures = new Map<string, number>();
   for (const [name, work] of Object.entries(works)) {
     const beganAt = performance.now();
@@ -82,7 +84,7 @@ export async function measureMeanwhile(): Promise<ReadonlyMap<string, number>> {
       figures.set(`meanwhile, ${name}: duration, s`, (performance.now() - beganAt) / 1000);
       return delay(afterwardsMs);
     });
-    const options = { client, folder: machine.path("site"), end };
+    const options = { authority: authority.certificate, folder: machine.path("site"), end };
     const [ours, theirs] = await Promise.all([visit(webUrl(server, ""), options), visit(caddy.url, options)]);
     for (const [label, share] of [["95 % of waits", 0.95], ["longest wait", 1]] as const) {
       figures.set(`meanwhile, ${name}: ${label}, ms`, quantile(ours, share));
@@ -95,15 +97,14 @@ export async function measureMeanwhile(): Promise<ReadonlyMap<string, number>> {
 /** Sends visitors to a site until `end`, and compares its pages with `folder`. Returns the waits in milliseconds. */
 async function visit(
   url: string,
-  { client, folder, end }: { client: Deno.HttpClient; folder: string; end: Promise<void> },
+  { authority, folder, end }: { authority: string; folder: string; end: Promise<void> },
 ): Promise<readonly number[]> {
   const visitOnce = async () => {
     const [name, beganAt] = [pageName(randomInt(fileCounts.visited)), performance.now()];
-    const response = await fetch(url + name, { client, signal: AbortSignal.timeout(withinMs) });
-    const text = await response.text();
+    const [head, text] = (await get(new URL(name, url), authority)).split("\r\n\r\n");
     const waitMs = performance.now() - beganAt;
     if (text === Deno.readTextFileSync(`${folder}/${name}`)) return waitMs;
-    throw new Error(`${url}${name} has the wrong content, and the status ${response.status}`);
+    throw new Error(`${url}${name} has the wrong content: ${head}`);
   };
   const waits: Promise<number>[] = [];
   const failure = Promise.withResolvers<never>();
@@ -114,6 +115,16 @@ async function visit(
   }, visitIntervalMs);
   await Promise.race([end, failure.promise]).finally(() => clearInterval(timer));
   return await Promise.all(waits);
+}
+
+/** Returns the whole answer to a GET on a new connection. With `fetch`, Nagle's algorithm adds 40 ms to Caddy's. */
+async function get({ host, hostname, port, pathname }: URL, authority: string): Promise<string> {
+  const socket = await Deno.connect({ hostname, port: Number(port) });
+  socket.setNoDelay(true);
+  const { readable, writable } = await Deno.startTls(socket, { hostname, caCerts: [authority] });
+  const request = `GET ${pathname} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`;
+  await writable.getWriter().write(new TextEncoder().encode(request));
+  return await new Response(readable).text();
 }
 
 /** Writes files of 0.6 to 8 kB. */
