@@ -131,7 +131,7 @@ export function idleMsAfter(
 /**
  * Whether a connection belongs to a browser, not to a proxy that forwards the requests of browsers. Browsers ask to
  * keep a connection. Proxies such as nginx, Caddy and HAProxy remove that field (RFC 9110, section 7.6.1), and others
- * name their client. HTTP/2 has no such field, and ends a connection without losing a request.
+ * name their client. HTTP/2 has no such field.
  */
 function isBrowserConnection(request: Pick<WebRequest, "headers" | "httpVersion">): boolean {
   const { headers, httpVersion } = request;

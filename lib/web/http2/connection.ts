@@ -4,6 +4,8 @@
  * 1. `pipe.ts` passes the bytes to `Deno.serve`, which speaks the protocol.
  * 2. `budget.ts` decides when a stream is answered, `stream.ts` answers it, and `priority.ts` orders the bytes.
  * 3. An idle connection gets GOAWAY; that of a browser also with a stream of events: the next click must not use it.
+ *    Chromium gets none: it drops some of the requests that it begins in that moment, but repeats all after a plain close.
+ *    Firefox does the opposite.
  * 4. A stalled upload fails alone. `Deno.serve` cannot reset a stalled download. So its connection is closed once it has
  *    no healthy stream. An earlier GOAWAY would break those for clients that answer it with their own, as Node.js does.
  * 5. A client sends frames while it receives. After the end of the process, the system would answer these with a reset,
@@ -34,6 +36,7 @@ export class Http2Connection implements ClientConnection {
   #quietSince = performance.now();
   #requestCount = 0;
   #idleMsMax: number;
+  #isChromium = false;
   #isEnding = false;
   /** Whether it sends GOAWAY as soon as it has no stream. */
   #endsWhenIdle = false;
@@ -110,7 +113,8 @@ export class Http2Connection implements ClientConnection {
     this.#endsWhenIdle = true;
     if (this.#isEnding || this.isUnused) return;
     this.#isEnding = true;
-    this.#pipe.end();
+    if (this.#isChromium && !this.isBusy && this.isForgotten(performance.now())) this.#pipe.endSilently();
+    else this.#pipe.end();
   }
 
   confirmDownloads(): void {
@@ -152,6 +156,7 @@ export class Http2Connection implements ClientConnection {
     });
     this.#quietSince = performance.now();
     this.#idleMsMax = idleMsAfter(stream.request, this.#context.idle);
+    this.#isChromium = stream.request.headers["user-agent"]?.includes("Chrome/") ?? false;
     this.#streams.add(stream);
     stream.ended.then((answered) => {
       this.#streams.delete(stream);

@@ -52,6 +52,7 @@ export interface PipeOptions {
 /** The pipe of one connection. */
 export class Pipe {
   readonly #client: Socket;
+  readonly #inner: Socket;
   readonly #budget: Budget;
   readonly #isUploading: () => boolean;
   readonly #server: Deno.HttpServer<Deno.NetAddr>;
@@ -104,8 +105,8 @@ export class Pipe {
       return false;
     };
     const { port } = this.#server.addr;
-    const inner: Socket = connect({ host: innerIp, port, noDelay: true, onread: { buffer, callback } });
-    client.on("data", (chunk: Uint8Array) => this.#forward(chunk, inner));
+    const inner: Socket = this.#inner = connect({ host: innerIp, port, noDelay: true, onread: { buffer, callback } });
+    client.on("data", (chunk: Uint8Array) => this.#forward(chunk));
     inner.on("drain", () => client.resume());
     // The socket closes after an error.
     inner.on("error", () => {});
@@ -145,8 +146,15 @@ export class Pipe {
     this.#server.shutdown().catch((error) => log.debug(() => `Cannot end an HTTP/2 connection: ${String(error)}`));
   }
 
+  /** Ends the connection without GOAWAY, unless a reply is still in the pipe. No further request is carried out. */
+  endSilently(): void {
+    if (this.#isWriting || this.#innerBytes + this.#heldBytes > 0) this.end();
+    else this.#inner.destroy();
+  }
+
   /** Passes bytes of the client to the inner server. */
-  #forward(chunk: Uint8Array, inner: Socket): void {
+  #forward(chunk: Uint8Array): void {
+    const inner = this.#inner;
     if (inner.destroyed) return;
     const length = chunk.length > burst.bytesMax || this.#isUploading() ? chunk.length : burst.sliceBytes;
     if (!inner.write(chunk.subarray(0, length))) this.#client.pause();

@@ -172,6 +172,22 @@ test("a request that crosses GOAWAY on the line is answered", async () => {
   assertEquals((await crossing.answer()).text, "/late 0");
 });
 
+test("an idle Chromium gets no GOAWAY, and a request that crosses the close is not carried out", async () => {
+  const headers = { "User-Agent": "Mozilla/5.0 (X11) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0" };
+  await using fixture = await open(() => ({ body: film.subarray(0, 5000) }), { browserIdleMs: 200 });
+  await using slow = await Http2Client.open(fixture.web.port, paused);
+  await using client = await Http2Client.open(fixture.web.port);
+  await client.ask({ target: "/", headers });
+  // The socket sends this when the server has ended its side.
+  client.socket.cork();
+  const crossing = client.begin({ method: "DELETE", target: "/late" });
+  const unread = slow.begin({ target: "/", headers });
+  await eventually(() => slow.hasGoAway);
+  slow.resume(unread);
+  assertEquals((await unread.answer()).body.length, 5000);
+  assertEquals([await crossing.end.promise, client.hasGoAway, fixture.traffic.requests], ["closed", false, 2]);
+});
+
 test("a server that stops finishes its downloads", async () => {
   await using fixture = await open(filmOrEcho);
   await using client = await Http2Client.open(fixture.web.port, paused);
