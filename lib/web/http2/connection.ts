@@ -92,7 +92,8 @@ export class Http2Connection implements ClientConnection {
   }
 
   get isFlushing(): boolean {
-    if (this.isUnused || (this.#isConfirming && !this.isBusy)) return false;
+    // The downloads of a server that stops have had their time.
+    if (this.isUnused || this.#isConfirming) return false;
     return !this.#socket.writableFinished && this.#streams.values().every(({ isReplying }) => isReplying);
   }
 
