@@ -12,13 +12,13 @@ export interface SiteServer {
 /** Starts both servers. Disposing of the result stops Caddy. */
 export async function startSites(
   machine: Machine,
-  files: Readonly<Record<string, Uint8Array<ArrayBuffer>>>,
+  files: Readonly<Record<string, Uint8Array>>,
 ): Promise<AsyncDisposable & { readonly ours: SiteServer; readonly theirs: SiteServer }> {
   const site = await startHttp2Site(machine, { flags: ["--site", "www/"] });
   const root = machine.path("site");
   await Deno.mkdir(root);
   for (const [name, body] of Object.entries(files)) {
-    await site.put(name, body);
+    await site.put(name, new Uint8Array(body));
     await Deno.writeFile(`${root}/${name}`, body);
   }
   const tls = { certificate: machine.path("certificate"), key: machine.path("key") };

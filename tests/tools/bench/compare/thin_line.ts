@@ -75,7 +75,7 @@ async function load(url: string): Promise<readonly number[]> {
 }
 
 /** A valid bitmap that cannot be compressed. Chromium would cancel the download of an invalid picture. */
-function noisePicture(): Buffer<ArrayBuffer> {
+function noisePicture(): Buffer {
   const [headBytes, infoBytes, side] = [54, 40, 224];
   const file = randomBytes(headBytes + 3 * side * side).fill(0, 0, headBytes);
   file.write("BM");
