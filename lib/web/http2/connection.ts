@@ -169,7 +169,7 @@ export class Http2Connection implements ClientConnection {
     if (!this.#budget.enter(this.#share, stream)) {
       this.#context.traffic.refusals.note("requests");
       stream.refuse();
-    }
+    } else if (this.#share.waiting.has(stream)) stream.watchForReset();
     return stream.response;
   }
 }

@@ -42,6 +42,7 @@ export class Stream implements Claim {
   /** Resolves when the handler has returned, and the reply was sent or cancelled. */
   readonly ended: Promise<AnsweredRequest>;
   readonly #options: StreamOptions;
+  readonly #source: Request;
   /** Resolves when the stream has its turn, or with the reply that refuses it. */
   readonly #turn = Promise.withResolvers<Reply | undefined>();
   /** Resolves with whether the whole reply was sent. */
@@ -67,7 +68,8 @@ export class Stream implements Claim {
     this.canWait = request.body === null;
     this.rank = rankOf(`${this.request.headers.priority ?? ""}`);
     this.serial = options.serial;
-    request.signal.addEventListener("abort", () => queueMicrotask(() => this.cancel()));
+    this.#source = request;
+    if (!this.canWait) this.watchForReset();
     options.completed.then(() => this.#sent.resolve(true), () => this.cancel());
     this.response = this.#respond();
     this.ended = this.#end();
@@ -89,6 +91,11 @@ export class Stream implements Claim {
     return this.#status !== undefined;
   }
 
+  /** Cancels the stream when its client does. Only for streams that last: it would add a tenth to a small reply's cost. */
+  watchForReset(): void {
+    this.#source.signal.onabort = () => queueMicrotask(() => this.cancel());
+  }
+
   /** Calls the handler. */
   start(): void {
     this.#turn.resolve(undefined);
@@ -104,7 +111,7 @@ export class Stream implements Claim {
     this.#isCancelled = true;
     this.refuse();
     this.#options.pipe.endWait(this);
-    this.request.destroy();
+    if (!this.canWait) this.request.destroy();
     this.#sent.resolve(false);
   }
 
@@ -128,7 +135,7 @@ export class Stream implements Claim {
 
   async #handle(): Promise<Reply> {
     await this.request.findBody();
-    if (this.request.destroyed) return { status: 400, detail: "The body has not arrived" };
+    if (this.#isCancelled || this.request.destroyed) return { status: 400, detail: "The body has not arrived" };
     const reply = await replyOfService(this.#options.context, this.request);
     const isUnread = "detail" in reply && !this.canWait && !this.request.complete;
     if (isUnread) await new Promise<void>((resolve) => discard(this.request, resolve, refusalDelay));
@@ -141,6 +148,7 @@ export class Stream implements Claim {
     if (isWhole) await this.#options.pipe.reserve(this, { bytes: body.length, isLarge: false });
     else this.#pieces = body && this.#piecesOf(body, reply.headers);
     if (this.#isCancelled) return new Response(null, { status: 503 });
+    if (this.#pieces !== undefined) this.watchForReset();
     // `Response` copies the bytes, which are never in shared memory.
     const content = isWhole ? body as Uint8Array<ArrayBuffer> : this.#pieces && ReadableStream.from(this.#pieces);
     const response = new Response(content, { status });

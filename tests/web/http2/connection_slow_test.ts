@@ -309,3 +309,20 @@ test("small replies that a client does not take stay in the budget, except for t
   }
   assert(fixture.underWay >= 12, `${fixture.underWay} streams count`);
 });
+
+test("a download of any size ends if it is cancelled before its handler returns", async () => {
+  const gate = Promise.withResolvers<void>();
+  let released = 0;
+  await using fixture = await open(async ({ url = "" }) => {
+    if (url === "/") return {};
+    await gate.promise;
+    return { body: url === "/events" ? () => {} : film.subarray(0, Number(url.slice(1))), release: () => released++ };
+  });
+  await using client = await Http2Client.open(fixture.web.port, paused);
+  const streams = ["/0", "/10", "/60000", "/3000000", "/events"].map((target) => client.begin({ target }));
+  await client.ask({ target: "/" });
+  for (const stream of streams) client.reset(stream);
+  await client.ask({ target: "/" });
+  gate.resolve();
+  await eventually(() => released === streams.length && fixture.underWay === 0);
+});
