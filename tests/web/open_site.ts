@@ -58,6 +58,7 @@ export async function openSite(
     connect: () => HttpConnection.open(port),
     [Symbol.asyncDispose]: async () => {
       await Promise.all(webs.map((web) => web.close()));
+      await site.close();
     },
   };
 }
