@@ -21,7 +21,7 @@ for (const name of ["launcher.sh", "self_extracting.sh", "install.sh"]) {
     name: `shellcheck finds nothing in ${name}`,
     ...canRun,
     fn: async () => {
-      const names = ["CONTENT", "HEAD_BYTES", "PACKED_BYTES", "RUNTIME_BYTES", "DENO_VERSION"];
+      const names = ["CONTENT", "HEAD_BYTES", "PACKED_BYTES", "RUNTIME_BYTES", "RUNTIME_CRC", "DENO_VERSION"];
       const values = Object.fromEntries([...names, "NAMES", "FILES"].map((key) => [key, "1"]));
       const input = await fillScript(name, values);
       try {
