@@ -55,8 +55,8 @@ END
 copy_runtime() {
   for other in "${1%/*}"/*; do
     [ -O "$other" ] && [ ! -L "$other" ] && [ -O "$other/deno" ] &&
-      [ -n "$(find "$other/deno" -prune -type f -perm 500 -size "${runtime_bytes}c")" ] || continue
-    cat "$other/deno" >"$2" && [ "$(cksum <"$2")" = "$runtime_crc $runtime_bytes" ] && return
+      [ -n "$(find "$other/deno" -prune -type f -perm 500 -size "${runtime_bytes}c")" ] &&
+      cat "$other/deno" >"$2" && [ "$(cksum <"$2")" = "$runtime_crc $runtime_bytes" ] && return
   done
   return 1
 }
