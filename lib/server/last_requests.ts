@@ -36,7 +36,7 @@ export interface StopLimits {
 
 /** The parts of a server that have requests. */
 export interface BusyParts {
-  readonly webFront: Pick<WebFront, "openRequests" | "confirmDownloads" | "drain"> | undefined;
+  readonly webFront: Pick<WebFront, "openRequests" | "confirmDownloads" | "endConnections" | "drain"> | undefined;
   readonly ringPort: Pick<RingPort, "isBusy">;
   readonly driver: Pick<Driver, "requestsUnderWay">;
 }
@@ -59,7 +59,8 @@ export class LastRequests {
       request.begunAt <= stoppedAt && (request.kind === "other" || (request.kind === "expected" && isNew(request)));
     await Promise.all([
       this.#waitWhile(() => ringPort.isBusy || this.#count(isEarlier) > 0, end),
-      this.#finishDownloads(limits),
+      // The answer to an upload then tells its client to send the next one on another connection.
+      this.#finishDownloads(limits).then(() => webFront?.endConnections()),
     ]);
     await webFront?.drain();
     await this.#waitWhile(() => this.#count(isNew) > 0, performance.now() + Math.min(lastMs, limits.requestsMs));

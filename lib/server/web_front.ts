@@ -220,6 +220,11 @@ export class WebFront {
     for (const port of this.#all) port.confirmDownloads();
   }
 
+  /** See {@linkcode WebServer.endConnections}. */
+  endConnections(): void {
+    for (const port of this.#all) port.endConnections();
+  }
+
   /** Accepts no more connections, and ends each one as soon as its requests are answered. */
   async drain(): Promise<void> {
     // A turn of the event loop accepts the connections in the system's queue, which would otherwise be reset.

@@ -35,6 +35,7 @@ async function playStop(planned: readonly Planned[], downloadsMs = 30_000): Prom
         }));
     },
     confirmDownloads() {},
+    endConnections() {},
     drain: () => Promise.resolve(void (drainedAt = now)),
   };
   await new LastRequests({ webFront, ringPort: { isBusy: false }, driver: { requestsUnderWay: 0 } })

@@ -270,12 +270,17 @@ export class WebServer {
     for (const connection of this.#connections.values()) connection.confirmDownloads?.();
   }
 
+  /** Ends each open connection as soon as its requests are answered. New ones are still accepted. */
+  endConnections(): void {
+    for (const connection of this.#connections.values()) connection.end();
+  }
+
   /** Stops listening, and ends each connection as soon as its requests are answered. */
   drain(): void {
     if (this.#isDraining) return;
     this.#isDraining = true;
     this.#listenerClosed = this.#listenerCheck.close();
-    for (const connection of this.#connections.values()) connection.end();
+    this.endConnections();
   }
 
   /** Closes all connections. Clients may still receive replies that are complete. */
