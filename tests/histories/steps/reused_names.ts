@@ -4,7 +4,7 @@
  */
 import { hash } from "node:crypto";
 import { stampAt } from "../../storage/sample.ts";
-import { passTime } from "../clock.ts";
+import { passTime, waitUntil } from "../clock.ts";
 import type { HttpRequest } from "../http_connection.ts";
 import { Ring, type Server } from "../servers.ts";
 import type { StepKind } from "./step.ts";
@@ -204,6 +204,8 @@ class Home {
 
   async #checkCopies({ isShort }: { readonly isShort: boolean }): Promise<void> {
     const { store, owner } = this.#server;
+    // Otherwise the status could count a copy that goes after this look, and the next look would miss its report.
+    await waitUntil("the versions are trimmed", () => store.keepsAllReplaced !== false);
     const isGone = ({ sha256 }: Copy) => !store.hasBody(sha256);
     const [gone, lost] = [this.#copies.filter(isGone), this.#lastCopies.filter(isGone)];
     this.#copies = this.#copies.filter((copy) => !gone.includes(copy));
