@@ -43,6 +43,7 @@ export const quickFiles = {
   "cli/server/server_flags_test.ts": () => import("../cli/server/server_flags_test.ts"),
   "cli/server/server_home_test.ts": () => import("../cli/server/server_home_test.ts"),
   "cli/server/unknown_variables_test.ts": () => import("../cli/server/unknown_variables_test.ts"),
+  "cli/service/former_domains_test.ts": () => import("../cli/service/former_domains_test.ts"),
   "cli/service/mirror_service_test.ts": () => import("../cli/service/mirror_service_test.ts"),
   "cli/service/service_test.ts": () => import("../cli/service/service_test.ts"),
   "cli/start/hosts_test.ts": () => import("../cli/start/hosts_test.ts"),

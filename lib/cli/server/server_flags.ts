@@ -622,7 +622,7 @@ function readDomains(value: FlagValue): readonly Domain[] {
 
 function readDomain(text: string, value: FlagValue): Domain {
   const [, given = "", folder = ""] = /^([^=]*)(?:=(.*))?$/s.exec(text) ?? [];
-  const name = canonicalIp(given) ?? given.toLowerCase().replace(/\.$/, "");
+  const name = domainNameIn(text);
   if (isIP(name) === 0 && !publicName.test(name)) {
     const expected = "a public host name, such as example.org, or an IP address";
     throw value.error(`${value.flag} must be ${expected}, not ${JSON.stringify(given)}`);
@@ -631,6 +631,12 @@ function readDomain(text: string, value: FlagValue): Domain {
   const error = path === "" ? undefined : nameError(path);
   if (error !== undefined) throw value.error(error);
   return { name, folder: path === "" ? "" : `${path}/` };
+}
+
+/** The name in a value of `--domain`, as certificates write it. */
+export function domainNameIn(text: string): string {
+  const [given = ""] = text.split("=", 1);
+  return canonicalIp(given) ?? given.toLowerCase().replace(/\.$/, "");
 }
 
 /** An IP address as certificates and browsers write it, without brackets; `undefined` for other texts. */

@@ -9,8 +9,9 @@
  */
 import { printable, quoteText } from "../../protocol/records/name.ts";
 import { readVariable } from "../../runtime/permissions.ts";
+import { mayAsk } from "../../runtime/question.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
-import { describeFlags, findMissingFlags, flagsPathIn } from "../../server/health/lasting_flags.ts";
+import { describeFlags, findMissingFlags, findNotedTexts, flagsPathIn } from "../../server/health/lasting_flags.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
 import { exists, readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -20,6 +21,7 @@ import { variableOf } from "../flags/variables.ts";
 import { isNewcomer, parseServerCommand, type ServeCommand, serverFlags } from "../server/server_flags.ts";
 import { isServerFolder } from "../server/server_folder.ts";
 import { assertNoDataLeft, dataFolderOf } from "../server/service_data.ts";
+import { chooseDomains } from "./former_domains.ts";
 import { checkFiles, textsOf, writtenFolders } from "./service_flags.ts";
 import { printServiceHealth } from "./service_health.ts";
 import { execute, isPackaged, packagedProgram, systemctl } from "./systemctl.ts";
@@ -43,7 +45,7 @@ export async function installServer(
 ): Promise<void> {
   assertSystemd();
   const before: Files = new Map([settingsFile, unitFile, dropInFile].map((path) => [path, readPrivateFile(path)]));
-  const settings = mergeSettings(before.get(settingsFile) ?? "", { args, folder: Deno.cwd(), variables: readVariable });
+  const { settings, warning } = chooseSettings(before.get(settingsFile) ?? "", { args, json: context.json });
   const variables = parseSettings(settings);
   const command = parseServerCommand([], (name) => variables.get(name));
   assertNoFlagLost(before.get(unitFile) ?? "", variables);
@@ -71,6 +73,7 @@ export async function installServer(
     const print = (line: string) => context.printExactly(line);
     print(`the service runs with the settings in ${settingsFile}; sudo ring status shows its ring`);
     if (ended !== undefined) print(`it no longer has ${ended.text}`);
+    if (warning !== undefined) context.warn(warning);
     return await printServiceHealth(print, {
       hasJoined,
       testsWebhook: args.some((word) => /^--?notify(=|$)/.test(word)),
@@ -87,6 +90,25 @@ export async function installServer(
     ? "It runs with its former settings"
     : "Nothing was installed";
   throw new LocalError(`The server did not start: ${reason}. ${outcome}`);
+}
+
+/** Merges the flags into the saved settings, with the former domains that the user wants to keep. */
+function chooseSettings(saved: string, { args, json }: { args: readonly string[]; json: boolean }) {
+  const place = { folder: Deno.cwd(), variables: readVariable };
+  const merged = mergeSettings(saved, { ...place, args });
+  const variables = parseSettings(merged);
+  const data = dataFolderOf(parseServerCommand([], (name) => variables.get(name)));
+  const given = domainsIn(merged);
+  // The server may have run by hand, or from a printed unit. If no domain is left, `endFlags` names these.
+  const noted = data === undefined || given.length === 0 ? [] : findNotedTexts(data, "domain");
+  const former = [...noted, ...domainsIn(saved)];
+  const { domains, warning } = chooseDomains(given, { former, canAsk: mayAsk({ json }) });
+  const flags = domains.map((text) => `--domain=${text}`);
+  return { settings: mergeSettings(merged, { ...place, args: flags, variables: () => undefined }), warning };
+}
+
+function domainsIn(settings: string): readonly string[] {
+  return parseSettings(settings).get(variableOf("domain"))?.match(/\S+/g) ?? [];
 }
 
 /**

@@ -62,6 +62,11 @@ export function findMissingFlags(folder: string, start: StartFlags): readonly La
   return missingIn(readNoted(folder), start);
 }
 
+/** The values of a flag that the server in a folder has noted. */
+export function findNotedTexts(folder: string, name: string): readonly string[] {
+  return readNoted(folder).flags.find((flag) => flag.name === name)?.texts ?? [];
+}
+
 /** For example `--domain a.org --agree --notify`. Leaves out the URL of the webhook, which may be secret. */
 export function describeFlags(flags: readonly LastingFlag[]): string {
   return flags.flatMap(({ name, texts }) => [`--${name}`, ...name === "notify" ? [] : texts]).join(" ");
