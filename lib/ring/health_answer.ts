@@ -57,6 +57,22 @@ export interface WebhookState {
   readonly test?: { readonly failure?: string };
 }
 
+/** A problem that was sent. `at` is the date of the message. */
+export type Sent = Pick<Problem, "kind" | "server" | "id" | "size" | "incarnation"> & { readonly at: number };
+
+/** The last message about each problem (`lib/server/news/sent_log.ts`). An entry without `sent` is a problem's end. */
+export type SentLog = readonly { readonly number: number; readonly key: string; readonly sent?: Sent }[];
+
+export const sentEntriesMax = 200;
+
+/** The facts by which servers agree on their messages, also if they can store nothing (`lib/server/news/alarms.ts`). */
+export interface AlarmState {
+  readonly log: SentLog;
+  /** The keys of the problems that the server found at its last look. Empty without `--notify`. */
+  readonly seen: readonly string[];
+  readonly isSending: boolean;
+}
+
 /** The most lasting flags of a server (`lib/server/health/lasting_flags.ts`). */
 export const flagsMax = 64;
 
@@ -107,6 +123,7 @@ export interface Condition {
   readonly port?: { readonly usual: number; readonly used: number };
   /** Its webhook. Absent if the server is of an older release, which may have one or not. */
   readonly webhook?: WebhookState;
+  readonly alarms?: AlarmState;
   /** The names of its lasting flags, and the flags of an earlier start that it lacks. */
   readonly flags?: readonly string[];
   readonly missingFlags?: readonly MissingFlag[];
@@ -167,6 +184,8 @@ export interface Problem {
   readonly id?: string;
   /** Present if its ID also changes for other reasons. It has become worse only if this number has grown. */
   readonly size?: number;
+  /** The incarnation of a server that is gone. It tells one absence from the next. */
+  readonly incarnation?: number;
   /** Other keys under which it may have been sent: by an older release, or together with other folders. */
   readonly formerKeys?: readonly string[];
 }

@@ -280,6 +280,7 @@ export class ServerParts {
       webFront: web,
       flags,
       webhook: courier,
+      alarms: () => this.#notifier.alarmState,
     });
     this.#notifier = new Notifier({
       ...sender,

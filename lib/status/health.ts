@@ -201,6 +201,7 @@ function findGone(server: SeenServer, { servers, now }: HealthFacts): Found {
     kind: hasLeft || (server.isUnmet && !isNeeded) ? "left" : "gone",
     about: server,
     since,
+    incarnation: member.incarnation,
     ...words.gone({
       name: nameOf(member),
       id: member.id,

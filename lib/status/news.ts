@@ -4,16 +4,28 @@
  * A problem is sent once, when it has lasted for some time. So a restart sends nothing, and servers that stop one after
  * the other share a message. It ends once, too (`all_clear.ts`).
  */
-import type { Health, Problem, ProblemKind } from "../ring/health_answer.ts";
+import type { Health, Problem, ProblemKind, Sent } from "../ring/health_answer.ts";
 import { endOf } from "./all_clear.ts";
 import { stateOfProblem } from "./problems.ts";
 import type { State } from "./state.ts";
 
-/** A problem that was sent. `at` is the date of the message. */
-export type Sent = Pick<Problem, "kind" | "server" | "id" | "size"> & { readonly at: number };
-
 /** The problems that were sent and have not ended, by their keys. */
 export type Told = Readonly<Record<string, Sent>>;
+
+/** The parts of a message, and the problems that are open after it. */
+export interface News {
+  readonly states: State[];
+  readonly told: Told;
+}
+
+/** The circumstances of a look at the health. */
+interface Look {
+  /** In milliseconds: a monotonic clock, and since 1970. */
+  readonly now: number;
+  readonly date: number;
+  /** The keys of the problems that other senders find. They would answer an all-clear with another alarm. */
+  readonly seenByOthers?: readonly string[];
+}
 
 /** The unit of all waits, in milliseconds. A restart of the program takes less time. */
 export const settleMsDefault = 30_000;
@@ -49,24 +61,15 @@ export class ProblemNews {
   /** When each problem was first seen, and when each of those that were sent was first missed. */
   #seen = new Map<string, number>();
   #over = new Map<string, number>();
+  #firstLookAt: number | undefined;
 
   constructor({ settleMs = settleMsDefault }: { readonly settleMs?: number } = {}) {
     this.#settleMs = settleMs;
   }
 
-  /** Forgets what was seen. Call this for any time without looks. */
-  reset(): void {
-    this.#seen.clear();
-    this.#over.clear();
-    this.dueAt = -Infinity;
-  }
-
-  /**
-   * Returns the news, and what has been sent after them. Returns the object `before` if nothing has changed.
-   *
-   * @param clocks in milliseconds: a monotonic clock, and since 1970
-   */
-  look(health: Health, before: Told, { now, date }: { now: number; date: number }): { states: State[]; told: Told } {
+  /** Returns the news. Their `told` is the object `before` if nothing has changed. */
+  look(health: Health, before: Told, { now, date, seenByOthers = [] }: Look): News {
+    this.#firstLookAt ??= now;
     const { problems } = health;
     const told = withPresentKeys(before, problems);
     const over = Object.entries(told).flatMap(([key, sent]) => {
@@ -74,12 +77,11 @@ export class ProblemNews {
       return end === undefined ? [] : { key, kind: sent.kind, ...end };
     });
     this.#seen = new Map(problems.map(({ key }) => [key, this.#seen.get(key) ?? now]));
+    for (const key of seenByOthers) this.#over.delete(key);
     this.#over = new Map(over.map(({ key }) => [key, this.#over.get(key) ?? now]));
 
-    const begun = problems.filter(({ key, id, size = Infinity }) => {
-      const sent = told[key];
-      return sent === undefined || (sent.id !== id && size > (sent.size ?? 0) && date - sent.at >= repeatMs);
-    }).map((problem) => ({ problem, at: this.#after(this.#seen.get(problem.key), lastingTimes[problem.kind]) }));
+    const begun = problems.filter((problem) => this.#isNews(problem, { sent: told[problem.key], date }))
+      .map((problem) => ({ problem, at: this.#after(this.#seen.get(problem.key), lastingTimes[problem.kind]) }));
     const ended = over.map((end) => ({ ...end, at: this.#after(this.#over.get(end.key), overTimes[end.kind]) }));
     const times = [...begun, ...ended].map(({ at }) => at);
     const first = Math.min(...times);
@@ -93,8 +95,15 @@ export class ProblemNews {
     const next = { ...told };
     const states: State[] = [];
     for (const { problem } of begun.filter(({ at }) => at <= now)) {
-      const { key, kind, server, id, size } = problem;
-      next[key] = { kind, at: date, ...(server && { server }), ...(id && { id }), ...(size && { size }) };
+      const { key, kind, server, id, size, incarnation } = problem;
+      next[key] = {
+        kind,
+        at: date,
+        ...(server && { server }),
+        ...(id && { id }),
+        ...(size && { size }),
+        ...(incarnation && { incarnation }),
+      };
       states.push({ ...stateOfProblem(problem, date), kind, key });
     }
     for (const { key, allClear } of ended.filter(({ at }) => at <= now)) {
@@ -103,6 +112,16 @@ export class ProblemNews {
       states.push({ tone: "calm", ...allClear, key });
     }
     return { states, told: next };
+  }
+
+  #isNews(
+    { key, id, size = Infinity, incarnation = 0 }: Problem,
+    { sent, date }: { sent: Sent | undefined; date: number },
+  ): boolean {
+    if (sent === undefined) return true;
+    // The server was back before this one started, and the note of its all-clear may be lost.
+    if (incarnation > (sent.incarnation ?? Infinity) && this.#seen.get(key) === this.#firstLookAt) return true;
+    return sent.id !== id && size > (sent.size ?? 0) && date - sent.at >= repeatMs;
   }
 
   #after(time = Infinity, times = 1): number {

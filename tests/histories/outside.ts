@@ -24,6 +24,8 @@ export class Webhook {
   onMessage: (message: Message) => void = () => {};
   /** Whether it answers with 503. */
   isDown = false;
+  /** The server that gets 503 even while the webhook is up, as its token has expired. */
+  expired: string | undefined;
   /** The server whose requests do not arrive. */
   offline: string | undefined;
   /** How many test messages it has accepted. */
@@ -41,10 +43,14 @@ export class Webhook {
     return `https://webhook.invalid/?${new URLSearchParams({ sender })}`;
   }
 
+  refuses(sender: string): boolean {
+    return this.isDown || sender === this.expired;
+  }
+
   answer(url: URL, body: string): Response {
     const sender = url.searchParams.get("sender") ?? "";
     if (sender === this.offline) throw new TypeError("The network is unreachable");
-    if (this.isDown) {
+    if (this.refuses(sender)) {
       this.refusedAt.set(sender, Date.now());
       return new Response(null, { status: 503 });
     }

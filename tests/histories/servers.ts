@@ -381,9 +381,11 @@ export class Ring implements AsyncDisposable {
     return this.servers.filter(({ isRunning }) => isRunning);
   }
 
-  /** Whether a message can arrive: a running server has `--notify`, and the webhook is up. */
+  /** Whether a message can arrive: a running server has `--notify`, and the webhook accepts it. */
   get canSend(): boolean {
-    return this.webhook?.isDown === false && this.live.some(({ withoutFlags }) => !withoutFlags.includes("notify"));
+    return this.live.some(({ name, withoutFlags }) =>
+      !withoutFlags.includes("notify") && this.webhook?.refuses(name) === false
+    );
   }
 
   /** One of the running servers; any number names one. */

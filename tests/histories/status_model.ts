@@ -5,7 +5,8 @@
  * 1. At every moment, no server claims more than is true: that all is well, that a server has every file, or a number
  *    of copies.
  * 2. After a short time, the status has every trouble, and no other problem.
- * 3. A trouble that has lasted was sent once. No other alarm is sent.
+ * 3. A trouble that has lasted was sent, if any webhook accepts it. Nothing excuses silence. It is sent again only if
+ *    it is worse, or if its first message may not be noted. No other alarm is sent.
  * 4. An all-clear follows an alarm, and only if its trouble is over. A server or a backup that works again gets one.
  */
 import type { Health, Problem, ProblemKind } from "../../lib/ring/health_answer.ts";
@@ -58,6 +59,16 @@ interface Sent {
   readonly keys: Map<string, { readonly sender: string; readonly at: number; readonly mayForget: boolean }>;
 }
 
+/** An alarm without an all-clear. */
+interface OpenAlarm {
+  readonly kind: string;
+  readonly title: string;
+  /** Whether it has to get one: it is not dismissed. */
+  isOwed: boolean;
+  /** The names of the servers that surely have a note of it. One of them has to run for the all-clear. */
+  readonly knownTo: Set<string>;
+}
+
 /** Follows the status and the messages of one ring. */
 export class StatusModel {
   readonly #ring: Ring;
@@ -71,7 +82,8 @@ export class StatusModel {
   /** When each trouble last became worse. A message from earlier in that step is read only at its end. */
   readonly #worseAt = new Map<string, number>();
   /** The alarms without an all-clear, by their keys. Servers that know different things may each send both. */
-  readonly #open = new Map<string, { readonly kind: string; readonly title: string; isOwed: boolean }>();
+  readonly #open = new Map<string, OpenAlarm>();
+  /** Whether a server may lack the note of a message. That ends when all have run together, and could write. */
   #mayHaveForgotten = false;
   #truthOf: () => Truth = () => ({ troubles: [], lacking: new Map() });
   #before: readonly Trouble[] = [];
@@ -128,11 +140,9 @@ export class StatusModel {
 
   async #checkMessages(lastedMs: number): Promise<string[]> {
     const wasSure = ({ text }: Trouble) => this.#before.some((one) => one.text === text && one.isSure);
-    // An alarm about two clocks that differ stays open if the other one goes wrong at once. So does one about a
-    // server that was back only while the sender was off.
+    // An alarm about two clocks that differ stays open if the other one goes wrong at once.
     const wasSent = (trouble: Trouble) =>
       this.#sent.has(trouble.text) ||
-      (isOf(trouble, "gone") && this.#mayHaveForgotten && this.#open.has(`gone ${trouble.server?.id}`)) ||
       (isOf(trouble, "clock") && this.#open.values().some(({ kind }) => kind === "clock"));
     const findUnsent = () =>
       this.#truthOf().troubles.filter((trouble) =>
@@ -146,7 +156,7 @@ export class StatusModel {
       wrong.push(...this.#readMessages());
     }
     for (const [key, alarm] of this.#open) alarm.isOwed &&= !this.#troublesOf(key).some((one) => one.isDismissed);
-    const { troubles } = this.#truthOf();
+    const { troubles, mayForget = false } = this.#truthOf();
     for (const [text, recent] of this.#recent) {
       const trouble = troubles.find((one) => one.text === text);
       // It may be news again if it was over, or unknown, for a moment. It has to be if it was over for long.
@@ -154,12 +164,25 @@ export class StatusModel {
       // A disk at its limit is full again and again, and each reboot hides who has --notify.
       const overMs = isOf(recent, "full", "room", "unwatched") ? dueMs.long : dueMs.usual;
       // A server that is off does not catch up, and nobody sees whether it has room.
-      const lasts = trouble !== undefined || (isOf(recent, "behind", "full") && recent.server?.isRunning === false);
+      const lasts = trouble !== undefined || (isOf(recent, "behind", "full") && recent.server?.isRunning === false) ||
+        // For the owner, a server is off until its all-clear.
+        (isOf(recent, "gone") && this.#open.has(`gone ${recent.server?.id}`));
       if (lasts || lastedMs < overMs || !this.#ring.canSend) continue;
       this.#sent.delete(text);
       this.#recent.delete(text);
     }
+    const { live, servers, canSend } = this.#ring;
+    for (const { knownTo } of mayForget ? [] : this.#open.values()) {
+      if (this.#isAnyRunning(knownTo)) live.forEach(({ name }) => knownTo.add(name));
+    }
+    if (!mayForget && canSend && live.length === servers.length && lastedMs >= dueMs.long) {
+      this.#mayHaveForgotten = false;
+    }
     return [...wrong, ...findOpen(), ...findUnsent().map(({ text }) => `no message says that ${text}`)];
+  }
+
+  #isAnyRunning(names: ReadonlySet<string>): boolean {
+    return this.#ring.live.some(({ name }) => names.has(name));
   }
 
   #troublesOf(key: string): Trouble[] {
@@ -169,9 +192,10 @@ export class StatusModel {
 
   #findMissedAllClears(): string[] {
     const isListed = (key: string) => this.#ring.servers.some(({ id }) => key === `gone ${id}`);
-    return [...this.#mayHaveForgotten ? [] : this.#open]
-      .filter(([key, { kind, isOwed }]) =>
-        isOwed && (kind === "backup" || isListed(key)) && this.#troublesOf(key).length === 0
+    return [...this.#open]
+      .filter(([key, { kind, isOwed, knownTo }]) =>
+        isOwed && this.#isAnyRunning(knownTo) && (kind === "backup" || isListed(key)) &&
+        this.#troublesOf(key).length === 0
       )
       .map(([, { title }]) => `no all-clear follows: ${title}`);
   }
@@ -197,7 +221,7 @@ export class StatusModel {
           if (key !== "") yield* this.#readAllClear(key, title);
           continue;
         }
-        this.#open.set(key, { kind, title, isOwed: true });
+        this.#open.set(key, { kind, title, isOwed: true, knownTo: new Set([sender]) });
         const { server } = this.#problems.get(key) ?? {};
         const troubles = [...this.#recent.values()].filter((trouble) => describes({ kind, server }, trouble));
         if (troubles.length === 0) yield `a message says without a reason: ${title}`;

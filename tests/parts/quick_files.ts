@@ -203,6 +203,7 @@ export const quickFiles = {
   "server/modules_test.ts": () => import("../server/modules_test.ts"),
   "server/news/backups_test.ts": () => import("../server/news/backups_test.ts"),
   "server/news/mirror_keeper_test.ts": () => import("../server/news/mirror_keeper_test.ts"),
+  "server/news/sent_log_test.ts": () => import("../server/news/sent_log_test.ts"),
   "server/news/shared_notes_test.ts": () => import("../server/news/shared_notes_test.ts"),
   "server/news/webhook_test.ts": () => import("../server/news/webhook_test.ts"),
   "server/origin_test.ts": () => import("../server/origin_test.ts"),

@@ -145,3 +145,10 @@ Deno.test("the manual has each kind of problem, with the time after which it is 
     assertEquals(news.dueAt, Number(count) * (unitMs[unit] ?? 0), kind);
   }
 });
+
+Deno.test("a problem gets no all-clear while another sender finds it", () => {
+  const [news, told] = [new ProblemNews(), { "gone b": { kind: "gone", server: "b", at: 0 } }];
+  const countAt = (now: number, seenByOthers: string[]) =>
+    news.look(healthWith(well), told, { now, date: now, seenByOthers }).states.length;
+  assertEquals([countAt(0, ["gone b"]), countAt(60_000, ["gone b"]), countAt(90_000, [])], [0, 0, 1]);
+});

@@ -7,10 +7,22 @@ import {
   type Health,
   lostNamesMax,
   problemsMax,
+  sentEntriesMax,
   webhookStates,
 } from "../../ring/health_answer.ts";
 import { membersMax } from "../../ring/membership/member.ts";
-import { listOf, objectOf, oneOf, readCount, readDate, type Reader, readId, readTrue, textUpTo } from "../field.ts";
+import {
+  listOf,
+  objectOf,
+  oneOf,
+  readBoolean,
+  readCount,
+  readDate,
+  type Reader,
+  readId,
+  readTrue,
+  textUpTo,
+} from "../field.ts";
 
 /** The most steps of a problem. */
 const stepsMax = 16;
@@ -37,6 +49,20 @@ export const readDroppedFiles = objectOf(namedFiles, {
   newsAt: readDate,
   isAccepted: readTrue,
 });
+
+/** Reads a problem that was sent. */
+export const readSent = objectOf({ kind: readSentence, at: readDate }, {
+  server: readSentence,
+  id: readSentence,
+  size: readCount,
+  incarnation: readCount,
+});
+
+/** Reads the last message about each problem. */
+export const readSentLog = listOf(
+  objectOf({ number: readCount, key: readSentence }, { sent: readSent }),
+  sentEntriesMax,
+);
 
 export const readCondition: Reader<Condition> = objectOf(
   {
@@ -66,6 +92,7 @@ export const readCondition: Reader<Condition> = objectOf(
       failure: readSentence,
       test: objectOf({}, { failure: readSentence }),
     }),
+    alarms: objectOf({ log: readSentLog, seen: listOf(readSentence, problemsMax), isSending: readBoolean }),
     flags: readFlags,
     missingFlags: listOf(objectOf({ name: readSentence, since: readDate }), flagsMax),
     room: objectOf({ freeBytes: readCount, bytesInAll: readCount }),

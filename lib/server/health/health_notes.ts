@@ -15,12 +15,11 @@ import {
   readName,
   textUpTo,
 } from "../../protocol/field.ts";
-import { readDroppedFiles } from "../../protocol/wire/health_messages.ts";
+import { readDroppedFiles, readSentLog } from "../../protocol/wire/health_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
-import { type DroppedFiles, lostFilesMax } from "../../ring/health_answer.ts";
+import { type DroppedFiles, lostFilesMax, type SentLog } from "../../ring/health_answer.ts";
 import { ifFound, replaceFile } from "../../storage/disk/data_directory.ts";
 import type { Job } from "../jobs.ts";
-import { readSentLog, type SentLog } from "../news/sent_log.ts";
 
 /** The most dates, and the most ports: a list has 512 members. */
 const entriesMax = 1024;
@@ -59,7 +58,7 @@ export class HealthNotes implements Job {
   lostAt: number | undefined;
   dropped: DroppedFiles | undefined;
   rebuiltAt: number | undefined;
-  /** The messages of `--notify`. */
+  /** The messages of `--notify`, from all servers. */
   sent: SentLog = [];
   /** Whether the ring was private when the server last looked. A rebuilt database may have lost that record. */
   wasPrivate = false;

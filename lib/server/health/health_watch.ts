@@ -13,7 +13,7 @@ import { currentList, decodeMirrorList, type MirrorList } from "../../protocol/o
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { healthOf, newcomerOf, type SeenServer } from "../../status/health.ts";
 import type { Address } from "../../ring/address.ts";
-import type { Health } from "../../ring/health_answer.ts";
+import type { AlarmState, Health } from "../../ring/health_answer.ts";
 import { isLive, type Member } from "../../ring/membership/member.ts";
 import type { ClientRequest, StatusAnswer } from "../../ring/request.ts";
 import { MirrorFile } from "../../web/api/mirror_file.ts";
@@ -41,11 +41,15 @@ const log = logger("server");
 export interface HealthWatchOptions extends OwnConditionOptions {
   readonly backend: ServerBackend;
   readonly dialler: Pick<Dialler, "ask">;
+  readonly alarms: () => AlarmState;
 }
 
 /** The health of a ring, as one server finds it. */
 export class HealthWatch {
   readonly own: OwnCondition;
+  /** The states of the other servers that have answered for the last result. */
+  lastAlarms: readonly AlarmState[] = [];
+  readonly #alarms: HealthWatchOptions["alarms"];
   readonly #backend: ServerBackend;
   readonly #dialler: Pick<Dialler, "ask">;
   readonly #webhook: HealthWatchOptions["webhook"];
@@ -58,6 +62,7 @@ export class HealthWatch {
   #waiting: Promise<Health> | undefined;
 
   constructor(options: HealthWatchOptions) {
+    this.#alarms = options.alarms;
     this.#backend = options.backend;
     this.#dialler = options.dialler;
     this.#webhook = options.webhook;
@@ -104,7 +109,7 @@ export class HealthWatch {
   async answer({ with: part, testsWebhook }: Extract<ClientRequest, { type: "STATUS" }>): Promise<StatusAnswer> {
     if (testsWebhook) this.#webhook?.requestTest();
     // The condition comes first: a client that waits for a change of it must not get an older health.
-    const condition = this.own.read();
+    const condition = { ...this.own.read(), alarms: this.#alarms() };
     const health = part === "health" && { health: await this.read() };
     return { ...this.#backend.status(), condition, ...health };
   }
@@ -138,6 +143,7 @@ export class HealthWatch {
     const { secretMarks } = this.#backend.mirrors;
     const health = healthOf({ servers, mirrors, backups, secretMarks, areDifferent, isDismissed, earlier, now });
     this.#last = { health, at, version };
+    this.lastAlarms = servers.flatMap(({ status }) => status?.condition?.alarms ?? []);
     return health;
   }
 

@@ -1,33 +1,27 @@
 /**
- * The notifier: sends the problems of the ring to a webhook (`--notify`), once for the whole ring.
+ * The notifier: sends the news of the ring to a webhook (`--notify`): tests, problems, and the events of mirrors.
  *
- * 1. The servers that have the flag list themselves in a file that every server has. The first live one is the sender.
- * 2. The sender works out the health when its list or its files change, and every five minutes. Another server whose
- *    own condition has changed asks the sender for the health, and so makes it look at once.
- * 3. `ProblemNews` decides which problems are due. The sender notes in the file what the webhook has accepted, so no
- *    message is repeated after a restart, or by the next sender (`sent_log.ts`).
+ * The servers that have the flag list themselves in a file that every server has. `alarms.ts` decides which of them
+ * sends a problem. A server whose condition has changed, or that has sent a problem, asks the other senders for the
+ * health, and so makes them look at once.
  *
  * The events of mirrors are in the list of mirrors, which also notes that they were sent.
  * `courier.ts` delivers the messages.
  */
 import type { Backend } from "../../files/server_backend.ts";
 import { describeForWebhook } from "../../status/mirrors.ts";
-import { ProblemNews, settleMsDefault } from "../../status/news.ts";
+import { settleMsDefault } from "../../status/news.ts";
 import type { State } from "../../status/state.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
-import type { Health } from "../../ring/health_answer.ts";
-import { comparePlace, isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
+import type { AlarmState } from "../../ring/health_answer.ts";
+import type { Member, MemberId } from "../../ring/membership/member.ts";
 import { MirrorFile } from "../../web/api/mirror_file.ts";
 import { describeDisclosure, type Disclosures } from "../computers/disclosures.ts";
-import type { HealthNotes } from "../health/health_notes.ts";
 import type { HealthWatch } from "../health/health_watch.ts";
 import type { Job } from "../jobs.ts";
+import { Alarms, type AlarmsOptions, sendersInTurn } from "./alarms.ts";
 import type { Courier, Outcome } from "./courier.ts";
-import { mergeLog, numberIn, toldIn, withMessage, withoutEnded } from "./sent_log.ts";
-import { type Fields, objectIn, SharedNotes } from "./shared_notes.ts";
-
-/** The shortest and the longest time between two looks at the health, as multiples of `settleMs`. */
-const lookTimes = { min: 1 / 6, max: 10 };
+import { type Fields, objectIn, SharedNotes, textsIn } from "./shared_notes.ts";
 
 /**
  * The times for events of mirrors, in milliseconds: the greatest age, and the delay between two servers. The first
@@ -38,10 +32,10 @@ const eventMs = { ageMax: 24 * 3_600_000, turn: 60_000 };
 /** Dependencies of {@linkcode Notifier}. */
 export interface NotifierOptions {
   readonly self: MemberId;
-  readonly notes: Pick<HealthNotes, "sent" | "noteSent">;
+  readonly notes: AlarmsOptions["notes"];
   readonly backend: Backend;
   readonly members: () => readonly Member[];
-  readonly health: Pick<HealthWatch, "read" | "last" | "version" | "ownVersion" | "alert">;
+  readonly health: AlarmsOptions["health"] & Pick<HealthWatch, "ownVersion" | "alert">;
   /** Absent if the ring has no secret. */
   readonly disclosures?: Disclosures | undefined;
   /** Absent if this server sends nothing. */
@@ -55,26 +49,18 @@ export class Notifier implements Job {
   readonly #settleMs: number;
   /** The fields `senders` and `tested`. Older releases read them, too, and keep further ones. */
   readonly #webhooks: SharedNotes;
-  /**
-   * The fields `senders`, `failed`, `told` and `included`. Releases that send no problems are not among these senders.
-   */
+  /** The fields `senders`, `failed`, `log` and `told`. Releases that send no problems are not among these senders. */
   readonly #problems: SharedNotes;
   readonly #mirrors: MirrorFile;
-  readonly #news: ProblemNews;
+  readonly #alarms: Alarms | undefined;
   /** Aborts when the server stops. */
   #signal = new AbortController().signal;
   /** When this server was started, or last had every file. */
   #currentAt: number;
   /** Whether the files say rightly whether this server has the flag. */
   #isListed = false;
-  /** The `ownVersion` of the health that the sender knows. */
+  /** The `ownVersion` of the health that the senders know. */
   #alertedAt = 0;
-  /** When this server has last asked for the health, and the version of that. */
-  #looked = { at: -Infinity, version: "" };
-  /** When another server became the sender. That may last only a moment, as after a pause, and then the waits go on. */
-  #replacedAt: number | undefined;
-  /** The last health that has no unsent news. */
-  #handled: Health | undefined;
   /**
    * The IDs of the events that this server has sent, as the ring may be unable to store that; and when to send more.
    */
@@ -89,7 +75,12 @@ export class Notifier implements Job {
     this.#webhooks = new SharedNotes(backend, { name: ownNames.sentNews, now });
     this.#problems = new SharedNotes(backend, { name: ownNames.sentProblems, now });
     this.#mirrors = new MirrorFile(backend);
-    this.#news = new ProblemNews({ settleMs: this.#settleMs });
+    this.#alarms = courier && new Alarms({ ...options, courier, file: this.#problems, settleMs: this.#settleMs });
+  }
+
+  /** The part of this server's condition. A server that has lost its flag still passes on the earlier messages. */
+  get alarmState(): AlarmState {
+    return this.#alarms?.state ?? { log: this.#options.notes.sent, seen: [], isSending: false };
   }
 
   #now(): number {
@@ -106,36 +97,27 @@ export class Notifier implements Job {
 
   async run(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
-    const { self, courier, health } = this.#options;
+    const { self, courier, health, members } = this.#options;
     const webhooks = await this.#register(this.#webhooks);
-    if (courier !== undefined) await this.#shareSent();
-    const problems = await this.#register(this.#problems);
+    const senders = sendersInTurn(members(), await this.#register(this.#problems));
+    const isSelf = ({ id }: Member) => id === self;
+    const alertOthers = () => Promise.all(senders.filter((one) => !isSelf(one)).map((one) => health.alert(one)));
     this.#isListed = this.#webhooks.isSaved && this.#problems.isSaved;
-    const [sender] = this.#inTurn(problems);
     if (health.ownVersion !== this.#alertedAt) {
       this.#alertedAt = health.ownVersion;
-      if (sender !== undefined && sender.id !== self) await health.alert(sender);
+      await alertOthers();
     }
     if (courier === undefined) return;
     if (objectIn(webhooks.tested)[self] === courier.mark) courier.noteTested();
     const wasReady = courier.isReady && !courier.needsTest;
     if (courier.needsTest) await this.#send(courier, "test");
     await this.#sendDisclosures(courier);
-    if (this.#now() - (this.#replacedAt ?? Infinity) >= this.#settleMs) this.#news.reset();
-    this.#replacedAt = sender?.id === self ? undefined : this.#replacedAt ?? this.#now();
-    if (this.#replacedAt === undefined) await this.#sendProblems(courier, problems);
-    await this.#sendEvents(courier, this.#inTurn(webhooks).findIndex(({ id }) => id === self));
+    const outcome = senders.some(isSelf) ? await this.#alarms?.send(senders.findIndex(isSelf), signal) : undefined;
+    if (outcome === "sent") await alertOthers();
+    if (outcome !== undefined) await this.#noteOutcome(courier, outcome);
+    await this.#sendEvents(courier, sendersInTurn(members(), webhooks).findIndex(isSelf));
     // Any news has had its turn first.
     if (wasReady && courier.state.state === "failing") await this.#send(courier, "test");
-  }
-
-  /** Adds the messages of this server to the shared file, if it lacks some. */
-  async #shareSent(): Promise<void> {
-    const [{ self, notes }, fields] = [this.#options, await this.#problems.read()];
-    const log = withoutEnded(notes.sent, { fields, self });
-    if (log.length < notes.sent.length) notes.noteSent(log);
-    const merge = (fields: Fields) => mergeLog(fields, { log: notes.sent, self });
-    if (merge(fields) !== undefined) await this.#problems.change("told", merge);
   }
 
   /** Reads a file, and makes sure that it lists this server as a sender if, and only if, this has the flag. */
@@ -157,44 +139,6 @@ export class Notifier implements Job {
 
   #isMember(id: string): boolean {
     return this.#options.members().some((member) => member.id === id);
-  }
-
-  /**
-   * The live senders in a file, in the order of the circle. Those that catch up come later, and those whose webhook has
-   * failed come last, in the order of their failures.
-   */
-  #inTurn({ senders, failed }: Fields): readonly Member[] {
-    const [ids, failedIds] = [textsIn(senders), textsIn(failed)];
-    const failure = ({ id }: Member) => failedIds.indexOf(id);
-    const isJoining = ({ status }: Member) => Number(status === "joining");
-    return this.#options.members().filter((member) => isLive(member) && ids.includes(member.id))
-      .sort((a, b) => failure(a) - failure(b) || isJoining(a) - isJoining(b) || comparePlace(a, b));
-  }
-
-  /** Sends the problems that are due. If the webhook does not accept them, they stay due. */
-  async #sendProblems(courier: Courier, shared: Fields): Promise<void> {
-    const { health: watch, notes, self } = this.#options;
-    const [now, { version }] = [this.#now(), watch];
-    const { isReady } = courier;
-    const times = (now - this.#looked.at) / this.#settleMs;
-    const isChanged = version !== this.#looked.version && times >= lookTimes.min;
-    if (isChanged || times >= lookTimes.max || (isReady && now >= this.#news.dueAt)) {
-      this.#looked = { at: now, version };
-      await watch.read();
-    }
-    const health = watch.last;
-    if (health === undefined || health === this.#handled || this.#signal.aborted) return;
-    const before = toldIn(shared);
-    // A message that this webhook is failing would be wrong as soon as it arrived.
-    const problems = health.problems.filter(({ kind, server, key }) =>
-      kind !== "webhook" || server !== self || key in before
-    );
-    const { states, told } = this.#news.look({ ...health, problems }, before, { now, date: Date.now() });
-    if (!isReady || (states.length > 0 && await this.#send(courier, states) !== "sent")) return;
-    this.#handled = health;
-    if (told === before) return;
-    notes.noteSent(withMessage(notes.sent, { before, after: told, numberMin: numberIn(shared, self) }));
-    await this.#shareSent();
   }
 
   /** Reports that somebody has got the ring's secret through a computer. */
@@ -227,25 +171,25 @@ export class Notifier implements Job {
 
   /** Sends a message, and notes the outcome in the ring. After `later`, call this again. */
   async #send(courier: Courier, news: readonly State[] | "test"): Promise<Outcome> {
+    const outcome = await courier.send(news, this.#signal);
+    await this.#noteOutcome(courier, outcome);
+    return outcome;
+  }
+
+  async #noteOutcome(courier: Courier, outcome: Outcome): Promise<void> {
     const { self } = this.#options;
     const noted = objectIn((await this.#webhooks.read()).tested)[self];
-    const outcome = await courier.send(news, this.#signal);
     if (outcome === "failed") {
       await this.#problems.change("failed", ({ failed }) => ({ failed: [...this.#othersIn(failed), self] }));
     }
     // Without its mark, the webhook gets a test message at the next start.
     const mark = outcome === "sent" ? courier.mark : courier.hasFailed ? undefined : noted;
-    if (mark === noted) return outcome;
+    if (mark === noted) return;
     await this.#webhooks.change("tested", ({ tested }) => ({
       tested: {
         ...Object.fromEntries(Object.entries(objectIn(tested)).filter(([id]) => this.#isMember(id))),
         [self]: mark,
       },
     }));
-    return outcome;
   }
-}
-
-function textsIn(value: unknown): readonly string[] {
-  return Array.isArray(value) ? value.filter((item) => typeof item === "string") : [];
 }

@@ -1,66 +1,80 @@
 /**
- * The alarms and all-clears that one server has sent, and their way into the field `told` of the senders' shared file.
+ * The sent log: the last alarm or all-clear of each problem, whichever server has sent it.
  *
- * Servers that are apart both write that file, and only one version survives. So each server also keeps its entries on
- * its own disk, with growing numbers. The field `included` has the last number of each server that `told` includes. A
- * server that finds a lower number there applies its later entries again. Older releases keep that field as it is.
+ * Merging two logs keeps the later entry of each problem. So copies can travel by any way, and in any order: in a
+ * server's `health.json`, in its status, and in the field `log` of the senders' shared file. The number of an entry is
+ * its date, but always above that of the entry which it replaces, as a clock may be wrong.
+ *
+ * Older releases read and write only the field `told` of that file, and keep `log` as it is. So the differences between
+ * the two fields are their messages.
  */
-import { listOf, objectOf, readCount, readDate, textUpTo } from "../../protocol/field.ts";
+import { readSent, readSentLog } from "../../protocol/wire/health_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
-import type { MemberId } from "../../ring/membership/member.ts";
+import { sentEntriesMax, type SentLog } from "../../ring/health_answer.ts";
 import { ignoring } from "../../runtime/errors.ts";
-import type { Sent, Told } from "../../status/news.ts";
+import type { Told } from "../../status/news.ts";
 import { type Fields, objectIn } from "./shared_notes.ts";
 
-/** The most entries. Each problem has at most one. */
-const entriesMax = 200;
+type Entry = SentLog[number];
 
-/** The entries, the oldest first. One without `sent` is the end of its problem. */
-export type SentLog = readonly { readonly number: number; readonly key: string; readonly sent?: Sent }[];
+/** The problems that were sent and have not ended. */
+export function toldOf(log: SentLog): Told {
+  return Object.fromEntries(log.flatMap(({ key, sent }) => sent ? [[key, sent]] : []));
+}
 
-const readText = textUpTo(64 * 1024);
-const readSent = objectOf({ kind: readText, at: readDate }, { server: readText, id: readText, size: readCount });
+/** The later entry of each problem, the oldest first. Returns the object `log` if `other` adds nothing. */
+export function mergeLogs(log: SentLog, other: SentLog): SentLog {
+  const latest = new Map([...other, ...log].sort(compareEntries).map((entry) => [entry.key, entry]));
+  const merged = [...latest.values()].sort(compareEntries).slice(-sentEntriesMax);
+  return merged.every((entry) => log.includes(entry)) ? log : merged;
+}
 
-/** Decodes the log in `health.json`. */
-export const readSentLog = listOf(objectOf({ number: readCount, key: readText }, { sent: readSent }), entriesMax);
+/** The log after a message that has left these problems open. An end without a `date` just follows its alarm. */
+export function withMessage(log: SentLog, { told, date = 0 }: { told: Told; date?: number }): SentLog {
+  const before = toldOf(log);
+  const changed = Object.keys({ ...before, ...told }).filter((key) => before[key]?.at !== told[key]?.at);
+  const entries = changed.map((key): Entry => {
+    const [sent, replaced] = [told[key], log.find((entry) => entry.key === key)];
+    return { number: Math.max(sent?.at ?? date, (replaced?.number ?? 0) + 1), key, ...(sent && { sent }) };
+  });
+  return mergeLogs(log, entries);
+}
 
-/** The problems in the shared file. Ignores invalid ones. */
-export function toldIn({ told }: Fields): Told {
+/**
+ * The log in the shared file, with the messages of older releases. Such a release also ends the problems that it does
+ * not know, so those that are still `seen` stay open.
+ */
+export function logIn(fields: Fields, seen: readonly string[]): SentLog {
+  const stored = storedLogIn(fields);
+  const lasting = toldOf(stored.filter(({ key }) => seen.includes(key)));
+  return withMessage(stored, { told: { ...lasting, ...toldIn(fields) } });
+}
+
+/** The fields of the shared file that change with a log; `undefined` if the file has all its entries. */
+export function fieldsWith(
+  fields: Fields,
+  { log, seen }: { log: SentLog; seen: readonly string[] },
+): Fields | undefined {
+  const [stored, merged] = [storedLogIn(fields), mergeLogs(logIn(fields, seen), log)];
+  const added = mergeLogs(stored, merged).filter((entry) => !stored.includes(entry));
+  if (added.length === 0) return undefined;
+  return { log: merged, told: { ...toldIn(fields), ...Object.fromEntries(added.map(({ key, sent }) => [key, sent])) } };
+}
+
+/** In a tie, the end is later: that can repeat an alarm, but never hides one. */
+function compareEntries(a: Entry, b: Entry): number {
+  return a.number - b.number || Number(a.key > b.key) - Number(a.key < b.key) || Number(!a.sent) - Number(!b.sent);
+}
+
+function storedLogIn({ log = [] }: Fields): SentLog {
+  return ignoring([ProtocolError], () => readSentLog(log, "log")) ?? [];
+}
+
+/** Ignores invalid problems. */
+function toldIn({ told }: Fields): Told {
   return Object.fromEntries(
     Object.entries(objectIn(told)).flatMap(([key, value]) =>
       ignoring([ProtocolError], () => [[key, readSent(value, key)] as const]) ?? []
     ),
   );
-}
-
-/** The last number of a server that the shared file includes. */
-export function numberIn({ included }: Fields, self: MemberId): number {
-  const number = objectIn(included)[self];
-  return typeof number === "number" ? number : 0;
-}
-
-/** The log after a message. The new entries come after `numberMin`, also if the log was lost. */
-export function withMessage(
-  log: SentLog,
-  { before, after, numberMin }: { before: Told; after: Told; numberMin: number },
-): SentLog {
-  const number = Math.max(numberMin, log.at(-1)?.number ?? 0) + 1;
-  const keys = Object.keys({ ...before, ...after }).filter((key) => before[key] !== after[key]);
-  const entries = keys.map((key) => ({ number, key, ...(after[key] && { sent: after[key] }) }));
-  return [...log.filter(({ key }) => !keys.includes(key)), ...entries].slice(-entriesMax);
-}
-
-/** The fields of the shared file that change with the entries which it lacks; `undefined` if it has all. */
-export function mergeLog(fields: Fields, { log, self }: { log: SentLog; self: MemberId }): Fields | undefined {
-  const lacked = log.filter(({ number }) => number > numberIn(fields, self));
-  if (lacked.length === 0) return undefined;
-  return {
-    told: { ...toldIn(fields), ...Object.fromEntries(lacked.map(({ key, sent }) => [key, sent])) },
-    included: { ...objectIn(fields.included), [self]: lacked.at(-1)?.number },
-  };
-}
-
-/** The log without the alarms that another server has ended. Applied again, one would silence the next alarm. */
-export function withoutEnded(log: SentLog, { fields, self }: { fields: Fields; self: MemberId }): SentLog {
-  return log.filter(({ number, key, sent }) => !sent || number > numberIn(fields, self) || objectIn(fields.told)[key]);
 }

@@ -24,12 +24,17 @@ export function objectIn(value: unknown): Fields {
   return isJsonObject(value) ? value : {};
 }
 
+/** The texts in a value; none if it is no list. */
+export function textsIn(value: unknown): readonly string[] {
+  return Array.isArray(value) ? value.filter((item) => typeof item === "string") : [];
+}
+
 /** One file, as one server sees it. */
 export class SharedNotes {
   readonly #backend: Backend;
   readonly #name: string;
   readonly #now: () => number;
-  #read: { readonly version: string; readonly stamp: string; readonly fields: Fields } | undefined;
+  #read: { readonly version?: string; readonly stamp: string; readonly fields: Fields } = { stamp: "", fields: {} };
   /** The last change of each field, until the ring has stored it. */
   readonly #unsaved = new Map<string, Change>();
   #saveAt = -Infinity;
@@ -45,20 +50,25 @@ export class SharedNotes {
     return this.#unsaved.size === 0;
   }
 
-  /**
-   * The fields, with the changes of this server. Tries again to store these, if it is time.
-   * @throws {ResourceError} if the file cannot be read.
-   */
+  /** The fields as they were last read, with the changes of this server. Tries again to store these, if it is time. */
   async read(): Promise<Fields> {
     await this.#save();
-    const [backend, version] = [this.#backend, this.#version];
-    if (this.#read?.version !== version) {
-      const { text, stamp = "" } = (version === "" ? undefined : await new OwnFiles(backend).read(this.#name)) ?? {};
-      // A full server that is left alone has only its own, older copy.
-      const newer = this.#read !== undefined && this.#read.stamp > stamp && this.#read;
-      this.#read = { stamp, fields: parseFields(text), ...newer, version };
-    }
+    if (this.#read.version !== this.#version) await this.#load();
     return this.#withChanges(this.#read.fields);
+  }
+
+  async #load(): Promise<void> {
+    const version = this.#version;
+    try {
+      const file = version === "" ? undefined : await new OwnFiles(this.#backend).read(this.#name);
+      const { text, stamp = "" } = file ?? {};
+      // A full server that is left alone has only its own, older copy.
+      const newer = this.#read.stamp > stamp && this.#read;
+      this.#read = { stamp, fields: parseFields(text), ...newer, version };
+    } catch (error) {
+      if (!(error instanceof ResourceError)) throw error;
+      log.debug(() => `Cannot read ${this.#name}: ${error.message}`);
+    }
   }
 
   /** Changes whenever the file may have changed, also if this server could not store that. Empty if there is no file. */
@@ -81,8 +91,8 @@ export class SharedNotes {
         this.#name,
         (text) => JSON.stringify(this.#withChanges(parseFields(text))),
       );
+      this.#read = { stamp: "", fields: this.#withChanges(this.#read.fields) };
       this.#unsaved.clear();
-      this.#read = undefined;
     } catch (error) {
       if (!(error instanceof ResourceError)) throw error;
       log.debug(() => `Cannot store ${this.#name}: ${error.message}`);

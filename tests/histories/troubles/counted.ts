@@ -23,7 +23,8 @@ const quiet: Expectation = { messages: [], problems: 0 };
 
 /** Whether all is well, and stays so however much time passes. */
 function isUntroubled({ isWhole, truth, ring, backup, mirror, hasLostNotes }: Household): boolean {
-  return isWhole && truth.troubles.length === 0 && !backup?.isExpected && !mirror && !hasLostNotes && ring.canSend;
+  return isWhole && truth.troubles.length === 0 && !backup?.isExpected && !mirror && !hasLostNotes && ring.canSend &&
+    ring.webhook?.expired === undefined;
 }
 
 function counted(play: Situation, { servers }: { servers?: number } = {}): TroubleKind {

@@ -204,7 +204,7 @@ export class Household implements Disposable {
       }
       const refusedAt = webhook?.refusedAt.get(server.name);
       if (refusedAt === undefined) continue;
-      const isSure = server.isRunning && refusedAt >= server.startedAt && webhook?.isDown === true;
+      const isSure = server.isRunning && refusedAt >= server.startedAt && webhook?.refuses(server.name) === true;
       yield { text: `the webhook refuses ${server.name}`, kinds: ["webhook"], server, isSure };
     }
     for (const server of servers.filter((server) => this.forgetful.has(server))) {

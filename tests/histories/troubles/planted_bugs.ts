@@ -100,7 +100,7 @@ export const statusBugs: readonly PlantedBug[] = [
     name: "a problem is sent again and again",
     rule: "status",
     file: "lib/status/news.ts",
-    find: "(sent.id !== id && size > (sent.size ?? 0) && date - sent.at >= repeatMs)",
+    find: "sent.id !== id && size > (sent.size ?? 0) && date - sent.at >= repeatMs",
     replace: "date - sent.at >= 600_000",
   },
   {
@@ -119,9 +119,23 @@ export const statusBugs: readonly PlantedBug[] = [
   {
     name: "an alarm from one side of a partition gets no all-clear",
     rule: "status",
-    file: "lib/server/news/sent_log.ts",
-    find: "|| objectIn(fields.told)[key]",
-    replace: "",
+    file: "lib/server/news/alarms.ts",
+    find: "logs.reduce(mergeLogs, notes.sent)",
+    replace: "logs[0]",
+  },
+  {
+    name: "only the first sender ever sends an alarm",
+    rule: "status",
+    file: "lib/server/news/alarms.ts",
+    find: "const turnTimes = 3",
+    replace: "const turnTimes = 1e9",
+  },
+  {
+    name: "an alarm about an earlier absence stands for the next one",
+    rule: "status",
+    file: "lib/status/news.ts",
+    find: "incarnation > (sent.incarnation ?? Infinity)",
+    replace: "false",
   },
   {
     name: "an installed backup that never runs is not missed",

@@ -380,6 +380,16 @@ const switchWebhook: TroubleKind = {
     }),
 };
 
+/** Lets the webhook refuse the messages of one server, or accept them again. */
+const switchToken: TroubleKind = {
+  weight: 2,
+  plan: (_, { home: { ring: { webhook } }, actor }) =>
+    webhook && (() => {
+      webhook.expired = webhook.expired === undefined ? actor.server.name : undefined;
+      return Promise.resolve(actor.say(`# the webhook refuses the token of ${webhook.expired ?? "no server"}`));
+    }),
+};
+
 /** Restarts a server with a new URL, which refuses its test message. `switchWebhook` mends that. */
 const mistypeWebhook: TroubleKind = {
   weight: 1,
@@ -496,6 +506,7 @@ export const troubleKinds: ReadonlyMap<string, TroubleKind> = new Map(
     backup,
     idle,
     switchWebhook,
+    switchToken,
     mistypeWebhook,
     switchFlags,
     mirror,

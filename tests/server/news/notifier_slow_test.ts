@@ -6,6 +6,7 @@ import type { ListedMember } from "../../../lib/ring/request.ts";
 import { configureLog } from "../../../lib/runtime/log.ts";
 import { HealthNotes } from "../../../lib/server/health/health_notes.ts";
 import { Jobs } from "../../../lib/server/jobs.ts";
+import { sendersInTurn } from "../../../lib/server/news/alarms.ts";
 import { Courier } from "../../../lib/server/news/courier.ts";
 import { Notifier } from "../../../lib/server/news/notifier.ts";
 import { healthWith, memberOf } from "../../status/seen_servers.ts";
@@ -25,6 +26,7 @@ class Servers implements AsyncDisposable {
   readonly webhook = new FakeWebhook();
   readonly backend = new FakeBackend();
   readonly #notifiers = new Map<string, Jobs>();
+  readonly #started = new Map<string, Notifier>();
   readonly #notes = new Map<string, HealthNotes>();
   members: readonly ListedMember[] = ["a", "b", "c", "d"].map((id) => ({
     id,
@@ -40,15 +42,22 @@ class Servers implements AsyncDisposable {
     { hasFlag = true, url = this.webhook.url }: { hasFlag?: boolean; url?: string } = {},
   ): void {
     const sender = { self, address: `${self}:4043`, page: undefined, members: () => this.members };
+    const others = () =>
+      this.members.filter((one) => one.id !== self && one.status === "alive")
+        .flatMap(({ id }) => this.#started.get(id)?.alarmState ?? []);
     const notifier = new Notifier({
       ...sender,
       backend: this.backend,
       notes: this.#notes.getOrInsert(self, new HealthNotes(undefined)),
-      health: fakeHealth(() => healthWith(Object.fromEntries(this.members.map(({ id, status }) => [id, { status }])))),
+      health: fakeHealth(
+        () => healthWith(Object.fromEntries(this.members.map(({ id, status }) => [id, { status }]))),
+        others,
+      ),
       courier: hasFlag ? new Courier({ url, ...timing }, sender) : undefined,
     });
     const jobs = new Jobs({ lookMs: hasFlag ? timing.lookMs : undefined });
     jobs.start([notifier]);
+    this.#started.set(self, notifier);
     this.#notifiers.set(self, jobs);
   }
 
@@ -92,7 +101,7 @@ class Servers implements AsyncDisposable {
   }
 }
 
-testWithNet("the first live server with --notify sends each message, and the next one replaces it", async () => {
+testWithNet("one server with --notify sends each message, and the next one replaces it", async () => {
   await using servers = new Servers();
   servers.start("a", { hasFlag: false });
   for (const id of ["b", "c"]) {
@@ -100,9 +109,7 @@ testWithNet("the first live server with --notify sends each message, and the nex
     await servers.untilStored(`"${id}":"`);
   }
   await servers.change("d", "dead");
-  const [first, sender] = await servers.next(1);
-  assertEquals(first, "d:4043 does not answer");
-  assertEquals(sender, "b");
+  assertEquals((await servers.next(1))[0], "d:4043 does not answer");
   await servers.untilStored("gone d");
   await servers.change("b", "dead");
   assertEquals(await servers.next(2), ["b:4043 does not answer", "c"]);
@@ -185,6 +192,29 @@ testWithNet("the next server sends a problem if the webhook of the first one fai
   servers.start("b");
   await servers.change("d", "dead");
   assertEquals(await servers.next(1), ["d:4043 does not answer", "b"]);
+});
+
+testWithNet("servers that can store nothing send each message once, although one webhook stays dead", async () => {
+  await using servers = new Servers();
+  await using broken = new FakeWebhook();
+  broken.answers.push(...Array(100_000).fill(503));
+  for (const id of "abc") {
+    servers.start(id, id === "a" ? { url: broken.url } : {});
+    await servers.untilStored(`"${id}":"`);
+  }
+  servers.backend.answer = { status: 507, error: "There is no room left" };
+  servers.webhook.answers.push(...Array(12).fill(503));
+  for (let count = 1; count <= 10; count++) {
+    await servers.change("d", count % 2 === 1 ? "dead" : "alive");
+    assertEquals((await servers.next(count))[0], `d:4043 ${count % 2 === 1 ? "does not answer" : "is back"}`);
+  }
+});
+
+Deno.test("senders take turns by the circle, but catching up and a failed webhook put them back", () => {
+  const members = [memberOf("a", "joining"), ...[..."bcde"].map((id) => memberOf(id)), memberOf("f", "dead")];
+  const turns = (failed: string) =>
+    sendersInTurn(members, { senders: [..."fdcba"], failed: [...failed] }).map(({ id }) => id).join("");
+  assertEquals([turns(""), turns("b"), turns("cb")], ["bcda", "cdab", "dacb"]);
 });
 
 testWithNet("the log says that a message was not sent, without the address, which may be secret", async () => {
