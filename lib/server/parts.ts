@@ -265,7 +265,7 @@ export class ServerParts {
     });
     const sender = { self: store.id, members: () => this.driver.node.members };
     const courier = options.notify &&
-      new Courier(options.notify, { ...sender, address, page: urls && `${urls.ring}_ring/` });
+      new Courier(options.notify, { ...sender, address, name: options.name, page: urls && `${urls.ring}_ring/` });
     this.#health = new HealthWatch({
       store,
       notes,

@@ -105,7 +105,7 @@ export function newcomerOf({ id, address }: StatusAnswer): ListedMember {
 }
 
 /** The name of a server in a sentence. */
-function nameOf({ name, address }: ListedMember): string {
+export function nameOf({ name, address }: { readonly name?: string | undefined; readonly address: string }): string {
   return name === undefined ? localAddressOf(address) : `${name} (${localAddressOf(address)})`;
 }
 

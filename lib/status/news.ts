@@ -139,14 +139,16 @@ function withPresentKeys(before: Told, problems: readonly Problem[]): Told {
   }, before);
 }
 
-/** The first message to a webhook. */
-export function describeTest(): State {
+/** The first message to a webhook, or the first one after it has refused others. */
+export function describeTest({ hasRefused }: { readonly hasRefused: boolean }): State {
   return {
     tone: "calm",
     title: "This is a test: messages of the ring arrive here",
-    why: [
-      "You get one for each problem that lasts, such as a server that is gone, a lost file, a full disk or a late backup, ",
-      "and when a mirror finds a conflict or deletes many files.",
-    ],
+    why: hasRefused
+      ? ["Earlier messages were refused, or got no answer. For the present problems: ", { code: "ring status" }]
+      : [
+        "You get one for each problem that lasts, such as a server that is gone, a lost file, a full disk or a late backup, ",
+        "and when a mirror finds a conflict or deletes many files.",
+      ],
   };
 }

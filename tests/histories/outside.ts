@@ -28,6 +28,8 @@ export class Webhook {
   expired: string | undefined;
   /** The server whose requests do not arrive. */
   offline: string | undefined;
+  /** How long its answer to a message takes, in milliseconds. */
+  answerMs = 0;
   /** How many test messages it has accepted. */
   testCount = 0;
   /** When it has refused the last message of each server, unless it has accepted one since. */
@@ -69,5 +71,12 @@ globalThis.fetch = (input, init) => {
   if (!url.hostname.endsWith(".invalid")) return realFetch(input, init);
   const isWebhook = url.hostname === "webhook.invalid";
   return Promise.try(() => isWebhook ? current?.answer(url, String(init?.body)) : undefined)
+    .then(async (answer) => {
+      const ms = answer && current?.answerMs;
+      if (!ms) return answer;
+      await new Promise((resolve) => setTimeout(resolve, ms));
+      init?.signal?.throwIfAborted();
+      return answer;
+    })
     .then((answer) => answer ?? Response.json({ detail: "The name leads elsewhere" }, { status: 403 }));
 };

@@ -12,6 +12,7 @@ import { optional } from "../../protocol/field.ts";
 import type { WebhookState } from "../../ring/health_answer.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import { logger } from "../../runtime/log.ts";
+import { nameOf } from "../../status/health.ts";
 import { describeTest, settleMsDefault } from "../../status/news.ts";
 import type { State } from "../../status/state.ts";
 import { NoAnswerError, postMessage } from "./webhook.ts";
@@ -45,6 +46,7 @@ const log = logger("server");
 export interface Sender {
   readonly self: MemberId;
   readonly address: string;
+  readonly name?: string | undefined;
   /** The URL of the ring's page. */
   readonly page: string | undefined;
   readonly members: () => readonly Member[];
@@ -119,7 +121,7 @@ export class Courier {
   /** Posts a message, unless it is too early for the next attempt. After `later`, call this again. */
   async send(news: readonly State[] | "test", signal: AbortSignal): Promise<Outcome> {
     if (!this.isReady || (this.needsTest && news !== "test")) return "later";
-    const states = news === "test" ? [describeTest()] : news;
+    const states = news === "test" ? [describeTest({ hasRefused: this.#failure !== undefined })] : news;
     const what = states.map(({ title }) => title).join("; ");
     const error = await this.#post(states, signal);
     if (error !== undefined && signal.aborted) return "later";
@@ -134,9 +136,9 @@ export class Courier {
 
   /** Returns the error, if there is one. */
   async #post(states: readonly State[], signal: AbortSignal): Promise<Error | undefined> {
-    const [{ address, page }, { url, authority }] = [this.#sender, this.options];
+    const [{ page }, { url, authority }] = [this.#sender, this.options];
     const date = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" });
-    const signature = `Sent by ${address} on ${date.format(Date.now())}`;
+    const signature = `Sent by ${nameOf(this.#sender)} on ${date.format(Date.now())}`;
     try {
       await postMessage(new URL(url), { states, page, signature }, { authority, signal });
       return undefined;

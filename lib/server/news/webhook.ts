@@ -12,7 +12,7 @@ import type { Part, State } from "../../status/state.ts";
 import { printable } from "../../protocol/records/name.ts";
 
 /** How long a webhook may take to answer, in milliseconds. */
-const answerMsMax = 10_000;
+const answerMsMax = 30_000;
 
 /** The longest message, in characters: Discord accepts 2000, and ntfy 4096 bytes. */
 const messageLengthMax = 1900;
@@ -124,8 +124,12 @@ function writeMessage({ states, page, signature }: Message, escape: (text: strin
     [safe(title), write(why), ...steps.map((step, index) => `${index + 1}. ${write(step)}`)].join("\n")
   );
   const end = `\n\n${safe(signature)}`;
-  const text = paragraphs.join("\n\n");
   const room = messageLengthMax - end.length;
+  // All problems count as sent, so the later ones lose their details before any loses its title.
+  for (const [index, { title }] of [...states.entries()].slice(1).reverse()) {
+    if (paragraphs.join("\n\n").length > room) paragraphs[index] = safe(title);
+  }
+  const text = paragraphs.join("\n\n");
   return (text.length > room ? `${text.slice(0, room)}…` : text) + end;
 }
 

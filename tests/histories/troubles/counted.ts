@@ -121,6 +121,19 @@ const neverRan: Situation = async function* ({ id }, scene) {
   yield { messages: [/has not succeeded.*\n.*the NAS is off/], problems: 0 };
 };
 
+/** A backup fails while the webhook takes 12 s for each answer. */
+const slowWebhook: Situation = async function* ({ id }, scene) {
+  const { home: { ring: { webhook } }, actor } = scene;
+  if (webhook === undefined) return;
+  actor.say("# the webhook is slow");
+  webhook.answerMs = 12_000;
+  await hurry("the backup ends", actor.ring("backup", `slow${id}`, "--report-failure", "unplugged"));
+  await passTime(3 * minuteMs);
+  webhook.answerMs = 0;
+  await dismiss(scene);
+  yield { messages: [/has failed/], problems: 0 };
+};
+
 /** A single backup by hand. */
 const stick: Situation = async function* ({ id }, scene) {
   await hurry("the backup ends", scene.actor.ring("backup", `stick${id}`));
@@ -156,6 +169,7 @@ const stuckLaptop: Situation = async function* ({ id }, scene) {
 export const countedKinds: Readonly<Record<string, TroubleKind>> = {
   outage: counted(outage, { servers: 2 }),
   neverRan: counted(neverRan),
+  slowWebhook: counted(slowWebhook),
   stick: counted(stick),
   stuckLaptop: counted(stuckLaptop),
 };

@@ -138,6 +138,13 @@ export const statusBugs: readonly PlantedBug[] = [
     replace: "false",
   },
   {
+    name: "a slow webhook gets each alarm several times",
+    rule: "status",
+    file: "lib/server/news/webhook.ts",
+    find: "answerMsMax = 30_000",
+    replace: "answerMsMax = 10_000",
+  },
+  {
     name: "an installed backup that never runs is not missed",
     ...backups,
     find: "backup.periodMs !== undefined ||",

@@ -174,6 +174,15 @@ testWithNet("a server blames its webhook, unless it gets no answer from anybody"
   }
 });
 
+testWithNet("a test message after an outage says so, and a hidden server signs with its name", async () => {
+  await using webhook = new FakeWebhook();
+  const sender = { self: "a", name: "attic", address: "10.0.0.1.3f9a2c1b.hidden:4043", page: undefined };
+  const courier = new Courier({ url: webhook.url, pausesMs: [0] }, { ...sender, members: () => [] });
+  for (webhook.refusesTests of [false, true, false]) await courier.send("test", new AbortController().signal);
+  assertEquals(webhook.tests.map((text) => text.includes("messages were refused")), [false, true]);
+  assertMatch(webhook.tests[0] ?? "", /\nSent by attic \(10\.0\.0\.1:4043\) on/);
+});
+
 testWithNet("a problem is sent again until the webhook accepts it", async () => {
   await using servers = new Servers();
   servers.webhook.answers.push(...Array(7).fill(500));

@@ -114,3 +114,11 @@ Deno.test("a webhook may have an authority of its own, and a password in its URL
   await postMessage(url, message, { authority, signal });
   assertEquals(logins, [`Basic ${btoa("ada:a@b")}`]);
 });
+
+Deno.test("a long message keeps the title of every problem", () => {
+  const states = [..."abcdefgh"].map((
+    name,
+  ) => ({ tone: "warn", title: `${name} is full`, why: ["x".repeat(500)] } as const));
+  const { body } = formatFor(new URL("https://ntfy.example/a"), { ...message, states });
+  assertEquals([body.match(/is full/g)?.length, body.match(/x+/g)?.length], [8, 3]);
+});
