@@ -121,9 +121,16 @@ function stateOf({ status }: SeenServer, servers: readonly SeenServer[]) {
   const isAnswering = (id: MemberId) => servers.some((server) => server.member.id === id && hasAnswered(server));
   if (condition.since.behind !== undefined || completeness.uncompared.some(isAnswering)) return "behind";
   if (completeness.lacking > 0) return "lacking";
-  if (condition.lost !== undefined) return "damaged";
+  // A server also tries again to get the files that no other one has.
+  const isMending = condition.isRepairing && servers.some((other) => hasLostFewer(other, condition.lost?.count ?? 0));
+  if (condition.lost !== undefined && !isMending) return "damaged";
   if (condition.isRepairing) return "repairing";
   return completeness.isComplete ? "whole" : "unsure";
+}
+
+function hasLostFewer({ status }: SeenServer, count: number): boolean {
+  const { condition } = status ?? {};
+  return condition !== undefined && condition.since.behind === undefined && (condition.lost?.count ?? 0) < count;
 }
 
 function holdingOf(server: SeenServer, servers: readonly SeenServer[]): Holding {
