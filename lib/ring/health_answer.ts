@@ -58,7 +58,9 @@ export interface WebhookState {
 }
 
 /** A problem that was sent. `at` is the date of the message. */
-export type Sent = Pick<Problem, "kind" | "server" | "id" | "size" | "incarnation"> & { readonly at: number };
+export type Sent = Pick<Problem, "kind" | "server" | "id" | "size" | "incarnation" | "isSiteDown"> & {
+  readonly at: number;
+};
 
 /** The last message about each problem (`lib/server/news/sent_log.ts`). An entry without `sent` is a problem's end. */
 export type SentLog = readonly { readonly number: number; readonly key: string; readonly sent?: Sent }[];
@@ -90,6 +92,18 @@ export interface CertificateProblem {
   readonly hosts: string;
   readonly until?: number;
   readonly failure?: string;
+}
+
+/** The site port of another server, which this one has reached at some time (`lib/server/health/site_looks.ts`). */
+export interface SiteLook {
+  readonly server: MemberId;
+  readonly port: number;
+  /** How often the owner had dismissed the closed port when it was last reached. */
+  readonly dismissals: number;
+  /** Whether the last look has reached it. */
+  readonly isOpen: boolean;
+  /** Present if it has been closed for five minutes while its server was live. */
+  readonly closedSince?: number;
 }
 
 /** The facts that a server knows only about itself. Times are in milliseconds since 1970. */
@@ -124,6 +138,9 @@ export interface Condition {
   /** Its webhook. Absent if the server is of an older release, which may have one or not. */
   readonly webhook?: WebhookState;
   readonly alarms?: AlarmState;
+  /** The URL of its site port, and its `--site-url`. Absent without HTTP, and in older releases. */
+  readonly site?: { readonly web: string; readonly siteUrl?: string };
+  readonly siteLooks?: readonly SiteLook[];
   /** The names of its lasting flags, and the flags of an earlier start that it lacks. */
   readonly flags?: readonly string[];
   readonly missingFlags?: readonly MissingFlag[];
@@ -141,6 +158,7 @@ export const problemKinds = [
   "lost",
   "gone",
   "left",
+  "closed",
   "missing",
   "full",
   "clock",
@@ -186,6 +204,8 @@ export interface Problem {
   readonly size?: number;
   /** The incarnation of a server that is gone. It tells one absence from the next. */
   readonly incarnation?: number;
+  /** Present, and true, if no server for visitors answers since this problem began. */
+  readonly isSiteDown?: true;
   /** Other keys under which it may have been sent: by an older release, or together with other folders. */
   readonly formerKeys?: readonly string[];
 }
@@ -208,6 +228,8 @@ export interface Holding {
   readonly text: string;
   /** Present, and true, if it has a secret, but is too old for the keys of computers. */
   readonly refusesComputers?: true;
+  /** Whether another server reaches its site port. Absent if none that answers ever has. */
+  readonly isSiteOpen?: boolean;
   /** Its room for more files, if it has reported that. */
   readonly freeBytes?: number;
   /** The names of its lasting flags, if it has reported them. */

@@ -10,6 +10,7 @@
  */
 import { createHash } from "node:crypto";
 import { ChangeCounter, describeChanges } from "../files/client_changes.ts";
+import { optional } from "../protocol/field.ts";
 import { type Address, isHidden, parseAddress } from "../ring/address.ts";
 import type { Effect } from "../ring/step.ts";
 import { logger } from "../runtime/log.ts";
@@ -31,6 +32,7 @@ import { Driver } from "./driver.ts";
 import type { HealthNotes } from "./health/health_notes.ts";
 import { HealthWatch } from "./health/health_watch.ts";
 import type { LastingFlags } from "./health/lasting_flags.ts";
+import { SiteLooks } from "./health/site_looks.ts";
 import { Routes } from "./hidden/routes.ts";
 import { type Job, Jobs } from "./jobs.ts";
 import { NewPhotos } from "./new_photos.ts";
@@ -195,6 +197,7 @@ export class ServerParts {
       },
       onList: () => {
         this.#health.own.handleList();
+        void jobs.wake(this.#health.siteLooks);
         this.missedVersions.handleList();
         // This server may have caught up. If it stored --private later, that could take back a `ring public /`.
         void jobs.wake(this.backend.privacyKeeper);
@@ -266,6 +269,7 @@ export class ServerParts {
     const sender = { self: store.id, members: () => this.driver.node.members };
     const courier = options.notify &&
       new Courier(options.notify, { ...sender, address, name: options.name, page: urls && `${urls.ring}_ring/` });
+    const site = urls && { web: urls.files, ...optional("siteUrl", options.web?.siteUrl) };
     this.#health = new HealthWatch({
       store,
       notes,
@@ -281,6 +285,7 @@ export class ServerParts {
       flags,
       webhook: courier,
       alarms: () => this.#notifier.alarmState,
+      siteLooks: new SiteLooks({ ...sender, site, notes, dialler, backend: this.backend }),
     });
     this.#notifier = new Notifier({
       ...sender,
@@ -347,6 +352,7 @@ export class ServerParts {
       this.#legacyObjects,
       this.droppedLog,
       this.#health.own,
+      this.#health.siteLooks,
       this.notes,
       this.#flags,
       this.#notifier,

@@ -20,6 +20,7 @@ interface End {
 const ofServer: Readonly<Record<string, (server: Holding, key: string) => string>> = {
   gone: ({ name }) => `${name} is back`,
   left: ({ name }) => `${name} is back`,
+  closed: ({ name }) => `The site port of ${name} is open again`,
   lost: ({ name }) => `${name} has no lost files any more`,
   full: ({ name }) => `${name} has room again`,
   room: ({ name }) => `${name} has room again`,
@@ -72,6 +73,10 @@ function mayLast({ kind, server }: SentProblem, { problems, servers }: Health): 
     case "certificate":
       // Its key changes with the names and the end of the certificate.
       return gone.length > 0 || problems.some((problem) => problem.kind === kind);
+    case "closed": {
+      const { isSiteOpen } = servers.find(({ id }) => id === server) ?? {};
+      return isSiteOpen === undefined ? gone.length > 0 : !isSiteOpen;
+    }
     case "room":
       return problems.some((problem) => problem.kind === "full" && problem.server === server);
     case "behind":
@@ -81,11 +86,13 @@ function mayLast({ kind, server }: SentProblem, { problems, servers }: Health): 
   }
 }
 
-/** Whether a problem has ended only because the ring no longer has a flag or a server. */
+/** Whether a problem has ended only because the ring no longer has a flag, a server, or a port that it has reached. */
 function isGivenUp({ kind, key, server }: SentProblem, { servers }: Health): boolean {
   const own = servers.filter(({ id }) => id === server);
   const have = (some: readonly Holding[], flag: string) => some.some(({ flags }) => flags?.includes(flag));
   switch (kind) {
+    case "closed":
+      return !own.some(({ isSiteOpen }) => isSiteOpen);
     case "flag":
       return !have(own, flagIn(key));
     case "webhook":

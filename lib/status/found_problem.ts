@@ -5,7 +5,7 @@ import type { ListedMember } from "../ring/status_answer.ts";
 import type { Words } from "./problem_words.ts";
 
 /** A problem before it has its key, its date and its ID. */
-export interface Found extends Words, Pick<Problem, "size" | "incarnation" | "formerKeys"> {
+export interface Found extends Words, Pick<Problem, "size" | "incarnation" | "isSiteDown" | "formerKeys"> {
   readonly kind: ProblemKind;
   /** A server, or a text that tells problems of one kind apart. */
   readonly about: { readonly member: ListedMember } | string;

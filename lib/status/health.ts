@@ -6,10 +6,9 @@
  * silent, of an older release, or not sure is a problem. So an empty list means that every confirmed file is on every
  * server.
  *
- * This file and `folder_problems.ts` decide which problems there are. `problem_words.ts` has their sentences.
+ * This file and `*_problems.ts` decide which problems there are. `problem_words.ts` has most of their sentences.
  */
 import type { MirrorList } from "../protocol/own_files/mirror_list.ts";
-import { localAddressOf } from "../ring/address.ts";
 import {
   type Condition,
   type DroppedFiles,
@@ -27,6 +26,8 @@ import { type Circumstances, findAllClears, findFolderProblems, withoutDismissed
 import { type Found, hashOf, idOf, isAccepted, keyOf } from "./found_problem.ts";
 import { isLive } from "./members.ts";
 import * as words from "./problem_words.ts";
+import { nameOf } from "./problem_words.ts";
+import { describeSitePort, findClosedPort, withSiteDown } from "./site_problems.ts";
 import { formatDuration } from "./units.ts";
 
 /**
@@ -50,6 +51,7 @@ export interface SeenServer {
   readonly isUnmet?: boolean;
   /** Why the server at its address is refused, if one answers there. */
   readonly distrust?: string | undefined;
+  readonly isForVisitors?: boolean;
 }
 
 /** All that the health depends on. Times are in milliseconds since 1970. */
@@ -58,6 +60,8 @@ export interface HealthFacts extends Pick<MirrorList, "mirrors" | "backups">, Ci
   readonly servers: readonly SeenServer[];
   /** Whether the servers have different files, although none is storing any. */
   readonly areDifferent?: boolean;
+  /** Whether the ring has files for visitors. */
+  readonly hasSite?: boolean;
   /** The result of a moment ago. It has the beginning of the problems that no server keeps a date for. */
   readonly earlier?: Health | undefined;
 }
@@ -73,6 +77,7 @@ export function healthOf(facts: HealthFacts): Health {
   const found = [
     ...servers.filter((server) => !hasAnswered(server)).map((server) => findGone(server, facts)),
     ...answered.flatMap((server) => [...findLacks(server, servers), ...findReportedProblems(server, facts)]),
+    ...answered.flatMap((server) => findClosedPort(server, facts)),
     ...findDifference(facts),
     ...findUnwatched(servers),
     ...findFolderProblems(listed, facts),
@@ -83,11 +88,11 @@ export function healthOf(facts: HealthFacts): Health {
   const allKeys = new Set([...distinct, ...findFolderProblems(facts, facts)].map(keyOf));
   const copies = copiesOf(servers);
   return {
-    problems: problems.slice(0, problemsMax).map((one) => problemOf(one, facts)),
+    problems: withSiteDown(problems, facts).slice(0, problemsMax).map((one) => problemOf(one, facts)),
     dismissed: distinct.length - problems.length,
     dismissedKeys: [...allKeys.difference(new Set(problems.map(keyOf)))],
     allClears: findAllClears(listed, facts),
-    servers: servers.map((server) => holdingOf(server, servers)),
+    servers: servers.map((server) => ({ ...holdingOf(server, servers), ...describeSitePort(server, facts) })),
     ...(copies !== undefined && { copies }),
   };
 }
@@ -102,11 +107,6 @@ export function healthOfOlder(status: StatusAnswer, facts: Omit<HealthFacts, "se
 /** A server that is not in a list yet. */
 export function newcomerOf({ id, address }: StatusAnswer): ListedMember {
   return { id, address, incarnation: 0, status: "joining", position: "" };
-}
-
-/** The name of a server in a sentence. */
-export function nameOf({ name, address }: { readonly name?: string | undefined; readonly address: string }): string {
-  return name === undefined ? localAddressOf(address) : `${name} (${localAddressOf(address)})`;
 }
 
 function hasAnswered(server: SeenServer): server is Answered {

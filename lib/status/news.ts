@@ -62,6 +62,8 @@ export class ProblemNews {
   #seen = new Map<string, number>();
   #over = new Map<string, number>();
   #firstLookAt: number | undefined;
+  /** When the site went down, unless a message has said so. That makes a problem worse which was already sent. */
+  #siteDownAt: number | undefined;
 
   constructor({ settleMs = settleMsDefault }: { readonly settleMs?: number } = {}) {
     this.#settleMs = settleMs;
@@ -79,9 +81,15 @@ export class ProblemNews {
     this.#seen = new Map(problems.map(({ key }) => [key, this.#seen.get(key) ?? now]));
     for (const key of seenByOthers) this.#over.delete(key);
     this.#over = new Map(over.map(({ key }) => [key, this.#over.get(key) ?? now]));
+    const siteDown = Object.values(told).some(isSiteDown) ? undefined : problems.find(isSiteDown);
+    this.#siteDownAt = siteDown && (this.#siteDownAt ?? now);
 
-    const begun = problems.filter((problem) => this.#isNews(problem, { sent: told[problem.key], date }))
-      .map((problem) => ({ problem, at: this.#after(this.#seen.get(problem.key), lastingTimes[problem.kind]) }));
+    const begun = problems.flatMap((problem) => {
+      const { key, kind } = problem;
+      const isNews = this.#isNews(problem, { sent: told[key], date });
+      const since = isNews ? this.#seen.get(key) : problem === siteDown ? this.#siteDownAt : undefined;
+      return since === undefined ? [] : { problem, at: this.#after(since, lastingTimes[kind]) };
+    });
     const ended = over.map((end) => ({ ...end, at: this.#after(this.#over.get(end.key), overTimes[end.kind]) }));
     const times = [...begun, ...ended].map(({ at }) => at);
     const first = Math.min(...times);
@@ -95,15 +103,8 @@ export class ProblemNews {
     const next = { ...told };
     const states: State[] = [];
     for (const { problem } of begun.filter(({ at }) => at <= now)) {
-      const { key, kind, server, id, size, incarnation } = problem;
-      next[key] = {
-        kind,
-        at: date,
-        ...(server && { server }),
-        ...(id && { id }),
-        ...(size && { size }),
-        ...(incarnation && { incarnation }),
-      };
+      const { key, kind } = problem;
+      next[key] = sentOf(problem, date);
       states.push({ ...stateOfProblem(problem, date), kind, key });
     }
     for (const { key, allClear } of ended.filter(({ at }) => at <= now)) {
@@ -127,6 +128,22 @@ export class ProblemNews {
   #after(time = Infinity, times = 1): number {
     return time + times * this.#settleMs;
   }
+}
+
+function isSiteDown(problem: Problem | Sent): boolean {
+  return problem.isSiteDown === true;
+}
+
+function sentOf({ kind, server, id, size, incarnation, isSiteDown }: Problem, at: number): Sent {
+  return {
+    kind,
+    at,
+    ...(server && { server }),
+    ...(id && { id }),
+    ...(size && { size }),
+    ...(incarnation && { incarnation }),
+    ...(isSiteDown && { isSiteDown }),
+  };
 }
 
 /** Gives the problems that were sent under former keys their present ones. */

@@ -4,6 +4,7 @@
  */
 import type { BackupTrouble, ListedBackup } from "../protocol/own_files/backup_states.ts";
 import type { ListedMirror } from "../protocol/own_files/mirror_list.ts";
+import { localAddressOf } from "../ring/address.ts";
 import {
   type Condition,
   type DroppedFiles,
@@ -26,6 +27,11 @@ const namesMax = 3;
 
 /** Most outages end by themselves within so many milliseconds. Only a longer one gets the advice for rare causes. */
 const shortOutageMs = 600_000;
+
+/** The name of a server in a sentence. */
+export function nameOf({ name, address }: { readonly name?: string | undefined; readonly address: string }): string {
+  return name === undefined ? localAddressOf(address) : `${name} (${localAddressOf(address)})`;
+}
 
 /** A server that does not answer. `others` are those that do. */
 export function gone(

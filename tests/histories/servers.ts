@@ -353,7 +353,7 @@ export class Ring implements AsyncDisposable {
   #secret = new Secret(Secret.generate());
   readonly #setup: Setup;
   readonly #folder: string | undefined;
-  #startedCount = 0;
+  startedCount = 0;
 
   private constructor(setup: Setup, folder: string | undefined) {
     this.#setup = setup;
@@ -470,7 +470,7 @@ export class Ring implements AsyncDisposable {
     const members = isAlone ? [] : this.live;
     const reachable = members.find(({ isHidden }) => !isHidden);
     const previous = reachable ?? members[0];
-    const number = ++this.#startedCount;
+    const number = ++this.startedCount;
     const server = new Server(`server ${number}`, {
       ring: this,
       ip,

@@ -13,6 +13,7 @@ export interface Difference
   readonly completeness?: Partial<CompletenessReport>;
   readonly isOlder?: true;
   readonly isUnmet?: true;
+  readonly isHidden?: true;
   /** A member that it lists as dead. */
   readonly without?: string;
   readonly distrust?: string;
@@ -27,11 +28,12 @@ export function healthWith(ring: Readonly<Record<string, Difference>>, facts: Pa
   const members = Object.entries(ring).map(([id, { status }]) => memberOf(id, status));
   const servers = members.map((member): SeenServer => {
     const { id, address } = member;
-    const { status: _, completeness, isOlder, without, distrust, isUnmet, ...fields } = ring[id] ?? {};
-    if (!isLive(member)) return { member, distrust, isUnmet: isUnmet === true };
+    const { status: _, completeness, isOlder, without, distrust, isUnmet, isHidden, ...fields } = ring[id] ?? {};
+    if (!isLive(member)) return { member, distrust, isUnmet: isUnmet === true, isForVisitors: !isHidden };
     const whole = { isComplete: true, uncompared: [], lacking: 0, collectedUpTo: stampZero };
     return {
       member,
+      isForVisitors: !isHidden,
       status: {
         type: "STATUS",
         status: 200,

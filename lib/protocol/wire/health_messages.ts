@@ -56,6 +56,7 @@ export const readSent = objectOf({ kind: readSentence, at: readDate }, {
   id: readSentence,
   size: readCount,
   incarnation: readCount,
+  isSiteDown: readTrue,
 });
 
 /** Reads the last message about each problem. */
@@ -93,6 +94,13 @@ export const readCondition: Reader<Condition> = objectOf(
       test: objectOf({}, { failure: readSentence }),
     }),
     alarms: objectOf({ log: readSentLog, seen: listOf(readSentence, problemsMax), isSending: readBoolean }),
+    site: objectOf({ web: readSentence }, { siteUrl: readSentence }),
+    siteLooks: listOf(
+      objectOf({ server: readId, port: readCount, dismissals: readCount, isOpen: readBoolean }, {
+        closedSince: readDate,
+      }),
+      membersMax,
+    ),
     flags: readFlags,
     missingFlags: listOf(objectOf({ name: readSentence, since: readDate }), flagsMax),
     room: objectOf({ freeBytes: readCount, bytesInAll: readCount }),

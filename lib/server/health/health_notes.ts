@@ -17,7 +17,7 @@ import {
 } from "../../protocol/field.ts";
 import { readDroppedFiles, readSentLog } from "../../protocol/wire/health_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
-import { type DroppedFiles, lostFilesMax, type SentLog } from "../../ring/health_answer.ts";
+import { type DroppedFiles, lostFilesMax, type SentLog, type SiteLook } from "../../ring/health_answer.ts";
 import { ifFound, replaceFile } from "../../storage/disk/data_directory.ts";
 import type { Job } from "../jobs.ts";
 
@@ -25,13 +25,25 @@ import type { Job } from "../jobs.ts";
 const entriesMax = 1024;
 
 const readKey = textUpTo(256);
+const readSite = objectOf({ server: readKey, place: readKey, hasSiteUrl: readBoolean }, {
+  port: readCount,
+  dismissals: readCount,
+  closedSince: readDate,
+});
 const readNotes = objectOf(
   {
     since: listOf(objectOf({ key: readKey, at: readDate }), entriesMax),
     ports: listOf(objectOf({ key: readKey, port: readCount }), entriesMax),
     lost: listOf(objectOf({ name: readName, at: readDate }, { sha256: readDigest }), lostFilesMax),
   },
-  { lostAt: readDate, rebuiltAt: readDate, wasPrivate: readBoolean, dropped: readDroppedFiles, sent: readSentLog },
+  {
+    lostAt: readDate,
+    rebuiltAt: readDate,
+    wasPrivate: readBoolean,
+    dropped: readDroppedFiles,
+    sent: readSentLog,
+    sites: listOf(readSite, entriesMax),
+  },
 );
 
 const log = logger("server");
@@ -44,6 +56,14 @@ interface LostFile {
   readonly sha256?: string;
 }
 
+/** The site port of another server. It has `dismissals` only if it was reached. */
+export interface NotedSite extends Partial<Omit<SiteLook, "isOpen">> {
+  readonly server: SiteLook["server"];
+  /** A hash of the address, the port and `--site-url`. */
+  readonly place: string;
+  readonly hasSiteUrl: boolean;
+}
+
 /** The notes of one server. Times are in milliseconds since 1970. Call {@linkcode noteChange} after each change. */
 export class HealthNotes implements Job {
   readonly purpose = "save health.json";
@@ -52,6 +72,8 @@ export class HealthNotes implements Job {
   readonly since = new Map<string, number>();
   /** The first port that the server has chosen for each purpose. */
   readonly ports = new Map<string, number>();
+  /** By the IDs of the members. */
+  readonly sites = new Map<string, NotedSite>();
   /** By name, the oldest first. */
   readonly lost = new Map<string, LostFile>();
   /** When the last loss was found. It stays when that file is mended: the other losses do not become news again. */
@@ -76,6 +98,7 @@ export class HealthNotes implements Job {
       for (const { key, at } of since) this.since.set(key, at);
       for (const { key, port } of ports) this.ports.set(key, port);
       for (const { name, ...file } of lost) this.lost.set(name, file);
+      for (const site of notes.sites ?? []) this.sites.set(site.server, site);
       this.lostAt = lostAt;
       this.dropped = dropped;
       this.rebuiltAt = rebuiltAt;
@@ -123,6 +146,7 @@ export class HealthNotes implements Job {
       since: [...this.since].slice(-entriesMax).map(([key, at]) => ({ key, at })),
       ports: [...this.ports].slice(-entriesMax).map(([key, port]) => ({ key, port })),
       lost: [...this.lost].map(([name, file]) => ({ name, ...file })),
+      sites: [...this.sites.values()],
       lostAt: this.lostAt,
       dropped: this.dropped,
       rebuiltAt: this.rebuiltAt,

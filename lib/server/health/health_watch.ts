@@ -13,13 +13,14 @@ import { currentList, decodeMirrorList, type MirrorList } from "../../protocol/o
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { healthOf, newcomerOf, type SeenServer } from "../../status/health.ts";
 import type { Address } from "../../ring/address.ts";
-import type { AlarmState, Health } from "../../ring/health_answer.ts";
+import type { AlarmState, Condition, Health } from "../../ring/health_answer.ts";
 import { isLive, type Member } from "../../ring/membership/member.ts";
 import type { ClientRequest, StatusAnswer } from "../../ring/request.ts";
 import { MirrorFile } from "../../web/api/mirror_file.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { OwnCondition, type OwnConditionOptions } from "./own_condition.ts";
+import type { SiteLooks } from "./site_looks.ts";
 
 /** How long another server may take for its status, in milliseconds. */
 const answerMsMax = 3000;
@@ -42,11 +43,13 @@ export interface HealthWatchOptions extends OwnConditionOptions {
   readonly backend: ServerBackend;
   readonly dialler: Pick<Dialler, "ask">;
   readonly alarms: () => AlarmState;
+  readonly siteLooks: SiteLooks;
 }
 
 /** The health of a ring, as one server finds it. */
 export class HealthWatch {
   readonly own: OwnCondition;
+  readonly siteLooks: SiteLooks;
   /** The states of the other servers that have answered for the last result. */
   lastAlarms: readonly AlarmState[] = [];
   readonly #alarms: HealthWatchOptions["alarms"];
@@ -62,6 +65,7 @@ export class HealthWatch {
   #waiting: Promise<Health> | undefined;
 
   constructor(options: HealthWatchOptions) {
+    this.siteLooks = options.siteLooks;
     this.#alarms = options.alarms;
     this.#backend = options.backend;
     this.#dialler = options.dialler;
@@ -78,7 +82,7 @@ export class HealthWatch {
 
   /** Grows whenever the condition of this server changes. */
   get ownVersion(): number {
-    return this.own.version;
+    return this.own.version + this.siteLooks.version;
   }
 
   /** The last result, also if a client has asked for it. */
@@ -109,13 +113,23 @@ export class HealthWatch {
   async answer({ with: part, testsWebhook }: Extract<ClientRequest, { type: "STATUS" }>): Promise<StatusAnswer> {
     if (testsWebhook) this.#webhook?.requestTest();
     // The condition comes first: a client that waits for a change of it must not get an older health.
-    const condition = { ...this.own.read(), alarms: this.#alarms() };
+    const condition = { ...this.#condition, alarms: this.#alarms() };
     const health = part === "health" && { health: await this.read() };
     return { ...this.#backend.status(), condition, ...health };
   }
 
   #status(): StatusAnswer {
-    return { ...this.#backend.status(), condition: this.own.read() };
+    return { ...this.#backend.status(), condition: this.#condition };
+  }
+
+  get #condition(): Condition {
+    return { ...this.own.read(), ...this.siteLooks.condition };
+  }
+
+  /** Whether a published folder has a file. Without a site folder, the site is a public ring's `index.html`. */
+  get #hasSite(): boolean {
+    const { isPrivate, published = [] } = this.#backend.privacy.now;
+    return (isPrivate ? published : ["index.html"]).some((prefix) => this.#backend.namesHere(prefix, 1).length > 0);
   }
 
   /** Notes why the server at the address of a member is not admitted. */
@@ -141,7 +155,17 @@ export class HealthWatch {
     const isDismissed = (id: string) => dismissals?.has(id) || isDismissedAt(this.#backend, id);
     const earlier = this.#last && at - this.#last.at < earlierMsMax ? this.#last.health : undefined;
     const { secretMarks } = this.#backend.mirrors;
-    const health = healthOf({ servers, mirrors, backups, secretMarks, areDifferent, isDismissed, earlier, now });
+    const health = healthOf({
+      servers,
+      mirrors,
+      backups,
+      secretMarks,
+      areDifferent,
+      hasSite: this.#hasSite,
+      isDismissed,
+      earlier,
+      now,
+    });
     this.#last = { health, at, version };
     this.lastAlarms = servers.flatMap(({ status }) => status?.condition?.alarms ?? []);
     return health;
@@ -152,12 +176,13 @@ export class HealthWatch {
     const own = this.#status();
     if (own.members.length === 0) return [{ member: newcomerOf(own), status: own }];
     return await Promise.all(own.members.map(async (member) => {
-      if (member.id === own.id) return { member, status: own };
+      const isForVisitors = this.siteLooks.isForVisitors(member);
+      if (member.id === own.id) return { member, status: own, isForVisitors };
       const wasSilent = before.some((server) => server.member.id === member.id && server.status === undefined);
       const status = isLive(member) && !wasSilent ? await this.#ask(member, "condition") : undefined;
       const { reason, at = -Infinity } = this.#distrust.get(member.address) ?? {};
       const distrust = performance.now() - at < distrustMs ? reason : undefined;
-      return { member, status, ...this.own.absenceOf(member.id), distrust };
+      return { member, status, ...this.own.absenceOf(member.id), distrust, isForVisitors };
     }));
   }
 

@@ -12,8 +12,8 @@ import { optional } from "../../protocol/field.ts";
 import type { WebhookState } from "../../ring/health_answer.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import { logger } from "../../runtime/log.ts";
-import { nameOf } from "../../status/health.ts";
 import { describeTest, settleMsDefault } from "../../status/news.ts";
+import { nameOf } from "../../status/problem_words.ts";
 import type { State } from "../../status/state.ts";
 import { NoAnswerError, postMessage } from "./webhook.ts";
 

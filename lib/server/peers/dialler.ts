@@ -2,6 +2,7 @@
  * The dialler: opens connections to other servers, within a time limit, and verifies that they belong to the ring. Also
  * sends them the requests that clients may send.
  */
+import { addAbortListener } from "node:events";
 import { FrameConnection } from "../../protocol/wire/connection.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import type { Party } from "../../protocol/wire/handshake.ts";
@@ -31,6 +32,8 @@ export interface DiallerOptions {
   readonly routes?: Routes | undefined;
 }
 
+type DialOptions = StallOptions & { readonly signal?: AbortSignal };
+
 /** Opens the connections of one server. */
 export class Dialler {
   readonly #options: DiallerOptions;
@@ -48,7 +51,7 @@ export class Dialler {
    */
   async dial(
     address: Address,
-    { signal: cancel, ...stall }: StallOptions & { readonly signal?: AbortSignal },
+    { signal: cancel, ...stall }: DialOptions,
   ): Promise<FrameConnection> {
     const { party, secrets, credentials } = this.#options;
     const routes = this.#options.routes?.concerns(address) ? this.#options.routes : undefined;
@@ -75,8 +78,9 @@ export class Dialler {
    * Sends one request to a server, over a connection of its own. Returns the answer, without a body.
    * @throws As {@linkcode dial}, and if the answer is invalid.
    */
-  async ask(address: Address, request: ClientRequest, stall: StallOptions): Promise<ClientAnswer | undefined> {
-    const connection = await this.dial(address, stall);
+  async ask(address: Address, request: ClientRequest, options: DialOptions): Promise<ClientAnswer | undefined> {
+    const connection = await this.dial(address, options);
+    using _ = options.signal && addAbortListener(options.signal, () => connection.close());
     try {
       return await askOn(connection, request);
     } finally {

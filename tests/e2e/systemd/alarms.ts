@@ -1,7 +1,8 @@
-/** The alarms of a ring at home: a backup without its disk, flags that a service loses, and a machine without power. */
+/** The alarms of a ring at home: a backup without its disk, lost flags, a closed port, and a machine without power. */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { eventually } from "../../support/eventually.ts";
 import { readPage } from "../../support/manual_pages.ts";
-import type { DebianMachine } from "./machines.ts";
+import type { DebianMachine, Town } from "./machines.ts";
 
 /** The address of the laptop that is away. */
 const webhookUrl = "http://203.0.113.20:8000/";
@@ -29,7 +30,7 @@ export async function joinByGuide(machine: DebianMachine, invitation: string): P
 export async function cutPower({ home, away }: Record<"home" | "away", DebianMachine>): Promise<void> {
   // An earlier absence has to be over: a problem is sent only once.
   await away.until(
-    "! tac messages | sed '/^home .* is back/,$d' | grep -E '^home .* (does not answer|was stopped)'",
+    "! tac messages | sed '/^home .* is back/,$d' | grep -E '^home \\S+ (does not answer|was stopped)'",
     110,
   );
   await away.type(": >messages");
@@ -39,6 +40,44 @@ export async function cutPower({ home, away }: Record<"home" | "away", DebianMac
   } finally {
     await home.boot();
   }
+}
+
+/** Reboots and upgrades both servers, closes port 443 and opens it, and then cuts the power of the rented one. */
+export async function watchSite(
+  { rented, home, away }: Record<"rented" | "home" | "away", DebianMachine>,
+  { town, deb }: { town: Town; deb: string },
+): Promise<void> {
+  const readTitles = async () =>
+    (await away.type("cat messages")).split(/\n\nSent by .*\n|\n\n/).slice(0, -1).map((text) => text.split("\n")[0]);
+  const titles: string[] = [];
+  const expectMessage = async (title: string) => {
+    titles.push(title);
+    const hasCome = async () => (await away.tryTyping(`timeout 60 sh -c '${waitFor(titles.length)}'`)).code === 0;
+    await eventually(hasCome, { what: title, withinMs: 480_000 });
+    assertEquals(await readTitles(), titles);
+  };
+  const waitFor = (count: number) => `until [ $(grep -c "^Sent by" messages) -ge ${count} ]; do sleep 1; done`;
+  // No authority can be reached from here.
+  await rented.type("sudo ring status --dismiss $(sudo ring status | sed -n 's/.*--dismiss //p')");
+  for (const machine of [rented, home]) await machine.type(`sudo ring service --install --notify ${webhookUrl}`);
+  await away.type(": >messages");
+  for (const machine of [rented, home]) {
+    await machine.reboot();
+    await machine.until("sudo ring status --check");
+    await machine.type(`sudo apt install -y --reinstall ./${deb}`);
+    await machine.until("sudo ring status --check");
+  }
+  await town.runIn(
+    "rented",
+    `nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }'
+    nft add rule inet wall in iifname eth0 tcp dport 443 drop`,
+  );
+  await expectMessage("home cannot reach the site: rented (203.0.113.7:4043) runs, but its port 443 is closed");
+  await rented.type("! sudo ring status --check");
+  await town.runIn("rented", "nft delete table inet wall");
+  await expectMessage("The site port of rented (203.0.113.7:4043) is open again");
+  await rented.cutPower();
+  await expectMessage("home cannot reach the site: rented (203.0.113.7:4043) does not answer");
 }
 
 /** Removes `--keep-versions` from the settings: behind the back of the command, and then with it. */

@@ -17,6 +17,7 @@ import {
   loseFlag,
   startWebhook,
   testWebhookAgain,
+  watchSite,
 } from "./alarms.ts";
 import { type DebianMachine, Town } from "./machines.ts";
 import { correctSlips } from "./slips.ts";
@@ -50,12 +51,11 @@ async function typeManual(machines: Readonly<Record<string, DebianMachine>>, arc
   return outputs;
 }
 
-Deno.test("a ring at home, by the manual", async (t) => {
-  using folder = new TempDirectory();
+/** Builds the package in a folder, and sets up the three machines of the manual. `add` boots a further one. */
+async function followManual(town: Town, folder: TempDirectory) {
   const architecture = Deno.build.arch === "aarch64" ? "arm64" : "amd64";
   const runtime = Deno.readFileSync(Deno.execPath());
   const deb = await writeDebianPackage(folder.path, { architecture, files, runtime, level: 1 });
-  await using town = await Town.open();
   const add = async (name: string, address: string) => {
     const machine = await town.add(name, address);
     await machine.put(`${folder.path}/${deb}`, `/home/ada/${deb}`);
@@ -68,6 +68,13 @@ Deno.test("a ring at home, by the manual", async (t) => {
     for name in site/index.html Documents/tax.txt Pictures/summer/a.jpg; do echo $name >$name; done`);
   await home.type("sudo mkdir /mnt/disk /mnt/backup");
   const outputs = await typeManual({ rented, home, laptop }, architecture);
+  return { rented, home, laptop, deb, add, outputs };
+}
+
+Deno.test("a ring at home, by the manual", async (t) => {
+  using folder = new TempDirectory();
+  await using town = await Town.open();
+  const { rented, home, laptop, deb, add, outputs } = await followManual(town, folder);
   // No authority can be reached from here, so the certificate is self-signed.
   const statusOf = (path: string, login = "") =>
     laptop.type(`curl -ks -o /dev/null -w '%{http_code}' ${login} https://203.0.113.7${path}`);
@@ -237,6 +244,15 @@ Deno.test("a ring at home, by the manual", async (t) => {
   await t.step("lintian finds no error", async () => {
     await runCommand(["sh", "-c", 'lintian --allow-root --fail-on error "$0" >&2', `${folder.path}/${deb}`]);
   });
+});
+
+Deno.test("the owner hears of a closed port, and not of a reboot or an upgrade", async () => {
+  using folder = new TempDirectory();
+  await using town = await Town.open();
+  const { rented, home, deb, add } = await followManual(town, folder);
+  const away = await add("away", "203.0.113.20");
+  await startWebhook(away);
+  await watchSite({ rented, home, away }, { town, deb });
 });
 
 Deno.test("a service of a824f753 is upgraded, and gets the new units", async (t) => {

@@ -3,6 +3,7 @@ import { reportInstallation } from "../../../lib/sync/backup/backup_report.ts";
 import { hurry, passLongTime, passTime } from "../clock.ts";
 import type { Step } from "../script.ts";
 import { askHealth } from "../status_model.ts";
+import { Firewall } from "./firewall.ts";
 import type { Household } from "./household.ts";
 import { contextAt, runMirror } from "./laptop.ts";
 import { partition } from "./partition.ts";
@@ -38,18 +39,21 @@ function counted(play: Situation, { servers }: { servers?: number } = {}): Troub
         await wait(lastedMs, scene);
         const [wrong] = await status.follow(() => home.truth, { asked: ring.live, lastedMs });
         if (wrong !== undefined) return { wrong };
-        const testCount = ring.webhook?.testCount;
+        // Each new server sends one.
+        const countTests = () => (ring.webhook?.testCount ?? 0) - ring.startedCount;
+        const testCount = countTests();
         for await (const { messages, problems } of play(step, scene)) {
           const texts = status.takeMessages().flatMap(({ text }) => text.split("\n\n").slice(0, -1));
           if (texts.length !== messages.length || !messages.every((one) => texts.some((text) => one.test(text)))) {
             return { wrong: `the messages are ${JSON.stringify(texts)}, and not [${messages}]` };
           }
-          const ask = async () => (await askHealth(actor.server))?.problems.map(({ title }) => title);
+          const ask = async () =>
+            (await askHealth(actor.server.isRunning ? actor.server : ring.at(0)))?.problems.map(({ title }) => title);
           // On a busy machine, the skipped time can overtake the answers of the other servers.
           const titles = await ask().then((titles) => titles?.length === problems ? titles : ask());
           if (titles?.length !== problems) return { wrong: `the status has [${titles}], and not ${problems} problems` };
         }
-        return ring.webhook?.testCount === testCount ? {} : { wrong: "a test message comes without a reason" };
+        return countTests() === testCount ? {} : { wrong: "a test message comes without a reason" };
       };
     },
   };
@@ -96,6 +100,47 @@ const outage: Situation = async function* ({ id }, scene) {
   await wait(15 * minuteMs, scene);
   if (hasBackups) await dismiss(scene);
   yield { messages: [...fromEach(/is back/), ...hasBackups ? [/has failed/] : []], problems: 0 };
+};
+
+/** The only server for visitors is closed, reboots, is cut off from the ring, and dies. A hidden one watches. */
+const siteDown: Situation = async function* (_, scene) {
+  const { home: { ring }, actor, actor: { server } } = scene;
+  const restart = () => server.start().then(() => ring.settle());
+  actor.say("# a hidden server joins, and the ring gets a site");
+  const hidden = await ring.startNewcomer({ isHidden: true });
+  await ring.settle();
+  await hurry("the page is stored", server.send(server.owner, { method: "PUT", path: "index.html", body: "Welcome" }));
+  await passTime(2000);
+  {
+    actor.say("# a firewall closes the site port");
+    using _ = new Firewall(server);
+    await wait(3 * minuteMs, scene);
+    yield quiet;
+    await wait(5 * minuteMs, scene);
+    yield { messages: [/^\S+ cannot reach the site: .* is closed/], problems: 1 };
+  }
+  await wait(5 * minuteMs, scene);
+  yield { messages: [/is open again/], problems: 0 };
+  actor.say(`# ${server.name} reboots`);
+  await server.stop();
+  await wait(3 * minuteMs, scene);
+  await restart();
+  await wait(10 * minuteMs, scene);
+  yield quiet;
+  {
+    actor.say(`# the servers are apart, and then ${server.name} dies`);
+    using _ = partition();
+    await passTime(2 * minuteMs);
+    yield { messages: [server, hidden].map(({ address }) => new RegExp(`^${address} does not answer`)), problems: 1 };
+    await server.stop({ isKilled: true });
+    await wait(5 * minuteMs, scene);
+    yield { messages: [/^\S+ cannot reach the site: .* does not answer/], problems: 1 };
+  }
+  await restart();
+  await wait(5 * minuteMs, scene);
+  yield { messages: [/is back/, /is back/], problems: 0 };
+  await hurry("the page is deleted", server.send(server.owner, { method: "DELETE", path: "index.html" }));
+  await ring.remove(hidden);
 };
 
 /** A nightly backup is installed, and does not run. Then it works, fails, and is given up. */
@@ -170,6 +215,7 @@ export const countedKinds: Readonly<Record<string, TroubleKind>> = {
   outage: counted(outage, { servers: 2 }),
   neverRan: counted(neverRan),
   slowWebhook: counted(slowWebhook),
+  siteDown: counted(siteDown, { servers: 1 }),
   stick: counted(stick),
   stuckLaptop: counted(stuckLaptop),
 };

@@ -6,6 +6,7 @@ import type { Setup } from "../script.ts";
 import type { Ring, Server } from "../servers.ts";
 import { findAway, type Trouble, type Truth } from "../status_model.ts";
 import type { BackupModel } from "./backup_model.ts";
+import type { Firewall } from "./firewall.ts";
 
 /** A mirror may be away for so many milliseconds (docs/reference/mirror.md). */
 const awayMsMax = 14 * 86_400_000;
@@ -47,6 +48,7 @@ export class Household implements Disposable {
    */
   readonly unfinishedSources = new Set<Server>();
   backup: BackupModel | undefined;
+  firewall: Firewall | undefined;
   /** The mirror of a laptop that sleeps. It `isBroken` without its folder, or with a former secret. */
   mirror: { readonly seenAt: number; isBroken: boolean } | undefined;
   /** The servers that were started without flags that they had. */
@@ -194,9 +196,14 @@ export class Household implements Disposable {
     return troubles;
   }
 
-  /** The troubles of the webhook, the flags and the mirror. */
+  /** The troubles of the firewall, the webhook, the flags and the mirror. */
   *#ofSetup(): Generator<Trouble> {
-    const { ring: { servers, live, webhook }, mirror } = this;
+    const { ring: { servers, live, webhook }, mirror, firewall } = this;
+    if (firewall?.isInEffect) {
+      const { server, witnesses } = firewall;
+      const isSure = witnesses.some(({ isRunning }) => isRunning);
+      yield { text: `the site port of ${server.name} is closed`, kinds: ["closed"], server, isSure };
+    }
     const senders = servers.filter(({ withoutFlags }) => !withoutFlags.includes("notify"));
     for (const server of senders) {
       if (senders.length === 1 && servers.length > 1) {
@@ -220,6 +227,7 @@ export class Household implements Disposable {
 
   [Symbol.dispose](): void {
     this.full?.disk[Symbol.dispose]();
+    this.firewall?.[Symbol.dispose]();
   }
 }
 

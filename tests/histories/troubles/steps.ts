@@ -13,6 +13,7 @@ import { type Server, yearMs } from "../servers.ts";
 import { askHealth, describes, type StatusModel } from "../status_model.ts";
 import { BackupModel } from "./backup_model.ts";
 import { countedKinds } from "./counted.ts";
+import { Firewall } from "./firewall.ts";
 import { type Household, pathOf, texts } from "./household.ts";
 import { runMirror } from "./laptop.ts";
 
@@ -370,6 +371,22 @@ const idle: TroubleKind<{ readonly minutes: number }> = {
   },
 };
 
+/** Closes the site port of a server for over five minutes, or opens the closed one. */
+const switchFirewall: TroubleKind = {
+  weight: 4,
+  plan: (_, { home, home: { ring: { live, servers }, firewall }, actor, actor: { server } }) =>
+    firewall === undefined && live.length < servers.length ? undefined : async () => {
+      actor.say(`# a firewall ${firewall ? "opens" : "closes"} the site port of ${(firewall?.server ?? server).name}`);
+      firewall?.[Symbol.dispose]();
+      home.firewall = undefined;
+      await passTime(62_000);
+      if (firewall !== undefined) return;
+      home.firewall = new Firewall(server, live.filter((other) => other !== server));
+      await passTime(62_000);
+      await passLongTime(5 * 60_000);
+    },
+};
+
 /** Lets the webhook refuse messages, or accept them again. */
 const switchWebhook: TroubleKind = {
   weight: 1,
@@ -458,7 +475,7 @@ const dismiss: TroubleKind = {
   plan({ id }, { home, actor, actor: { server } }) {
     const troubles = home.truth.troubles.filter(({ kinds, isSure, isDismissed }) =>
       isSure && !isDismissed &&
-      kinds.some((kind) => ["lost", "missing", "rebuilt", "backup", "mirror", "flag"].includes(kind))
+      kinds.some((kind) => ["lost", "missing", "rebuilt", "backup", "mirror", "flag", "closed"].includes(kind))
     );
     const trouble = troubles[id % troubles.length];
     if (trouble === undefined || !home.isCalm) return undefined;
@@ -507,6 +524,7 @@ export const troubleKinds: ReadonlyMap<string, TroubleKind> = new Map(
     idle,
     switchWebhook,
     switchToken,
+    switchFirewall,
     mistypeWebhook,
     switchFlags,
     mirror,

@@ -1,5 +1,5 @@
 /** The log of sent problems, also beside older releases. */
-import { assertEquals, assertStrictEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { sentEntriesMax, type SentLog } from "../../../lib/ring/health_answer.ts";
 import { fieldsWith, logIn, mergeLogs, toldOf, withMessage } from "../../../lib/server/news/sent_log.ts";
 import type { Fields } from "../../../lib/server/news/shared_notes.ts";
@@ -20,7 +20,7 @@ Deno.test("logs merge in any order, also beyond their limit", () => {
   const property = fc.property(log, log, log, (a, b, c) => {
     const merged = mergeLogs(mergeLogs(a, b), c);
     assertEquals(mergeLogs(mergeLogs(c, a), b), merged);
-    assertStrictEquals(mergeLogs(merged, structuredClone(b)), merged);
+    assert(mergeLogs(merged, structuredClone(b)) === merged);
   });
   fc.assert(property, { seed: 1, numRuns: 30 });
 });

@@ -118,7 +118,7 @@ Deno.test("a webhook may have an authority of its own, and a password in its URL
 Deno.test("a long message keeps the title of every problem", () => {
   const states = [..."abcdefgh"].map((
     name,
-  ) => ({ tone: "warn", title: `${name} is full`, why: ["x".repeat(500)] } as const));
+  ) => ({ tone: "warn" as const, title: `${name} is full`, why: ["x".repeat(500)] }));
   const { body } = formatFor(new URL("https://ntfy.example/a"), { ...message, states });
   assertEquals([body.match(/is full/g)?.length, body.match(/x+/g)?.length], [8, 3]);
 });

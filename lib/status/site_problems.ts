@@ -1,0 +1,62 @@
+/** The problems that visitors notice: a closed site port, and a site at which no server answers. */
+import { localAddressOf } from "../ring/address.ts";
+import type { Holding, SiteLook } from "../ring/health_answer.ts";
+import type { ListedMember } from "../ring/status_answer.ts";
+import { type Found, idOf } from "./found_problem.ts";
+import type { HealthFacts, SeenServer } from "./health.ts";
+import { nameOf } from "./problem_words.ts";
+
+/** The ID by which the owner dismisses a closed port. That ends all looks with this number of `dismissals`. */
+export function idOfClosedPort({ server, dismissals }: Pick<SiteLook, "server" | "dismissals">): string {
+  return idOf({ kind: "closed", about: server, mark: dismissals });
+}
+
+/** The problem of a server whose site port is closed to all that once reached it. */
+export function findClosedPort(about: SeenServer, facts: HealthFacts): Found[] {
+  const looks = looksAt(about, facts);
+  const [first] = looks;
+  const since = Math.max(...looks.map(({ closedSince = Infinity }) => closedSince));
+  if (first === undefined || since === Infinity) return [];
+  return [{
+    kind: "closed",
+    about,
+    since,
+    mark: first.dismissals,
+    title: `${nameOf(about.member)} runs, but its port ${first.port} is closed`,
+    risk: "Visitors get the site at that port. No other server reaches it any more.",
+    steps: [`Open TCP port ${first.port} in the firewall of that machine, and in that of its provider`],
+  }];
+}
+
+/** The evidence for the all-clear of a closed port. */
+export function describeSitePort(server: SeenServer, facts: HealthFacts): Pick<Holding, "isSiteOpen"> {
+  const looks = looksAt(server, facts);
+  return looks.length === 0 ? {} : { isSiteOpen: looks.some(({ isOpen }) => isOpen) };
+}
+
+/** If no server for visitors answers, the problem of the last one says so, and comes first. */
+export function withSiteDown(problems: readonly Found[], facts: HealthFacts): readonly Found[] {
+  const { servers, hasSite, now } = facts;
+  const forVisitors = servers.filter(({ isForVisitors }) => isForVisitors);
+  const causes = forVisitors.filter((server) => !describeSitePort(server, facts).isSiteOpen).flatMap((server) =>
+    problems.filter(({ kind, about }) => about === server && ["gone", "left", "closed"].includes(kind))
+  );
+  const last = causes.toSorted((a, b) => (a.since ?? now) - (b.since ?? now)).at(-1);
+  const closed = servers.find((server) => last?.kind === "closed" && last.about === server);
+  const witness = closed ? looksAt(closed, facts)[0]?.by : servers[0]?.member;
+  if (!hasSite || !last || !witness || causes.length < forVisitors.length) return problems;
+  const title = `${witness.name ?? localAddressOf(witness.address)} cannot reach the site: ${last.title}`;
+  const risk = `No server for visitors answers, so the site is probably down. ${last.risk}`;
+  return [{ ...last, title, risk, isSiteDown: true }, ...problems.filter((other) => other !== last)];
+}
+
+/** The looks of the servers that answer, and have reached a port since its last dismissal. */
+function looksAt(
+  { member: { id } }: SeenServer,
+  { servers, isDismissed }: HealthFacts,
+): (SiteLook & { readonly by: ListedMember })[] {
+  return servers.flatMap(({ member: by, status }) => {
+    const look = status?.condition?.siteLooks?.find(({ server }) => server === id);
+    return look === undefined || isDismissed?.(idOfClosedPort(look)) ? [] : { ...look, by };
+  });
+}
