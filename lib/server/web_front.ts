@@ -16,6 +16,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { makeSelfSignedCertificate } from "../certificates/certificate.ts";
 import { isGranted, refuseHostWithoutPrompt } from "../runtime/permissions.ts";
+import { system } from "../runtime/system/system.ts";
 import type { Traffic } from "../status/traffic/activity.ts";
 import { Admission } from "../status/traffic/admission.ts";
 import { logger } from "../runtime/log.ts";
@@ -359,20 +360,22 @@ function listenError({ host, port, flag }: { host: string; port: number; flag: s
   if (reason === undefined) return cause;
   // The web front has another address than the ring's port, which is open already.
   const remedy = reason === missingAddress ? "--http-ip" : flag;
+  const stop = reason === takenPort ? `stop the program that has it, which \`${system.portsCommand}\` shows, or ` : "";
   return new ServerError(
     "address",
-    `Cannot listen on ${formatAddress({ host, port })} for HTTP: ${reason}; ` + `choose another with ${remedy}`,
+    `Cannot listen on ${formatAddress({ host, port })} for HTTP: ${reason}; ${stop}choose another with ${remedy}`,
     { cause },
   );
 }
 
+const takenPort = "the port is taken";
 const missingAddress = "this machine has no such address";
 
 /** The reason in words; `undefined` if the error does not come from the system. */
 function listenReason(error: Error): string | undefined {
   switch ("code" in error ? error.code : undefined) {
     case "EADDRINUSE":
-      return "the port is taken";
+      return takenPort;
     case "EADDRNOTAVAIL":
     // Deno's code for an address of another machine.
     case "EINVAL":

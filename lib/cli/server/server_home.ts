@@ -153,6 +153,8 @@ function explain(error: ServerError, { folder, port }: Home): ServerError {
     const hint = port === undefined ? "" : `; to start another server in the same ring, add --prev-port ${port}`;
     return new ServerError("store", `${cause.message}${hint}`, { cause });
   }
+  // Only the ring's port has an error of this class. That of a port for HTTP names its own flag.
+  if (!(error.cause instanceof Deno.errors.AddrInUse)) return error;
   const remedy = `stop the program that has it, which \`${system.portsCommand}\` shows, or add --port PORT ` +
     `--data ${quoteText(folder)}`;
   return new ServerError(error.kind, `${error.message}: ${remedy}`, { cause: error.cause });

@@ -46,6 +46,14 @@ testInDirectory("a server with data waits until its old port is free", async (di
   assertMatch(own, /it is in use by another ring server \(process \d+\); to start another .*, add --prev-port \d+$/);
 });
 
+testInDirectory("a taken port for HTTP gets no advice about the ring's port", async (data) => {
+  openDiskStore(data).close();
+  const cause = Object.assign(new Error("taken"), { code: "EADDRINUSE" });
+  const start = () => Promise.reject(new ServerError("address", "Use --plain-port", { cause }));
+  const { message } = await assertRejects(() => startAtHome(parse(["--data", data]), start, 0), ServerError);
+  assertEquals(message, "Use --plain-port");
+});
+
 testInDirectory("a server waits beyond its usual limit only for one that is stopping", async (directory) => {
   const data = `${directory}/data`;
   const store = openDiskStore(data);

@@ -130,7 +130,7 @@ testOnMachine("a server does not start if its --http-port is taken", async (mach
   assertEquals(await second.exited, 1);
   assertMatch(
     second.stderr,
-    /^ring: Cannot listen on \S+:8043 for HTTP: the port is taken; choose another with --http-port, or --no-http\n$/,
+    /^ring: Cannot listen on \S+:8043 for HTTP: the port is taken; stop .*, or choose another with --http-port, or --no-http\n$/,
   );
   const third = await machine.startServer(["--no-http", "--port", "4050"]);
   assertEquals(third.lines.filter((line) => line.startsWith("web ")), []);
@@ -151,7 +151,7 @@ testOnMachine(
     assertEquals(await tooMany.exited, 1);
     assertMatch(
       tooMany.stderr,
-      /^ring: Cannot listen on \S+:9043 for HTTP: the port is taken; choose another with --ring-http-port\n$/,
+      /^ring: Cannot listen on \S+:9043 for HTTP: the port is taken; stop .*, or choose another with --ring-http-port\n$/,
     );
     const second = await machine.startServer(["--prev-port", `${first.port}`]);
     const { members } = JSON.parse(text(await curl([webUrl(second, "_ring/status.json")])));
