@@ -5,7 +5,8 @@
  * 2. Writes the settings and the fixed unit, and makes the user.
  * 3. Ends the lasting flags that the settings lack, and restarts the service. If it does not become ready, the former
  *    files come back.
- * 4. Prints the problems of the ring. They do not change the exit code: a failure means that nothing was installed.
+ * 4. Removes the invitation from the settings. With it, a server without its data disk would join as a new one.
+ * 5. Prints the problems of the ring. They do not change the exit code: a failure means that nothing was installed.
  */
 import { printable, quoteText } from "../../protocol/records/name.ts";
 import { readVariable } from "../../runtime/permissions.ts";
@@ -70,6 +71,10 @@ export async function installServer(
   const hasJoined = isNewcomer(command) && (data === undefined || !isServerFolder(data));
   using ended = data === undefined ? undefined : endFlags(data, command);
   if (systemctl("enable", "--quiet", "ring") && systemctl("restart", "ring")) {
+    // A server in memory joins at each start.
+    if (data !== undefined && command.invitation !== undefined) {
+      writePrivateFile(settingsFile, withoutInvitation(settings));
+    }
     const print = (line: string) => context.printExactly(line);
     print(`the service runs with the settings in ${settingsFile}; sudo ring status shows its ring`);
     if (ended !== undefined) print(`it no longer has ${ended.text}`);
@@ -158,6 +163,12 @@ export function mergeSettings(
   );
   const own = [...values].flatMap(([name, value]) => value ? `${name}="${value.replace(/["\\$`]/g, "\\$&")}"` : []);
   return [...kept, ...own].map((line) => `${line}\n`).join("");
+}
+
+/** The text of the settings without `--join`, and without `--merge`, which needs that flag. */
+export function withoutInvitation(text: string): string {
+  const names = ["join", "merge"].map(variableOf);
+  return text.split("\n").filter((line) => !names.includes(settingPattern.exec(line)?.[1] ?? "")).join("\n");
 }
 
 const settingPattern = /^\s*(\w+)\s*=\s*(.*?)\s*$/;

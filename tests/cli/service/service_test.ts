@@ -1,7 +1,7 @@
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { parseServerCommand } from "../../../lib/cli/server/server_flags.ts";
 import { assertNoDataLeft } from "../../../lib/cli/server/service_data.ts";
-import { mergeSettings } from "../../../lib/cli/service/install_service.ts";
+import { mergeSettings, withoutInvitation } from "../../../lib/cli/service/install_service.ts";
 import { privatePartOf, serviceUnit } from "../../../lib/cli/service/service.ts";
 import { childElements, readXml, textIn } from "../../../lib/protocol/xml.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
@@ -116,6 +116,11 @@ for (const [saved, args, merged] of merges) {
 Deno.test("--install refuses a value that would be read as two", () => {
   const args = ["--domain", "a.example=my site/", "--agree"];
   assertThrows(() => mergeSettings("", { args, folder: "/", variables: () => undefined }), LocalError, "my site");
+});
+
+Deno.test("the settings of a server that has joined lose only the invitation, and --merge", () => {
+  const kept = '# RING_JOIN=mine\nRING_DATA="/d"\n';
+  assertEquals(withoutInvitation(`RING_JOIN="10.0.0.1/abc"\n${kept}RING_MERGE="true"\n`), kept);
 });
 
 const dropped = ["export RING_DATA=/d", "--data /d", "RING_DATA: /d", "RING-DATA=/d", "2D=x", 'RING_DATA="/d', "A=b\\"];

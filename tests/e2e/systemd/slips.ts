@@ -19,6 +19,10 @@ export async function correctSlips({ rented, home }: Record<"rented" | "home", D
   await rented.type("sudo cp /var/lib/ring/ring-data/4043/secret secret && chmod 700 ~");
   await assertRefused(rented, [`${install} --secret-file secret`, /permission denied.*the user ring.*former settings/]);
 
+  await home.type("sudo systemctl stop ring && sudo mv -T /mnt/disk/ring /mnt/away");
+  await assertRefused(home, [restart, /files are missing in "\/mnt\/disk\/ring"/]);
+  await home.type("sudo systemctl stop ring && sudo mv -T /mnt/away /mnt/disk/ring");
+
   await assertRefused(home, [`${edit("s/^RING_DATA/export &/")} && ${install}`, /line \d+ of \/etc\/ring.env/]);
   await assertRefused(home, [restart, /without its files: add --data "\/mnt\/disk\/ring"/]);
   await home.type(`sudo systemctl stop ring && sudo mv -T /mnt/disk/ring /srv/ring &&
