@@ -153,6 +153,19 @@ function folderLines({ dataFolder, logFolder }: WrittenFolders): Sections {
   };
 }
 
+/** The failures that a nightly backup cannot report itself. Each has a unit, which reports it if its condition holds. */
+const unreportedFailures = [{
+  name: "ring-backup-unmounted.service",
+  reason: "its disk cannot be mounted",
+  condition: "systemctl is-active ring-backup.service | grep -qx inactive",
+}, {
+  name: "ring-backup-killed.service",
+  reason: "it was stopped or killed, perhaps for lack of memory",
+  // With the exit codes 1 to 3, a backup has reported its own reason.
+  condition: "systemctl is-failed --quiet ring-backup.service && " +
+    "systemctl show --property=ExecMainStatus --value ring-backup.service | grep -qvx '[123]'",
+}];
+
 /** The units of a nightly backup, by the names of their files. `words` are the command with its arguments. */
 export function backupUnits(words: readonly string[], folder: string): ReadonlyMap<string, string> {
   const service = `\
@@ -162,7 +175,7 @@ Description=ring backup
 After=ring.service network-online.target
 Wants=network-online.target
 RequiresMountsFor=${quotePath(folder)}
-OnFailure=ring-backup-unmounted.service
+OnFailure=${unreportedFailures.map(({ name }) => name).join(" ")}
 
 [Service]
 Type=oneshot
@@ -174,19 +187,21 @@ Restart=on-failure
 RestartSec=1min
 RestartPreventExitStatus=1 2 3 126 127 130 203 SIGKILL SIGTERM SIGABRT SIGTRAP SIGSEGV
 `;
-  const unmounted = `\
-# ${unitFolder}/ring-backup-unmounted.service: tells the ring if systemd has skipped the backup.
+  const reports = unreportedFailures.map(({ name, reason, condition }) => {
+    const unit = `\
+# ${unitFolder}/${name}: tells the ring about a failure that the backup cannot report.
 [Unit]
-Description=ring backup: report a disk that cannot be mounted
+Description=ring backup: report that ${reason}
 After=ring.service network-online.target
 
 [Service]
 Type=oneshot
 User=root
-# A backup that has run, and failed, has reported its own reason, or tries again.
-ExecCondition=/bin/sh -c "systemctl is-active ring-backup.service | grep -qx inactive"
-ExecStart=-${[...words, "--report-failure", "its disk cannot be mounted"].map(quoteWord).join(" ")}
+ExecCondition=/bin/sh -c "${condition}"
+ExecStart=-${[...words, "--report-failure", reason].map(quoteWord).join(" ")}
 `;
+    return [name, unit] as const;
+  });
   const timer = `\
 # ${unitFolder}/ring-backup.timer. To start it: systemctl enable --now ring-backup.timer
 [Unit]
@@ -201,10 +216,7 @@ Persistent=true
 [Install]
 WantedBy=timers.target
 `;
-  return new Map([["ring-backup.service", service], ["ring-backup-unmounted.service", unmounted], [
-    "ring-backup.timer",
-    timer,
-  ]]);
+  return new Map([["ring-backup.service", service], ...reports, ["ring-backup.timer", timer]]);
 }
 
 /** The folder in the text of a backup's service, as any release has written it. */

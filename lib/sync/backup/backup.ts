@@ -75,6 +75,14 @@ export interface MadeBackup {
 
 /** Makes a folder equal to the ring. Returns when the backup is on the disk. */
 export async function makeBackup(context: Remote & Report, options: BackupOptions): Promise<MadeBackup> {
+  try {
+    return await writeBackup(context, options);
+  } catch (cause) {
+    throw localFailure(cause, `back up to ${quoteText(options.folder)}`);
+  }
+}
+
+async function writeBackup(context: Remote & Report, options: BackupOptions): Promise<MadeBackup> {
   const { folder, yes, tally } = options;
   assertDiskMounted(folder);
   await makeFolder(folder);

@@ -19,6 +19,7 @@ import {
   testWebhookAgain,
   watchSite,
 } from "./alarms.ts";
+import { breakBackups } from "./failed_backups.ts";
 import { type DebianMachine, Town } from "./machines.ts";
 import { correctSlips } from "./slips.ts";
 import { liveThroughYears } from "./years.ts";
@@ -223,6 +224,7 @@ Deno.test("a ring at home, by the manual", async (t) => {
   await t.step("a lost flag is a problem, unless --install ends it", () => loseFlag(spare));
   await t.step("a backup whose disk is not mounted fails, and writes nothing", () => backUpWithoutDisk(spare));
   await t.step("a backup that reaches no server tries again", () => backUpWithoutServer(spare));
+  await t.step("a backup that is killed, or cannot write, has failed", () => breakBackups(spare));
   await t.step("--install sends a test message if it names --notify", () => testWebhookAgain(spare, { away }));
 
   await t.step("`ring site` works on both servers, although one is behind the router", async () => {
