@@ -10,7 +10,16 @@ import { deleteFile, putFile } from "./files/writes.ts";
 import type { Handlers, HandlersByKey } from "./handlers.ts";
 import { preflightFields } from "./http/cors.ts";
 import { refuseMethod, type Reply, withFields } from "./http/reply.ts";
-import { allow, isJson, isRestic, pathAt, type RootedTarget, targetName, type WebRequest } from "./http/request.ts";
+import {
+  allow,
+  isJson,
+  isRestic,
+  pathAt,
+  programOf,
+  type RootedTarget,
+  targetName,
+  type WebRequest,
+} from "./http/request.ts";
 import { adaptToRestic, hasBlob, resticLock } from "./restic.ts";
 import { appendOnlyRefusal } from "./api/actions.ts";
 import { fileBytesFor, type Side, type WebOptions } from "./web_options.ts";
@@ -102,6 +111,13 @@ export class FileMethods {
     const etag = reply.headers?.["ETag"];
     if (etag === undefined) return reply;
     return withFields(reply, { "ETag": await etagInSite(this.#rules, { ...target, etag }) });
+  }
+
+  /** Refuses a POST that no login would help, such as that of a visitor's form. */
+  refusalOfPost(request: WebRequest): Reply | undefined {
+    return meantMethod(request) === "POST" && programOf(request) !== "restic"
+      ? refuseMethod(request, this.allow)
+      : undefined;
   }
 
   /** The methods that files support. */

@@ -170,6 +170,7 @@ export const quickFiles = {
   "runtime/system/windows_test.ts": () => import("../runtime/system/windows_test.ts"),
   "runtime/turn_test.ts": () => import("../runtime/turn_test.ts"),
   "runtime/visitors_test.ts": () => import("../runtime/visitors_test.ts"),
+  "server/access/forms_test.ts": () => import("../server/access/forms_test.ts"),
   "server/access/lost_permissions_test.ts": () => import("../server/access/lost_permissions_test.ts"),
   "server/bad_input_test.ts": () => import("../server/bad_input_test.ts"),
   "server/blocked_loop_test.ts": () => import("../server/blocked_loop_test.ts"),
