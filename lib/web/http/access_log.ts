@@ -24,6 +24,9 @@ const gatheredMax = 64 * 1024;
 /** How many characters may wait for the disk. */
 const waitingMax = 4 * 1024 * 1024;
 
+/** How often a failure to write is logged, in milliseconds. A disk may be full for days. */
+const warningMs = 3_600_000;
+
 /**
  * The permissions of the file: its owner can write it, and its group can read it. Others cannot, because it has the
  * addresses of visitors.
@@ -35,8 +38,19 @@ const months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "
 /** Characters that could end the quoted part of a line, or control a terminal. */
 const unsafe = /[^ !#-[\]-~]/g;
 
+/** The same for the user, who has no quotes, and stands before the date in brackets. */
+const unsafeInUser = /[^!#-Z^-~]/gu;
+
 const encoder = new TextEncoder();
 const log = logger("http");
+
+/** The users of requests, by their header fields, which all readers of requests pass on to the log. */
+const users = new WeakMap<IncomingHttpHeaders, string>();
+
+/** Notes the user of a request, after the check of the password: an unchecked name may be a mistyped password. */
+export function noteUser({ headers }: { readonly headers: IncomingHttpHeaders }, name: string | undefined): void {
+  if (name) users.set(headers, name);
+}
 
 /** A request that was answered. */
 export interface LoggedRequest {
@@ -64,6 +78,7 @@ export class AccessLog implements AsyncDisposable {
   #waiting = 0;
   #written: Promise<void> = Promise.resolve();
   #leftOut = 0;
+  #warnedAt = -Infinity;
   #second = 0;
   #date = "";
 
@@ -80,7 +95,8 @@ export class AccessLog implements AsyncDisposable {
       this.#leftOut++;
       return;
     }
-    const common = `${host} - - [${this.#now()}] ${quote(line)} ${status} ${bytes || "-"}`;
+    const user = users.get(headers)?.replace(unsafeInUser, escapeCharacter) ?? "-";
+    const common = `${host} - ${user} [${this.#now()}] ${quote(line)} ${status} ${bytes || "-"}`;
     this.#lines += this.#format === "common"
       ? `${common}\n`
       : `${siteOf(headers)}:${port} ${common} ${quote(withoutQuery(headers.referer))} ${
@@ -122,7 +138,10 @@ export class AccessLog implements AsyncDisposable {
         written += await file.write(bytes.subarray(written));
       }
     } catch (error) {
-      log.warn(`Cannot write the access log: ${String(error)}`);
+      if (performance.now() - this.#warnedAt >= warningMs) {
+        this.#warnedAt = performance.now();
+        log.warn(`Cannot write the access log: ${String(error)}`);
+      }
     }
     this.#waiting -= bytes.length;
     if (this.#leftOut === 0) return;

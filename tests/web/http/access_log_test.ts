@@ -1,5 +1,9 @@
 import { assertEquals } from "@std/assert";
 import { AccessLog } from "../../../lib/web/http/access_log.ts";
+import { testAsOwner } from "../../cli/owner.ts";
+import { statusFor } from "../../server/access/site_ring.ts";
+import { replaceMethod } from "../../server/double.ts";
+import { recordLog } from "../../server/recorded_log.ts";
 import { needs } from "../../support/permission.ts";
 
 Deno.test({
@@ -31,4 +35,38 @@ Deno.test({
       await Deno.remove(folder, { recursive: true });
     }
   },
+});
+
+const printed = new AccessLog("-");
+
+testAsOwner("the access log names a member or a key, and no name with a wrong password", async (owner) => {
+  let text = "";
+  using _ = replaceMethod(Deno.stdout, "write", () => (bytes) => {
+    text += new TextDecoder().decode(bytes);
+    return Promise.resolve(bytes.length);
+  });
+  owner.save({ "site/index.html": "", "site/a/a.txt": "a", "site/a/_headers": "/*\n  Basic-Auth: ada:a [😀:b\n" });
+  await owner.run("sync ~/site/");
+  const key = await owner.addKey({ name: "ci", read: ["www/"], write: [] });
+  for (const login of ["ada:a", "[😀:b", `ci:${key}`, "ada:b", `ada:${owner.secret?.reveal()}`]) {
+    await statusFor(owner, [login, "/a/a.txt"]);
+  }
+  await statusFor(owner, ["ada:b", "/"]);
+  await owner.ring.server().stop();
+  await printed[Symbol.asyncDispose]();
+  const users = text.trim().split("\n").map((line) => line.split(" ")[2]);
+  assertEquals(users, ["ada", "\\x5b%F0%9F%98%80", "ci", "-", "-", "-"]);
+}, { server: { accessLog: printed } });
+
+Deno.test("an access log that cannot be written says so once, not for each request", async () => {
+  using _ = replaceMethod(Deno.stdout, "write", () => () => Promise.reject(new Error("full")));
+  using recorded = recordLog();
+  {
+    await using log = new AccessLog("-");
+    for (const status of [200, 304, 404]) {
+      log.add({ host: "::1", line: "", status, bytes: 0 });
+      log.reopen();
+    }
+  }
+  assertEquals(recorded.lines, ["Cannot write the access log: Error: full"]);
 });
