@@ -155,6 +155,7 @@ export function* wrongDeletions({ intent, result, before, after, person, model }
     if (has !== had) yield `the deploy has deleted ${had} of ${name}`;
   }
   const seen = spares.filter((name) => isWriterOf(person, name));
+  if (seen.every((name) => isDeploy(model.files.get(name)?.putBy)) && !result.text.includes("Kept ")) return;
   // A deploy does not list all files of a large private folder, and says so.
   const [, atLeast, count = 0] = /Kept (at least )?([1-9]\d*) files? that/.exec(result.text) ?? [];
   if (result.isOk && !atLeast && Number(count) < seen.length) {

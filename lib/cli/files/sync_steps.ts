@@ -222,6 +222,8 @@ async function reportOtherFiles(
     readers: seen.before,
     isVerbose: context.isVerbose,
     isWhole: seen.skipped.length === 0,
+    prefix: wanted.prefix,
+    isDone,
   });
   const isPlaced = wanted.prefix !== "" || seen.found.places.length > 0;
   const missed = await reportBesidePrivate(context, {

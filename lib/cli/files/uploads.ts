@@ -11,6 +11,7 @@ import {
   exclusionLines,
   exclusionSentence,
   findPublished,
+  isExcludedFor,
 } from "../../sync/folder/excluded_files.ts";
 import type { LocalFiles } from "../../sync/folder/local_files.ts";
 import { findIgnoredLines } from "../../sync/folder/site_rule_files.ts";
@@ -247,7 +248,7 @@ export class Uploads {
         else this.#unreachable = describeFailure(error);
       }
     }
-    const isExpected = this.#published.length === 0 && this.#excluded.every(({ reason }) => expected.includes(reason));
+    const isExpected = this.#published.length === 0 && this.#excluded.every((file) => isExcludedFor(file, expected));
     if (isExpected && !this.#context.isVerbose) return;
     for (const line of exclusionLines(this.#excluded, this.#published)) this.#context.warn(line);
   }

@@ -13,6 +13,7 @@ import type { FileChange, Refused } from "../change.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
 import type { Key } from "./key.ts";
+import { restoresLatestPasswords } from "./latest_passwords.ts";
 import { findProtection } from "./listed_readers.ts";
 import { listAll, unlisted } from "./newest_records.ts";
 import { rulesAfter } from "./readers.ts";
@@ -66,29 +67,6 @@ export async function findReaderEffects(backend: Backend, change: AcceptedChange
     found.getOrInsertComputed(effect, () => []).push(name);
   }
   return Object.fromEntries(found.entries().map(([effect, names]) => [effect, counted(names.sort())]));
-}
-
-/** Whether a change brings back only the last version of each `_headers`, and no password was stored since its end. */
-async function restoresLatestPasswords(
-  stored: readonly ListedFile[],
-  { backend, rules }: { readonly backend: Backend; readonly rules: SiteRules },
-): Promise<boolean> {
-  const ends: string[] = [];
-  for (const { name, sha256 } of stored.filter(({ name }) => isHeadersFile(name))) {
-    const [end, last] = backend.past.versions(name);
-    if (end === undefined || sha256 === undefined || last?.sha256 !== sha256) return false;
-    ends.push(end.stamp);
-  }
-  const [since] = ends.sort();
-  if (since === undefined) return false;
-  // The area may have got another name, and other passwords there.
-  const { site, published = [] } = backend.status();
-  for (const prefix of site === undefined ? [""] : new Set([site, ...published])) {
-    const later = await listAll(backend, { prefix }, ({ name, stamp }) => isHeadersFile(name) && stamp >= since);
-    if (later === undefined) return false;
-    for (const { name } of later) if (await rules.passwordOf(name) !== undefined) return false;
-  }
-  return true;
 }
 
 /** The files that a change stores, and those in the folders whose rules it changes; `undefined` without a list. */

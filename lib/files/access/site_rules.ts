@@ -217,6 +217,13 @@ export class SiteRules {
     return headers && { name, stamp: headers.stamp };
   }
 
+  /** The rules with passwords in a version of a `_headers`; `undefined` if this server cannot read it. */
+  async passwordRulesIn(record: FileRecord | undefined): Promise<ReadonlySet<string> | undefined> {
+    if (record === undefined || !hasRules(record)) return new Set();
+    const headers = await this.#parse(record);
+    return headers instanceof SiteHeaders ? headers.passwordRules : undefined;
+  }
+
   /** The passwords that such a reference names; `undefined` if this server no longer has their `_headers`. */
   passwordFrom({ name, stamp }: PasswordFrom): FoundGuard {
     return search(name, async ({ folder, path }) => {

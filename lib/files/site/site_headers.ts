@@ -70,6 +70,8 @@ export class SiteHeaders {
   readonly #found = new BoundedMap<string, ReplyFields>(keptMax);
   /** The paths of the rules that ask for a password. */
   readonly protectedPaths: readonly string[];
+  /** The same rules with their users, as texts that can be compared. */
+  readonly passwordRules: ReadonlySet<string>;
   /** The lines that cannot be used. */
   readonly problems: readonly LineProblem[];
   /** Whether the text may have passwords, also in comments and in lines that cannot be used. */
@@ -120,6 +122,7 @@ export class SiteHeaders {
       if (isFlaw) flaws.push({ line, reason });
     }
     this.protectedPaths = usable.filter(({ users }) => users !== undefined).map(({ path }) => path);
+    this.passwordRules = new Set(usable.flatMap(({ path, users }) => users ? `${path} ${users.toSorted()}` : []));
     this.problems = problems;
     this.hasFields = usable.some(({ fields }) => fields.size > 0);
     this.flaw = flaws[0];

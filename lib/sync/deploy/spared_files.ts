@@ -144,16 +144,23 @@ export function planRemembering(
  */
 export function reportSpared(
   report: Report,
-  { spared, readers, isVerbose, isWhole }: {
+  { spared, readers, isVerbose, isWhole, prefix, isDone }: {
     readonly spared: readonly FileRecord[];
     readonly readers: ReaderMap;
     readonly isVerbose: boolean;
     /** Whether `spared` has all of them. */
     readonly isWhole: boolean;
+    readonly prefix: string;
+    /** False for a dry run or a preview. */
+    readonly isDone: boolean;
   },
 ): { readonly kept?: readonly string[] } {
   if (spared.length === 0) return {};
   const kept = spared.map(({ name }) => name);
+  // Two deploys share a site for years, and each run would say the same.
+  const { length: depth } = foldersOf(prefix);
+  const areOfInner = isWhole && spared.every((record) => (deployDepthOf(record) ?? 0) > depth);
+  if (areOfInner && isDone && !isVerbose) return { kept };
   for (const name of isVerbose ? kept : []) report.print(`kept ${name}`);
   // Only a few names are shown, and those of other deploys are the least surprising.
   const { true: deployed = [], false: others = [] } = Object.groupBy(

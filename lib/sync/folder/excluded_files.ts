@@ -42,6 +42,12 @@ export function reasonText(reason: ExclusionReason): string {
   return reasons[reason];
 }
 
+/** Whether a file is left out for one of these reasons. Files such as `.gitkeep` count as version control here. */
+export function isExcludedFor({ name, reason }: ExcludedFile, wanted: readonly ExclusionReason[]): boolean {
+  const isForGit = /^\.(nojekyll|keep|git(keep|ignore|attributes))$/.test(basename(name));
+  return wanted.includes(reason === "dotFile" && isForGit ? "versionControl" : reason);
+}
+
 /** A sentence about one file, for `--json`. */
 export function exclusionSentence({ name, reason }: ExcludedFile): string {
   return `Left out ${JSON.stringify(name)}: ${reasons[reason]}`;

@@ -13,8 +13,11 @@ import type { LocalFile } from "./local_files.ts";
 /** The largest page or script that is searched for a service worker, in bytes. */
 const scriptBytesMax = 16 * 1024 * 1024;
 
+/** How many lines a warning names. */
+const namedLinesMax = 5;
+
 /**
- * A sentence for each line that the servers will ignore.
+ * Sentences about the lines that the servers will ignore: one for each file and reason.
  *
  * @throws {LocalError} If a `_headers` is too large, or has passwords that would protect nothing.
  */
@@ -34,10 +37,17 @@ export function findIgnoredLines(files: readonly LocalFile[]): readonly string[]
     const { problems }: { readonly problems: readonly LineProblem[] } = base === headersName
       ? new SiteHeaders(text)
       : new Redirects(text);
-    return problems.map(({ line, reason, isPartial }) =>
-      `The servers will ignore ${isPartial ? "a part of " : ""}line ${line} of ${path}: ${reason}`
+    return [...Map.groupBy(problems, ({ reason }) => reason)].map(([reason, alike]) =>
+      `The servers will ignore ${alike[0]?.isPartial ? "a part of " : ""}${linesText(alike)} of ${path}: ${reason}`
     );
   });
+}
+
+/** For example `line 3`, or `lines 1, 2, 3, 5, 8 and 79 more`. */
+function linesText(problems: readonly LineProblem[]): string {
+  const named = problems.slice(0, namedLinesMax).map(({ line }) => line);
+  const more = problems.length - named.length;
+  return `${named.length === 1 ? "line" : "lines"} ${named.join(", ")}${more === 0 ? "" : ` and ${more} more`}`;
 }
 
 /** Whether these files have a service worker, or install one. */

@@ -47,10 +47,28 @@ testAsOwner("a later deploy names what it leaves out if that may matter, or on r
   for (const flags of ["--verbose", "--dry-run", "--to archive/", "--to archive/"]) {
     assertMatch(await outputOf(owner, `sync ~/site/ ${flags}`), /Left out 2/);
   }
-  owner.save({ "site/.nojekyll": "" });
-  assertMatch(await outputOf(owner, "sync ~/site/"), /Left out .*nojekyll/);
+  owner.save({ "site/.nojekyll": "", "site/img/.gitkeep": "" });
+  assertNotMatch(await outputOf(owner, "sync ~/site/"), /Left out/);
+  owner.save({ "site/.htaccess": "" });
+  assertMatch(await outputOf(owner, "sync ~/site/"), /Left out .*htaccess/);
   await owner.run("sync ~/site/ --all");
   assertMatch(await outputOf(owner, "sync ~/site/"), /The ring already has some/);
+});
+
+testAsOwner("a deploy counts the files of an inner deploy only on request, or beside others", async (owner) => {
+  owner.save({ "site/index.html": "", "manual/index.html": "", "a.txt": "" });
+  await owner.run("sync ~/manual/ --to www/docs/");
+  const { output, json } = await owner.run("sync ~/site/");
+  assertEquals([output.includes("Kept"), json.kept], [false, ["www/docs/index.html"]]);
+  for (const flag of ["--verbose", "--dry-run"]) assertMatch(await outputOf(owner, `sync ~/site/ ${flag}`), /Kept 1/);
+  await owner.run("put ~/a.txt --to www/docs/");
+  assertMatch(await outputOf(owner, "sync ~/site/"), /Kept 2/);
+});
+
+testAsOwner("rules that are ignored for the same reason get one warning", async (owner) => {
+  owner.save({ "site/index.html": "", "site/_redirects": `${"https://a.org/a /b\n".repeat(84)}/a /b 410` });
+  const lines = (await outputOf(owner, "sync ~/site/")).match(/(?<=will ignore ).*?(?= of)/g)?.slice();
+  assertEquals(lines, ["lines 1, 2, 3, 4, 5 and 79 more", "line 85"]);
 });
 
 testAsOwner("a sync outside the site says so the first time, and whenever it has pages", async (owner) => {
@@ -86,6 +104,20 @@ for (const area of ["a", "renamed"]) {
     await owner.run("sync ~/site/ --yes");
     if (area === "a") await owner.run("delete www/a/ --yes");
     assertMatch(await outputOf(owner, `restore www/a/ --at ${earlier}`), /If a former member knows one/);
+  });
+}
+
+for (const [users, warns] of [["bob:b ada:a", false], ["ada:a", true]] as const) {
+  testAsOwner(`the restore of an area that last had ${users} ${warns ? "warns" : "is quiet"}`, async (owner) => {
+    const deploy = (texts: Record<string, string | undefined>) => (owner.save(texts), owner.run("sync ~/site/ --yes"));
+    const board = "/board/*\n  Basic-Auth: eve:e\n";
+    owner.save({ "site/index.html": "", "site/a/a.txt": "a", "site/b/_headers": rulesWith("b") });
+    await deploy({ "site/_headers": `${board}/a/*\n  Basic-Auth: ada:a bob:b\n` });
+    const earlier = new Date().toISOString();
+    await deploy({ "site/_headers": `${board}/a/*\n  Basic-Auth: ${users}\n  X-A: 1\n` });
+    await deploy({ "site/_headers": board, "site/a": undefined });
+    await deploy({ "site/_headers": `# new\n${board}`, "site/b/_headers": `# new\n${rulesWith("b")}` });
+    assertEquals((await outputOf(owner, `restore www/ --at ${earlier}`)).includes("former member"), warns);
   });
 }
 

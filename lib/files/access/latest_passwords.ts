@@ -1,0 +1,45 @@
+/** Decides whether the passwords that a restore brings back to a deleted area are the last ones that it had. */
+import { recordOfListed } from "../../protocol/change_list.ts";
+import { isHeadersFile } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { ListedFile } from "../../ring/request.ts";
+import { isInRing } from "../backend.ts";
+import type { Backend } from "../server_backend.ts";
+import { listAll } from "./newest_records.ts";
+import type { SiteRules } from "./site_rules.ts";
+
+/** Whether a change brings back only the last passwords of each `_headers`, and none was set since their end. */
+export async function restoresLatestPasswords(
+  stored: readonly ListedFile[],
+  { backend, rules }: { readonly backend: Backend; readonly rules: SiteRules },
+): Promise<boolean> {
+  const addsNone = async (later: FileRecord | undefined, earlier: FileRecord | undefined) => {
+    const [now, was] = [await rules.passwordRulesIn(later), await rules.passwordRulesIn(earlier)];
+    return now !== undefined && was !== undefined && now.isSubsetOf(was);
+  };
+  const areSame = async (one: FileRecord | undefined, other: FileRecord | undefined) =>
+    await addsNone(one, other) && await addsNone(other, one);
+  const ends: string[] = [];
+  for (const line of stored.filter(({ name }) => isHeadersFile(name))) {
+    const restored = recordOfListed(line, { stamp: "" });
+    const [current, ...older] = backend.past.versions(line.name);
+    if (await areSame(restored, current)) continue;
+    let end = current;
+    // Edits of other lines change no password.
+    while (older.length > 0 && await areSame(older[0], current)) end = older.shift();
+    if (end === undefined || !await areSame(restored, older[0])) return false;
+    ends.push(end.stamp);
+  }
+  const [since] = ends.sort();
+  if (since === undefined) return false;
+  // The area may have got another name, and other passwords there.
+  const { site, published = [] } = backend.status();
+  for (const prefix of site === undefined ? [""] : new Set([site, ...published])) {
+    const later = await listAll(backend, { prefix }, ({ name, stamp }) => isHeadersFile(name) && stamp >= since);
+    if (later === undefined) return false;
+    for (const record of later.filter(isInRing)) {
+      if (!await addsNone(record, backend.past.versions(record.name).find(({ stamp }) => stamp < since))) return false;
+    }
+  }
+  return true;
+}
