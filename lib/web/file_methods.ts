@@ -15,7 +15,7 @@ import {
   isJson,
   isRestic,
   pathAt,
-  programOf,
+  queryOf,
   type RootedTarget,
   targetName,
   type WebRequest,
@@ -115,9 +115,8 @@ export class FileMethods {
 
   /** Refuses a POST that no login would help, such as that of a visitor's form. */
   refusalOfPost(request: WebRequest): Reply | undefined {
-    return meantMethod(request) === "POST" && programOf(request) !== "restic"
-      ? refuseMethod(request, this.allow)
-      : undefined;
+    const createsRepository = queryOf(request.url).startsWith("?create=true");
+    return meantMethod(request) === "POST" && !createsRepository ? refuseMethod(request, this.allow) : undefined;
   }
 
   /** The methods that files support. */
