@@ -29,6 +29,7 @@ export const quickFiles = {
   "cli/history/backup_databases_test.ts": () => import("../cli/history/backup_databases_test.ts"),
   "cli/history/log_test.ts": () => import("../cli/history/log_test.ts"),
   "cli/history/purge_test.ts": () => import("../cli/history/purge_test.ts"),
+  "cli/history/stuck_mirrors_test.ts": () => import("../cli/history/stuck_mirrors_test.ts"),
   "cli/history/undo_test.ts": () => import("../cli/history/undo_test.ts"),
   "cli/members/verify_test.ts": () => import("../cli/members/verify_test.ts"),
   "cli/mirror/first_merge_test.ts": () => import("../cli/mirror/first_merge_test.ts"),

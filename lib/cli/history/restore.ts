@@ -37,6 +37,7 @@ import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readNames } from "../flags/ring_names.ts";
 import { describeCommand, findCommand, resolveTime } from "./log.ts";
 import { PlanProgress, showUndoEstimate } from "./undo_progress.ts";
+import { describeStuckMirrors } from "./stuck_mirrors.ts";
 
 /** `ring undo`. */
 export const undoCommand: Command<UndoOptions> = {
@@ -95,13 +96,24 @@ before it changes a mirrored folder that you have not named, or with --from a ne
     if ("since" in options) return await (await import("../bin/restore_deleted.ts")).restoreDeleted(context, options);
     if ("at" in options) {
       await context.useStandIn();
-      return await compareAndChange(context, () => restoreFiles(context, options));
+      return await restoreBesideMirrors(context, { ...options, restore: () => restoreFiles(context, options) });
     }
     if (options.onlyLost) return await (await import("./restore_lost.ts")).restoreLost(context, options);
     const { restoreBackup } = await import("./restore_backup.ts");
-    return await compareAndChange(context, () => restoreBackup(context, options));
+    return await restoreBesideMirrors(context, { ...options, restore: () => restoreBackup(context, options) });
   },
 };
+
+/** Restores a file or a folder, and then names the mirrors that may overwrite it again. */
+async function restoreBesideMirrors(
+  context: CommandContext,
+  { name, restore }: { readonly name: string; readonly restore: () => Promise<Outcome> },
+): Promise<Outcome> {
+  const warnings = await describeStuckMirrors(context, name);
+  const outcome = await compareAndChange(context, restore);
+  for (const warning of warnings) context.warn(warning);
+  return outcome;
+}
 
 /** `id` is that of a command, or its beginning; empty for the last command from this machine. */
 type UndoOptions = { readonly id: string; readonly dryRun: boolean; readonly yes: boolean };

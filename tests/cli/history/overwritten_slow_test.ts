@@ -1,7 +1,9 @@
 /** A program overwrites photos that take 60 % of the room, with and without `--keep-at-least`. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { stateOfProblem } from "../../../lib/status/problems.ts";
+import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
 import { SmallDisk } from "../../storage/small_disk.ts";
+import { eventually } from "../../support/eventually.ts";
 import { askPage, contents } from "../bin/household.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 
@@ -34,8 +36,10 @@ async function typeSteps(owner: Owner, count: number): Promise<string> {
   assertEquals(lines.length, 4);
   let [id, output] = ["", ""];
   for (const line of lines.slice(0, count)) {
-    ({ output } = await owner.run(line.replace("ID", id).replace("BACKUP", "~/backup --yes")));
-    id ||= output.split("\n").findLast((row) => row.includes("HTTP"))?.split(" ")[0] ?? output;
+    ({ output } = await owner.run(
+      line.replace("ID", id).replace(/\/mnt\S+/, () => `${listBackups(owner.path("backup"))[0]} --yes`),
+    ));
+    id ||= output.split("\n").findLast((row) => /HTTP|mirror/.test(row))?.split(" ")[0] ?? output;
     assert(!output.includes("purge"), output);
   }
   return output;
@@ -61,8 +65,9 @@ for (const [where, { onDisk, server }] of Object.entries(limits)) {
   testAsOwner(`dropped photos are a problem, and come back from a backup, ${where}`, async (owner) => {
     using _ = limit(owner);
     await putPhotos(owner);
-    await owner.run("backup ~/backup");
+    await owner.run("backup ~/backup --keep 2");
     assertEquals(await overwrite(owner), new Set([204]));
+    await owner.run("backup ~/backup");
     assertMatch((await owner.run("status")).output, /last copy of (\d+) overwritten files.*\1 files in Pictures\//s);
     const [problem] = await problemsOf(owner);
     assert(problem && !JSON.stringify(stateOfProblem(problem)).includes("Pictures"));
@@ -89,6 +94,28 @@ for (const [where, { onDisk, server }] of Object.entries(limits)) {
     assert(JSON.stringify(await contents(owner), names) === JSON.stringify(photos));
     assertEquals(await problemsOf(owner), []);
     await putFilm();
+  }, { onDisk, server: { ...server, keepAtLeastMs } });
+
+  testAsOwner(`a restore names a stuck mirror that is off, until that has sent its junk, ${where}`, async (owner) => {
+    using _ = limit(owner);
+    await putPhotos(owner);
+    const untilStatus = (text: RegExp) => eventually(async () => text.test((await owner.run("status")).output));
+    const junk = names.map((name) => [name, name.padStart(photoBytes + 1)]);
+    {
+      await using mirror = await owner.mirror("~/Pictures --to Pictures/");
+      owner.save(Object.fromEntries(junk.slice(0, 6)));
+      await mirror.says(/(^put [^]*){6}/m);
+      owner.save(Object.fromEntries(junk.slice(6)));
+      await untilStatus(/^ +stuck /m);
+    }
+    await untilStatus(/last seen/);
+    assertMatch(await typeSteps(owner, 3), /The mirror \S+Pictures on .* is off, .* repeat the restore/);
+    {
+      await using _mirror = await owner.mirror("~/Pictures --to Pictures/");
+      await untilStatus(/up to date/);
+    }
+    assert(!(await typeSteps(owner, 3)).includes("The mirror"));
+    assert(JSON.stringify(await contents(owner), names) === JSON.stringify(photos));
   }, { onDisk, server: { ...server, keepAtLeastMs } });
 
   testAsOwner(`--keep-at-least refuses a folder that needs the room of deleted files, ${where}`, async (owner) => {
