@@ -276,6 +276,7 @@ function remoteOptionsOf(options: CommonSettings & FoundRing): RemoteOptions {
   return {
     addresses,
     isJoined: joined !== undefined,
+    isNamed: (options.ip ?? options.port) !== undefined,
     answering: joined?.answering,
     readOptions: () => readConnectOptions(options),
     hintFor: (serverCount) => hintFor(serverCount, options),

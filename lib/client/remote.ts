@@ -9,7 +9,7 @@ import { shortenWhat } from "../protocol/records/origin.ts";
 import { HttpAnswerError } from "../protocol/wire/protocol_error.ts";
 import { Route } from "../protocol/wire/stall.ts";
 import { standInsOf } from "../protocol/wire/stand_ins.ts";
-import { type Address, isHidden } from "../ring/address.ts";
+import { type Address, isHidden, localAddressOf } from "../ring/address.ts";
 import type { InCommand, StatusAnswer } from "../ring/request.ts";
 import { type ConnectOptions, RingClient } from "./client.ts";
 import { connectToFirst } from "./first_answer.ts";
@@ -35,6 +35,8 @@ export interface RemoteOptions {
   readonly addresses: readonly Address[];
   /** Whether all addresses are known to be those of one ring. */
   readonly isJoined?: boolean;
+  /** Whether the user has chosen the server. */
+  readonly isNamed?: boolean;
   /** The server that has answered an earlier command. */
   readonly answering?: Address | undefined;
   /** Returns the timeout, the secret and the certificates. It is called only once. */
@@ -67,6 +69,8 @@ export class Remote {
   /** The sentences about links that the command has printed. Parallel writes may each report the same end. */
   readonly #linkNews = new Set<string>();
   #answering: Address | undefined;
+  /** The only server to use, while {@linkcode useServerWithRoom} is in force. */
+  #withRoom: Address | undefined;
   #routes = new Map<Address, Route>();
   #hasAskedForServers = false;
   /** How many calls of {@linkcode keepConnection} are in force. */
@@ -193,20 +197,51 @@ export class Remote {
     const status = await this.status();
     const addresses = standInsOf(status);
     if (addresses.length === 0) return;
-    const options = await this.connectOptions();
     try {
-      const client = await connectToFirst(addresses, {
-        connect: (address, signal) => RingClient.connect(address, { ...options, signal }),
-        delayMs: nextServerMs,
-      });
-      client.close();
-      this.remark(`${status.address} is full and lacks files, using ${client.address}`);
-      this.useServers([client.address]);
-      this.#answering = client.address;
+      const address = await this.#findAnswering(addresses);
+      this.remark(`${status.address} is full and lacks files, using ${address}`);
+      this.useServers([address]);
+      this.#answering = address;
     } catch (error) {
       if (!(error instanceof RingError)) throw error;
       this.remark(`${status.address} is full and lacks files. ${error.message}`);
     }
+  }
+
+  /**
+   * Uses the other server with the most room, until the result is disposed of. Call this if there was no room for these
+   * files. Returns `undefined` if the user has named the server, or no other one can help.
+   */
+  async useServerWithRoom(files: readonly { readonly name: string }[]): Promise<Disposable | undefined> {
+    if (this.#options.isNamed) return undefined;
+    const full = localAddressOf(this.#answering ?? "");
+    try {
+      const { id, members, mounts = [], health } = await this.ask((client) => client.status({ withHealth: true }));
+      // A bucket has the same room at all servers.
+      if (files.every(({ name }) => mounts.some((folder) => name.startsWith(folder)))) return undefined;
+      const room = new Map(health?.servers.map(({ id, freeBytes }) => [id, freeBytes]));
+      const others = members.filter((member) => member.id !== id && member.status === "alive" && !member.full)
+        .sort((one, other) => (room.get(other.id) ?? 0) - (room.get(one.id) ?? 0));
+      if (others.length === 0) return undefined;
+      this.#answering = this.#withRoom = await this.#findAnswering(others.map(({ address }) => address));
+      this.remark(`${full} is full, using ${localAddressOf(this.#answering)}`);
+      return { [Symbol.dispose]: () => this.#withRoom = undefined };
+    } catch (error) {
+      if (!(error instanceof RingError || error instanceof Deno.errors.NotCapable)) throw error;
+      const reason = error instanceof RingError ? error.message : "To try a server with a public address, add --public";
+      this.remark(`${full} is full. ${reason}`);
+      return undefined;
+    }
+  }
+
+  async #findAnswering(addresses: readonly Address[]): Promise<Address> {
+    const options = await this.connectOptions();
+    const client = await connectToFirst(addresses, {
+      connect: (address, signal) => RingClient.connect(address, { ...options, signal }),
+      delayMs: nextServerMs,
+    });
+    client.close();
+    return client.address;
   }
 
   /** The options for connections to any server of the ring. Throws what `readOptions` throws. */
@@ -238,7 +273,7 @@ export class Remote {
     const begunAt = performance.now();
     const failed = new Set<Address | undefined>();
     try {
-      const client = await connectToFirst(order, {
+      const client = await connectToFirst(this.#withRoom === undefined ? order : [this.#withRoom], {
         connect: (address, signal) =>
           RingClient.connect(address, {
             ...options,

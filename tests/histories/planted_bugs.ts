@@ -124,6 +124,13 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
+    name: "a full server fails a deploy that another one has room for",
+    rule: "visitors",
+    file: "lib/sync/other_server.ts",
+    find: "if (other !== undefined) return yield* send(rest());",
+    replace: "",
+  },
+  {
     name: "a full server lets no other one undo in its place",
     rule: "undo",
     file: "lib/web/ring_routes.ts",

@@ -121,7 +121,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "setSite", place: "www/" },
   { do: "move", place: "ggg/x.txt", to: "www/x.txt", via: "cli" },
   { do: "siteFirst" },
-  { do: "fullServerSite", events: ["photos", "deploy", "absence"] },
+  { do: "fullServerSite", events: ["photos", "deploy", "deployAtFull", "absence"] },
   { do: "stopInDownload", other: "public" },
   { do: "endSite" },
 ];

@@ -1,7 +1,7 @@
 /**
  * The words and the JSON of the commands that upload local files: `ring put`, `ring sync` and the restore of a backup.
  */
-import { ChangedError } from "../../client/ring_error.ts";
+import { ChangedError, NoRoomError } from "../../client/ring_error.ts";
 import type { PreviewFacts } from "../../protocol/change_list.ts";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import type { StatusAnswer, Verdict } from "../../ring/request.ts";
@@ -15,6 +15,7 @@ import {
 } from "../../sync/folder/excluded_files.ts";
 import type { LocalFiles } from "../../sync/folder/local_files.ts";
 import { findIgnoredLines } from "../../sync/folder/site_rule_files.ts";
+import { sendWhereRoom } from "../../sync/other_server.ts";
 import { judge } from "../../sync/send/judge.ts";
 import { closeFolders, findUnmatched, planPrivate, withPasswords } from "../../sync/send/private_places.ts";
 import {
@@ -59,6 +60,7 @@ export class Uploads {
   readonly #deleted: string[] = [];
   #hasReplaced = false;
   #hasRingFailed = false;
+  #lacksRoom = false;
   #isRefused = false;
   /** Set when no server can be reached, or the server forbids a file of a whole change. Other files are not tried. */
   #unreachable: Failure | undefined;
@@ -114,12 +116,9 @@ export class Uploads {
     const privateParts = await planPrivate(context, this.#listed);
     await closeFolders(context, privateParts);
     const planned = withPasswords(steps, { files: this.#listed.files, isInBucket: tags !== undefined });
-    const results = send(context, uploadsLast(planned), {
-      ...options,
-      mode,
-      privateParts,
-      report: context,
-      showsProgress: true,
+    const results = sendWhereRoom(context, {
+      steps: uploadsLast(planned),
+      send: (steps) => send(context, steps, { ...options, mode, privateParts, report: context, showsProgress: true }),
     });
     const isWhole = mode === "whole" && status !== undefined && canChange(status, steps);
     for await (const { step, answer } of this.#succeeded(results, { path, isWhole })) {
@@ -143,17 +142,14 @@ export class Uploads {
   ): Promise<{ readonly sha256: string | undefined; readonly putCount: number }> {
     const context = this.#context;
     const privateParts = await planPrivate(context, this.#listed);
-    const preview = sendPreview(context, uploadsLast(steps), {
-      ...options,
-      privateParts,
-      report: context,
-      showsProgress: true,
-    });
     let [sha256, putCount]: [string | undefined, number] = [undefined, 0];
-    const results = async function* () {
-      sha256 = yield* preview;
-    };
-    for await (const { step, answer } of this.#succeeded(results(), { path, isWhole: true })) {
+    const results = sendWhereRoom(context, {
+      steps: uploadsLast(steps),
+      async *send(steps) {
+        sha256 = yield* sendPreview(context, steps, { ...options, privateParts, report: context, showsProgress: true });
+      },
+    });
+    for await (const { step, answer } of this.#succeeded(results, { path, isWhole: true })) {
       if (!isUpload(step)) continue;
       putCount++;
       this.#tally.files.push({ name: step.name, path: step.path, size: answer.size });
@@ -187,11 +183,12 @@ export class Uploads {
         this.#isRefused = doneCount === 0 && !this.canRetry;
       } else this.#unreachable = describeFailure(error);
     }
+    const advice = `Run the command again${this.#lacksRoom ? " when there is room" : ""}`;
     if (isWhole && this.canRetry) {
       const changed = doneCount === 0 ? "Nothing was changed" : `Only ${countText(doneCount, fileWords)} changed`;
-      this.#context.warn(`${changed} because of these errors. Run the command again`);
+      this.#context.warn(`${changed} because of these errors. ${advice}`);
     } else if (left.length > 0) {
-      this.#context.warn(`Not done yet because of these errors: ${leftText(left)}. Run the command again`);
+      this.#context.warn(`Not done yet because of these errors: ${leftText(left)}. ${advice}`);
     }
   }
 
@@ -225,6 +222,7 @@ export class Uploads {
 
   /** Reports that a file was not uploaded. */
   fail(error: unknown, file: { readonly name?: string; readonly path: string }): void {
+    this.#lacksRoom ||= error instanceof NoRoomError;
     this.#hasRingFailed ||= isOfRing(error);
     this.#tally.fail(file, error);
   }

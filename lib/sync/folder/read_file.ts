@@ -100,7 +100,10 @@ export async function openStdin(): Promise<UploadSource> {
       if (count === null) break;
       await writeAll(file, buffer.subarray(0, count));
     }
-    return await fileSource(file, { path, info: await file.stat() });
+    const { size, read } = await fileSource(file, { path, info: await file.stat() });
+    // The file stays open until the process ends, as a second server may get it.
+    const body = { [Symbol.asyncIterator]: () => read({ start: 0, end: size })[Symbol.asyncIterator]() };
+    return { size, body, read, [Symbol.dispose]() {} };
   } catch (error) {
     file.close();
     throw error;
@@ -235,7 +238,7 @@ function encodingOf([first, second]: Uint8Array): string {
   return "utf-8";
 }
 
-async function fileSource(file: Deno.FsFile, opened: OpenedFile): Promise<UploadSource> {
+async function fileSource(file: Deno.FsFile, opened: OpenedFile): Promise<UploadSource & { readonly read: ReadRange }> {
   const { size } = opened.info;
   const steady = await SteadyFile.begin(file, opened);
   const read = (range: ByteRange) => steady.read(range);

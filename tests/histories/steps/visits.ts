@@ -86,6 +86,28 @@ const troubles = {
     return found;
   },
 
+  /** A laptop that has joined at the full server deploys a picture, which fits only on the other one. */
+  async deployAtFull(club, name) {
+    const { full, actor, folder } = club;
+    const laptop = actor.with({ server: full });
+    const variables = { XDG_CONFIG_HOME: `${Deno.cwd()}/.${name}`, RING_IP: "", RING_PORT: "", RING_SECRET: "" };
+    const type = (...words: string[]) =>
+      laptop.finish(words, laptop.start(words, variables)).finally(() => Deno.env.delete("XDG_CONFIG_HOME"));
+    await type("join", /\S+\/\w{36}/.exec((await laptop.ring("invite")).text)?.[0] ?? "", "--name", name);
+    Deno.writeTextFileSync(`${folder}${name}.jpg`, name.padEnd(60_000));
+    const [named, unnamed] = [await laptop.ring("sync", folder), await type("sync", folder)];
+    const found = [
+      ...named.isOk ? ["a deploy has left the server that the user has named"] : [],
+      ...unnamed.isOk && unnamed.text.includes("is full, using") ? [] : [`no other server was tried: ${unnamed.text}`],
+      ...await findFaults(full, { path: `${name}.jpg`, statuses: [200], mayAsk: true }),
+    ];
+    // The full server has the whole site again.
+    Deno.removeSync(`${folder}${name}.jpg`);
+    await actor.ring("sync", folder);
+    await restart(club);
+    return found;
+  },
+
   /** The record of a page is damaged. */
   damage: (club) => damage(club, { name: "www/about.html", path: "about.html", status: 200 }),
   damageCleanUrl: (club) => damage(club, { name: "www/about.html", path: "about", status: 200 }),
@@ -148,7 +170,18 @@ export const fullServerSite: StepKind<{ readonly events: readonly (keyof typeof 
   weight: 1,
   choose: (dice) => ({
     events: [1, 2].map(() =>
-      dice.pick(["photos", "deploy", "damage", "damageCleanUrl", "damagePasswords", "absence", "purge"] as const)
+      dice.pick(
+        [
+          "photos",
+          "deploy",
+          "deployAtFull",
+          "damage",
+          "damageCleanUrl",
+          "damagePasswords",
+          "absence",
+          "purge",
+        ] as const,
+      )
     ),
   }),
   plan: ({ id, events }, scene) =>
