@@ -3,16 +3,28 @@
  * section 6).
  *
  * Every request needs a new nonce, which the previous response contains. The authority may reject a nonce at any time.
- * It then sends another one, and the request is repeated.
+ * It then sends another one, and the request is repeated. It is also repeated after a short outage, which would
+ * otherwise end the order, and could lose a certificate that is already issued.
  */
 import { Buffer } from "node:buffer";
 import { createHash, sign } from "node:crypto";
+import metadata from "../../../deno.json" with { type: "json" };
 import { refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import type { DerivedKey } from "../certificate.ts";
 import { fetchFailureText } from "./fetch_failure.ts";
 
 /** How often a request is repeated because its nonce was rejected. */
 const triesMax = 20;
+
+/** How often a request is repeated during an outage. */
+const retriesMax = 5;
+
+/** How long to wait before asking the authority again, in milliseconds. */
+export const pollMsDefault = 1000;
+export const pollMsMax = 60_000;
+
+/** The names of this client and of its HTTP library (RFC 8555, section 6.1). */
+const userAgent = `ring/${metadata.version} Deno/${Deno.version.deno}`;
 
 /** The largest response, in bytes. A certificate chain has a few kilobytes. */
 const answerBytesMax = 1024 * 1024;
@@ -46,6 +58,8 @@ export interface AccountOptions {
   readonly authority?: string | undefined;
   /** The contact of the account: `mailto:…`. */
   readonly contact?: string | undefined;
+  /** The pause before asking again if the authority names none, in milliseconds; a second if absent. */
+  readonly pollMs?: number | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -106,7 +120,12 @@ export class Account implements Disposable {
    *
    * @throws {AcmeError} if the authority does not answer, or refuses the request.
    */
-  async post(url: string, content?: unknown): Promise<Answer> {
+  post(url: string, content?: unknown): Promise<Answer> {
+    const { signal, pollMs = pollMsDefault } = this.#options;
+    return withRetries(() => this.#post(url, content), { signal, pollMs });
+  }
+
+  async #post(url: string, content: unknown): Promise<Answer> {
     const { signal } = this.#options;
     for (let count = 1;; count++) {
       this.#nonce ??= (await request(this.#client, this.#directory.newNonce, { method: "HEAD", signal })).nonce;
@@ -143,12 +162,45 @@ function encode(value: unknown): string {
   return Buffer.from(JSON.stringify(value)).toString("base64url");
 }
 
+/** Repeats a request during a short outage. Without `pollMs`, only if the authority names a pause. */
+async function withRetries(
+  send: () => Promise<Answer>,
+  { signal, pollMs = Infinity }: Pick<AccountOptions, "signal" | "pollMs">,
+): Promise<Answer> {
+  for (let count = 0;; count++) {
+    try {
+      return await send();
+    } catch (error) {
+      if (!(error instanceof AcmeError)) throw error;
+      const { isTemporary, retryAfterMs = pollMs * 2 ** count } = error.more;
+      if (!isTemporary || retryAfterMs > pollMsMax || count >= retriesMax) throw error;
+      await pause(retryAfterMs, signal);
+    }
+  }
+}
+
+/** Waits. Throws an {@linkcode AcmeError} if the signal aborts. */
+export function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const end = () => {
+      clearTimeout(timer);
+      reject(new AcmeError("The certificate authority did not answer in time"));
+    };
+    const timer = setTimeout(() => {
+      signal.removeEventListener("abort", end);
+      resolve();
+    }, milliseconds);
+    if (signal.aborted) end();
+    signal.addEventListener("abort", end, { once: true });
+  });
+}
+
 /** Asks an authority for its URLs. */
 export async function fetchDirectory(
   client: Deno.HttpClient,
   { directory: url, signal }: Pick<AccountOptions, "directory" | "signal">,
 ): Promise<Directory> {
-  const { text } = await request(client, url, { signal });
+  const { text } = await withRetries(() => request(client, url, { signal }), { signal });
   const { newNonce, newAccount, newOrder, renewalInfo, meta } = readObject(text, url);
   if ([newNonce, newAccount, newOrder].every((value) => typeof value === "string")) {
     return {
@@ -187,9 +239,13 @@ export async function request(
 ): Promise<RawAnswer> {
   const { hostname, port, protocol } = new URL(url);
   refuseHostWithoutPrompt(hostname, Number(port || (protocol === "https:" ? 443 : 80)));
-  const response = await fetch(url, { ...init, client, redirect: "error" }).catch((cause) => {
+  const headers = new Headers(init.headers);
+  headers.set("User-Agent", userAgent);
+  const response = await fetch(url, { ...init, headers, client, redirect: "error" }).catch((cause) => {
     if (cause instanceof Deno.errors.NotCapable) throw cause;
-    throw new AcmeError(`Cannot reach ${new URL(url).host}: ${fetchFailureText(cause)}`, {}, { cause });
+    throw new AcmeError(`Cannot reach ${new URL(url).host}: ${fetchFailureText(cause)}`, { isTemporary: true }, {
+      cause,
+    });
   });
   const text = await readText(response, url);
   const retryAfterMs = parseRetryAfter(response.headers.get("Retry-After"));
@@ -207,6 +263,7 @@ export async function request(
   throw new AcmeError(
     `${new URL(url).host} refused the request: ${reason}`,
     {
+      isTemporary: response.status >= 500 || (response.status === 429 && retryAfterMs !== undefined),
       ...(retryAfterMs !== undefined && { retryAfterMs }),
       ...(response.status < 500 && problem && { refusal: problem }),
     },
@@ -275,6 +332,8 @@ export class AcmeError extends Error {
       readonly host?: string;
       /** The errors of further host names that failed in the same order. */
       readonly others?: readonly AcmeError[];
+      /** Whether the authority is unreachable or busy, so that the same request may succeed later. */
+      readonly isTemporary?: boolean;
       /** The earliest time to try again, in milliseconds from now. */
       readonly retryAfterMs?: number;
       /** The authority's error, if it works, and refuses this request. */

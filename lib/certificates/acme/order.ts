@@ -17,12 +17,11 @@ import {
   type Answer,
   describeProblem,
   errorPrefix,
+  pause,
+  pollMsDefault,
+  pollMsMax,
   readObject,
 } from "./account.ts";
-
-/** How long to wait before asking for the state of an order again, in milliseconds. */
-const pollMsDefault = 1000;
-const pollMsMax = 60_000;
 
 /** How long to wait if the authority rejects an order because of its rate limit, in milliseconds. */
 const limitedMs = 3_600_000;
@@ -44,8 +43,6 @@ export interface OrderOptions extends AccountOptions {
   readonly siteKey: KeyObject;
   /** The identifier of the certificate that it replaces (RFC 9773): such orders may be exempt from limits. */
   readonly replaces?: string | undefined;
-  /** The pause between two polls if the authority names none, in milliseconds; a second if absent. */
-  readonly pollMs?: number | undefined;
 }
 
 /**
@@ -63,7 +60,10 @@ export async function orderCertificate(options: OrderOptions): Promise<string> {
   const request = makeSigningRequest(siteKey, names);
   const csr = request.toBase64({ alphabet: "base64url", omitPadding: true });
   await waitUntil(account, location, { ...polling, isReady: ({ status }) => status !== "pending" });
-  await account.post(String(order.finalize), { csr });
+  await account.post(String(order.finalize), { csr }).catch((error) => {
+    // The request was repeated, although the authority had received it.
+    if (!(error instanceof AcmeError) || error.more.refusal?.type !== `${errorPrefix}orderNotReady`) throw error;
+  });
   const done = await waitUntil(account, location, { ...polling, isReady: ({ status }) => status === "valid" });
   return (await account.post(String(done.certificate))).text;
 }
@@ -243,19 +243,4 @@ function textsIn(value: unknown): readonly string[] {
 function objectsIn(value: unknown): readonly Resource[] {
   if (!Array.isArray(value)) return [];
   return value.filter((one) => typeof one === "object" && one !== null);
-}
-
-function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const end = () => {
-      clearTimeout(timer);
-      reject(new AcmeError("The certificate authority did not answer in time"));
-    };
-    const timer = setTimeout(() => {
-      signal.removeEventListener("abort", end);
-      resolve();
-    }, milliseconds);
-    if (signal.aborted) end();
-    signal.addEventListener("abort", end, { once: true });
-  });
 }

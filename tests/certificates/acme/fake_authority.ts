@@ -9,8 +9,11 @@ export class FakeAuthority implements AsyncDisposable {
   readonly #server: Deno.HttpServer<Deno.NetAddr>;
   /** The paths of all requests. */
   readonly asked: string[] = [];
+  readonly userAgents = new Set<string | null>();
   /** The payloads of the orders. */
   readonly orders: unknown[] = [];
+  /** The next responses, by path. The usual answers follow them. */
+  readonly failures = new Map<string, Response[]>();
 
   /**
    * @param answers By path, or by the first segment of the path. They replace the default answers: an order for
@@ -25,6 +28,9 @@ export class FakeAuthority implements AsyncDisposable {
         this.orders.push(JSON.parse(Buffer.from(payload, "base64url").toString()));
       }
       this.asked.push(pathname);
+      this.userAgents.add(request.headers.get("User-Agent"));
+      const failure = this.failures.get(pathname)?.shift();
+      if (failure !== undefined) return failure;
       const folder = pathname.replace(/(?<=.)\/.*/, "");
       const answer = (answers[pathname] ?? answers[folder] ?? usual[pathname])?.(this.url) ?? {};
       if (answer instanceof Response) return answer;

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { Account, AcmeError } from "../../../lib/certificates/acme/account.ts";
 import { orderCertificate } from "../../../lib/certificates/acme/order.ts";
@@ -175,3 +175,23 @@ for (const [name, type, profile] of [["203.0.113.7", "ip", "shortlived"], ["exam
     assertEquals(authority.orders, [{ identifiers: [{ type, value: name }], ...(profile && { profile }) }]);
   });
 }
+
+testWithNet(
+  "an order names ring, and survives a short outage at each of its requests, but not a long one",
+  async () => {
+    await using authority = new FakeAuthority({
+      "/order": (url) => ({ status: "valid", finalize: `${url}/finalize`, certificate: `${url}/pem` }),
+      "/pem": () => new Response("the certificate"),
+    });
+    const { directory, failures, userAgents } = authority;
+    const order = () => orderCertificate({ key, siteKey, signal, directory, names: ["example.org"], pollMs: 1 });
+    const busy = (status = 503) => new Response("", { status, headers: { "Retry-After": "0" } });
+    for (const path of ["/directory", "/nonce", "/account", "/order"]) failures.set(path, [busy(), busy(429)]);
+    failures.set("/finalize", [busy(504), Response.json(error("orderNotReady", "It is valid"), { status: 403 })]);
+    failures.set("/pem", [busy(), new Response("", { status: 502 })]);
+    assertEquals(await order(), "the certificate");
+    assertMatch([...userAgents].join(), /^ring\/[\d.]+ Deno\/[\d.]+$/);
+    failures.set("/pem", Array.from({ length: 6 }, () => busy()));
+    await assertRejects(order, AcmeError, "status 503");
+  },
+);
