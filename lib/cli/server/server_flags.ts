@@ -1,5 +1,6 @@
 /** The flags of `ring server`. To add one that sets an option of the server, add a row with `sets`. */
 import { isIP } from "node:net";
+import { domainToASCII } from "node:url";
 import { resolve } from "node:path";
 import { optional } from "../../protocol/field.ts";
 import { isPublicAddress } from "../../protocol/public_hosts.ts";
@@ -633,10 +634,11 @@ function readDomain(text: string, value: FlagValue): Domain {
   return { name, folder: path === "" ? "" : `${path}/` };
 }
 
-/** The name in a value of `--domain`, as certificates write it. */
+/** The name in a value of `--domain`, as certificates write it: `Bäcker.example` becomes `xn--bcker-gra.example`. */
 export function domainNameIn(text: string): string {
   const [given = ""] = text.split("=", 1);
-  return canonicalIp(given) ?? given.toLowerCase().replace(/\.$/, "");
+  const ascii = /^\p{ASCII}*$/u.test(given) ? given.toLowerCase() : domainToASCII(given);
+  return canonicalIp(given) ?? ascii.replace(/\.$/, "");
 }
 
 /** An IP address as certificates and browsers write it, without brackets; `undefined` for other texts. */

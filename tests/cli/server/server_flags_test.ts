@@ -301,3 +301,8 @@ Deno.test("--keep-versions 6m is minutes with a warning, and --keep-at-least can
   ]);
   assertThrows(() => parseServerCommand(["--keep-versions", "1d", "--keep-at-least", "7d"]), UsageError, "longer");
 });
+
+Deno.test("--domain takes a name with other letters than ASCII, and leaves its folder as it is", () => {
+  const { options } = parseServerCommand(["--domain", "Bäcker.example.=bäcker/", ...agreed]);
+  assertEquals(options.web?.domains, [{ name: "xn--bcker-gra.example", folder: "bäcker/" }]);
+});
