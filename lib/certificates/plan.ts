@@ -4,6 +4,9 @@
  * A server orders one certificate for all its names, except those that fail. That needs the fewest certificates, and
  * serves clients without SNI. A name that fails keeps its last certificate, and is retried apart from the others.
  *
+ * A certificate from another authority is replaced once all servers with its name agree on that. An unknown authority,
+ * of a certificate or of a server, is no reason for an order.
+ *
  * The pauses follow https://letsencrypt.org/docs/rate-limits/. Times are in milliseconds since 1970.
  */
 import { isIP } from "node:net";
@@ -19,11 +22,27 @@ const hourlyFailuresMax = 4;
 /** After this many failures in a row, a restart no longer shortens the pause. Let's Encrypt allows 1,152. */
 const hurriedFailuresMax = 500;
 
-/** In this last part of its life, the certificate in the combined file is also replaced by one with fewer names. */
+/** In this last part of its life, a certificate is also replaced by one with fewer names, or from any authority. */
 const lastLife = 1 / 10;
 
+/**
+ * How long a certificate from an early renewal is kept at least, unless that is more than this part of its life. Let's
+ * Encrypt allows one certificate for the same names in 34 hours.
+ */
+const keptMin = { ms: 48 * hourMs, life: 1 / 3 };
+
+/** The facts that the ring records when it gets a certificate. Older releases record none. */
+export interface OrderNote {
+  /** The URL of the authority's directory. */
+  readonly authority?: string;
+  /** Counts instead of `validFrom` to find the newest certificate: authorities backdate by different times. */
+  readonly sortedAt?: number;
+  /** Whether it has replaced a certificate that was due in the first half of its life. */
+  readonly isEarly?: boolean;
+}
+
 /** The facts about a certificate. */
-export interface Certificate {
+export interface Certificate extends OrderNote {
   readonly id: string;
   readonly names: ReadonlySet<string>;
   readonly validFrom: number;
@@ -51,6 +70,9 @@ export interface Facts<Known extends Certificate = Certificate> {
   /** The certificates whose keys it has, whichever server has ordered them, and with whichever flags. */
   readonly certificates: readonly Known[];
   readonly failures: ReadonlyMap<string, Failure>;
+  /** The authority of this server, and those of the other servers with a name; `undefined` for an unknown one. */
+  readonly authority: string;
+  readonly otherAuthoritiesOf: (name: string) => readonly (string | undefined)[];
   readonly startedAt: number;
   readonly now: number;
 }
@@ -67,7 +89,8 @@ export interface OrderPlan {
 /** The certificate for a name. It has expired only if all others have, too. */
 export function certificateFor<Known extends Certificate>(name: string, facts: Facts<Known>): Known | undefined {
   const { certificates, now } = facts;
-  return bestOf(certificates.filter(({ names }) => names.has(name)), (one) => [isValid(one, now), now < one.renewAt]);
+  const ranksOf = (one: Known) => [isValid(one, now), !isForeign(one, facts), now < one.renewAt];
+  return bestOf(certificates.filter(({ names }) => names.has(name)), ranksOf);
 }
 
 /** The certificate for clients without SNI. Addresses count most, as no client sends an address by SNI. */
@@ -76,7 +99,9 @@ export function defaultCertificate<Known extends Certificate>(facts: Facts<Known
   const addresses = names.filter((name) => isIP(name) !== 0);
   return bestOf(
     certificates.filter((one) => countIn(one, names) > 0),
-    (one) => [isValid(one, now), countIn(one, addresses), now < one.renewAt, countIn(one, names)],
+    (
+      one,
+    ) => [isValid(one, now), countIn(one, addresses), !isForeign(one, facts), now < one.renewAt, countIn(one, names)],
   );
 }
 
@@ -88,11 +113,10 @@ export function nextCombined<Known extends Certificate>(
   { names, certificates, now }: Facts<Known>,
   { held, isShared }: { readonly held: Certificate | undefined; readonly isShared: boolean },
 ): Known | undefined {
-  const isEnding = ({ validFrom, validTo }: Certificate) => validTo - now < (validTo - validFrom) * lastLife;
   const served = [...held?.names ?? []].filter((name) => isShared || names.includes(name));
   const isBetter = (one: Certificate) =>
     held === undefined ||
-    (isEnding(held) ? one.validTo > held.validTo : isNewer(one, held) && countIn(one, served) === served.length);
+    (isEnding(held, now) ? one.validTo > held.validTo : isNewer(one, held) && countIn(one, served) === served.length);
   const candidates = certificates.filter((one) => isValid(one, now) && countIn(one, names) > 0 && isBetter(one));
   return bestOf(candidates, (one) => [countIn(one, names)]);
 }
@@ -100,11 +124,33 @@ export function nextCombined<Known extends Certificate>(
 /** The order to place now, if any. */
 export function planOrder(facts: Facts): OrderPlan | undefined {
   const { certificates, now } = facts;
-  const fresh = certificates.filter(({ renewAt }) => now < renewAt);
-  const names = facts.names.filter((name) => !isWaiting(name, facts));
+  const fresh = certificates.filter((one) => now < one.renewAt && !isForeign(one, facts));
+  const hasForeign = certificates.some((one) => isForeign(one, facts));
+  const names = facts.names.filter((name) => !isWaiting(name, facts) && !(hasForeign && keepsAuthority(name, facts)));
   const retried = names.filter((name) => failureOf(name, facts) !== undefined);
   const needed = names.filter((name) => retried.includes(name) || !fresh.some((one) => one.names.has(name)));
   return needed.length === 0 ? undefined : { names, needed, retried };
+}
+
+/** Whether a certificate is known to be from another authority than this server's. */
+export function isForeign({ authority }: Certificate, facts: Facts): boolean {
+  return authority !== undefined && authority !== facts.authority;
+}
+
+/** The note for a new certificate. `old` is the certificate that was due, if one was. */
+export function orderNoteFor(
+  { validFrom, old }: { readonly validFrom: number; readonly old: Certificate | undefined },
+  facts: Facts,
+): OrderNote {
+  const { certificates, authority, now } = facts;
+  const times = certificates.map((one) => sortingTimeOf(one) + (isForeign(one, facts) ? 1 : 0));
+  const isEarly = old !== undefined && !old.hasOldKey && now < (old.validFrom + old.validTo) / 2;
+  return { authority, sortedAt: Math.max(validFrom, ...times), isEarly };
+}
+
+/** The earliest renewal that an authority can ask for. Its window may stay in the past for each new certificate. */
+export function renewAtMinOf({ validFrom, validTo, isEarly }: Certificate): number {
+  return isEarly ? validFrom + Math.min(keptMin.ms, (validTo - validFrom) * keptMin.life) : -Infinity;
 }
 
 /** The names to leave out if the authority accepts each name, but refuses them together: the new ones. */
@@ -149,8 +195,27 @@ export function isObsolete({ validTo }: Certificate, { certificates, now }: Fact
 
 /** Whether a certificate was issued after another one. Within one second, all servers still choose the same. */
 export function isNewer(a: Certificate, b: Certificate): boolean {
-  const ranksOf = ({ validFrom, hasOldKey, names }: Certificate) => [validFrom, !hasOldKey, names.size];
+  const ranksOf = (one: Certificate) => [sortingTimeOf(one), one.validFrom, !one.hasOldKey, one.names.size];
   return compareRanks([...ranksOf(a), a.id > b.id], [...ranksOf(b), false]) > 0;
+}
+
+function sortingTimeOf({ validFrom, sortedAt = validFrom }: Certificate): number {
+  return sortedAt;
+}
+
+/**
+ * Whether this server must not replace a name's certificate with one from its own authority, as the servers disagree. It
+ * also leaves the renewal to a server that names the certificate's authority: its own may be one for tests.
+ */
+function keepsAuthority(name: string, facts: Facts): boolean {
+  const held = certificateFor(name, facts);
+  if (held === undefined || !isForeign(held, facts) || isEnding(held, facts.now)) return false;
+  const others = facts.otherAuthoritiesOf(name);
+  return facts.now < held.renewAt ? others.some((other) => other !== facts.authority) : others.includes(held.authority);
+}
+
+function isEnding({ validFrom, validTo }: Certificate, now: number): boolean {
+  return validTo - now < (validTo - validFrom) * lastLife;
 }
 
 function isWaiting(name: string, facts: Facts): boolean {

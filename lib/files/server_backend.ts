@@ -137,6 +137,8 @@ export interface Backend extends FileBackend {
    * takes one or two round trips. To ask the others about a single page takes a dozen.
    */
   waitForSite?(): Promise<unknown> | undefined;
+  /** Tells which host names belong to sites that only other servers show. */
+  readonly domains?: { refuses(name: string): boolean };
   /** Whether this server may tell a visitor, without asking the others, that a file without a record is missing. */
   knowsAbsence(name: string): boolean;
   /** Changes whenever a file on this server's disk may have changed. */

@@ -106,6 +106,23 @@ export interface SiteLook {
   readonly closedSince?: number;
 }
 
+/** The most domains of a server: more than a certificate can have names. */
+export const domainsMax = 128;
+
+/** A `--domain NAME=FOLDER/` that only other servers have. Unless the name is refused, it has another folder here. */
+export interface MissingDomain {
+  readonly name: string;
+  readonly folder: string;
+  readonly isRefused: boolean;
+  readonly since: number;
+}
+
+/** Names whose servers differ in `--acme`, and the host of each server's authority. */
+export interface AuthorityConflict {
+  readonly names: readonly string[];
+  readonly servers: readonly { readonly id: MemberId; readonly host: string }[];
+}
+
 /** The facts that a server knows only about itself. Times are in milliseconds since 1970. */
 export interface Condition {
   /** When each of the states began that the server is in. */
@@ -133,6 +150,9 @@ export interface Condition {
   /** The most urgent problem with its certificates of HTTPS, and the others, which older releases ignore. */
   readonly certificate?: CertificateProblem;
   readonly moreCertificates?: readonly CertificateProblem[];
+  /** The differences to the flags of the other servers (`lib/server/health/domain_condition.ts`). */
+  readonly missingDomains?: readonly MissingDomain[];
+  readonly authorityConflict?: AuthorityConflict;
   /** The port that its links have, if another program has taken that, and the one that it uses instead. */
   readonly port?: { readonly usual: number; readonly used: number };
   /** Its webhook. Absent if the server is of an older release, which may have one or not. */
@@ -166,6 +186,8 @@ export const problemKinds = [
   "apart",
   "rebuilt",
   "certificate",
+  "domain",
+  "authority",
   "port",
   "flag",
   "webhook",

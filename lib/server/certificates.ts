@@ -58,6 +58,7 @@ export class ServerCertificates {
     return this.#order = new SiteCertificate({
       ...authority,
       names: domains.map(({ name }) => name),
+      domains: backend.domains,
       secret,
       folder: options.dataDirectory?.(listener.addr.port),
       self: store.id,

@@ -26,6 +26,7 @@ const ofServer: Readonly<Record<string, (server: Holding, key: string) => string
   room: ({ name }) => `${name} has room again`,
   clock: ({ name }) => `The clock of ${name} agrees with the others again`,
   apart: ({ name }) => `${name} reaches the other servers again`,
+  domain: ({ name }) => `${name} lacks no domain of another server any more`,
   port: ({ name }) => `${name} has its usual port again`,
   webhook: ({ name }) => `The webhook of ${name} accepts messages again`,
   unwatched: ({ name }) => `Another server now watches ${name}`,
@@ -38,6 +39,7 @@ const ofServer: Readonly<Record<string, (server: Holding, key: string) => string
 const ofRing: Readonly<Record<string, string>> = {
   copies: "Enough servers are live again",
   certificate: "No certificate is missing or overdue any more",
+  authority: "The servers name the same certificate authority again",
   behind: "The servers have the same files again",
 } satisfies { [Kind in ProblemKind]?: string };
 

@@ -22,6 +22,7 @@ import {
 } from "../ring/health_answer.ts";
 import type { MemberId } from "../ring/membership/member.ts";
 import type { ListedMember, StatusAnswer } from "../ring/status_answer.ts";
+import { findDomainProblems } from "./domain_problems.ts";
 import { type Circumstances, findAllClears, findFolderProblems, withoutDismissed } from "./folder_problems.ts";
 import { type Found, hashOf, idOf, isAccepted, keyOf } from "./found_problem.ts";
 import { isLive } from "./members.ts";
@@ -265,7 +266,7 @@ function findReportedProblems(about: Answered, { servers, now }: HealthFacts): F
     room,
     protectedBytes = 0,
   } = condition ?? {};
-  const found: Found[] = [];
+  const found = findDomainProblems(about, nameOf);
   if (lost !== undefined) {
     const isAnyGone = !servers.every(hasAnswered);
     const facts = { about, since: lost.since, names: lost.names, mark: lost.lastAt };

@@ -39,6 +39,8 @@ export interface Result {
   readonly wrongRotation?: readonly string[];
   /** The visitors who got a wrong answer, or whose server has asked the others. */
   readonly unserved?: readonly string[];
+  /** The host names with a wrong site, and the wrong problems about them. */
+  readonly wrongSites?: readonly string[];
   /** The differences between a list of deleted files and the model. */
   readonly wrongBin?: readonly string[];
   /** The differences between the list of access and the model. */

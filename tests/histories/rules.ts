@@ -80,6 +80,9 @@ export const rules = {
   /** A server that has the site answers visitors without a message to another one, whatever else it lacks. */
   visitors: ({ result }: Evidence) => result.unserved ?? [],
 
+  /** A server refuses exactly the names whose sites only others show. After five minutes, that is a problem. */
+  domains: ({ result }: Evidence) => result.wrongSites ?? [],
+
   /** The bin lists exactly the files that can come back (`bin.ts`). */
   bin: ({ result }: Evidence) => result.wrongBin ?? [],
 

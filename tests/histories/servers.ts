@@ -15,6 +15,7 @@ import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import type { Store } from "../../lib/storage/store.ts";
+import type { Domain } from "../../lib/web/web_options.ts";
 import { hurry, skip, waitUntil } from "./clock.ts";
 import { noteRequest } from "./coverage.ts";
 import { Faults, KilledError, type Stall } from "./faults.ts";
@@ -182,6 +183,11 @@ export class Server {
     this.#options = { ...this.#options, port: Number(server.address.split(":")[1]) };
     const url = new URL(server.web ?? "");
     this.#running = { server, store: await store, url, web: new WebService(url) };
+  }
+
+  /** Gives its next starts other values of `--domain`. They order no certificate. */
+  changeDomains(domains: readonly Domain[]): void {
+    this.#options = { ...this.#options, web: { ...this.#options.web, domains, plainPort: 0 } };
   }
 
   /** Gives its next starts another URL of the webhook. */

@@ -220,4 +220,32 @@ export const siteBugs: readonly PlantedBug[] = [
     find: "isStopping && this.#hasOtherForVisitors",
     replace: "false",
   },
+  {
+    name: "a server that lacks a domain shows the first site under its name",
+    rule: "domains",
+    file: "lib/web/site.ts",
+    find: "return misdirected;",
+    replace: "{}",
+  },
+  {
+    name: "the domains of a stopped server do not count",
+    rule: "domains",
+    file: "lib/server/sites/ring_domains.ts",
+    find: 'status !== "forgotten"',
+    replace: 'status === "alive"',
+  },
+  {
+    name: "a domain that is being added is a problem at once",
+    rule: "domains",
+    file: "lib/server/health/domain_condition.ts",
+    find: ">= changeMsMax",
+    replace: ">= 0",
+  },
+  {
+    name: "a hidden server's missing domain is a problem",
+    rule: "domains",
+    file: "lib/server/sites/ring_domains.ts",
+    find: "isHidden(address) || !web",
+    replace: "!web",
+  },
 ];

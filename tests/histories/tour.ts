@@ -122,6 +122,10 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "move", place: "ggg/x.txt", to: "www/x.txt", via: "cli" },
   { do: "siteFirst" },
   { do: "fullServerSite", events: ["photos", "deploy", "deployAtFull", "absence"] },
+  {
+    do: "changeDomains",
+    events: [["harmless", 0], ["shop", 0], ["wait", 0], ["stop", 0], ["club", 1], ["dismiss", 0], ["forget", 0]],
+  },
   { do: "stopInDownload", other: "public" },
   { do: "endSite" },
 ];

@@ -24,6 +24,7 @@ class Server implements AsyncDisposable {
   ) {
     this.certificate = new SiteCertificate({
       names: ["example.org"],
+      domains: { otherAuthoritiesOf: () => [] },
       secret: new Secret(Secret.generate()),
       self: backend.id,
       folder: undefined,

@@ -62,6 +62,18 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
     "The certificate of a.org ended on 22 Dec 2026",
     2,
   ],
+  [
+    { condition: { since, missingDomains: [{ name: "b.org", folder: "b/", isRefused: true, since: 1 }] } },
+    "domain",
+    "b:4043 lacks --domain b.org=b/, which another server has",
+    2,
+  ],
+  [
+    { condition: { since, authorityConflict: { names: ["a.org"], servers: [{ id: "b", host: "ca.test" }] } } },
+    "authority",
+    "The servers name different certificate authorities for a.org",
+    2,
+  ],
   [{ condition: { since, port: { usual: 8043, used: 8044 } } }, "port", "b:4043 uses port 8044 instead of 8043", 2],
   [
     { condition: { since, dropped: { since: now - 9 * dayMs, lastAt: now - 9 * dayMs, count: 1, names: ["a.jpg"] } } },

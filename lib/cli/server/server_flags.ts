@@ -567,7 +567,8 @@ function authorityOf(given: GivenFlags, domains: readonly Domain[]): AuthorityFl
     throw email.mustBe("an email address");
   }
   return {
-    directory,
+    // Servers compare their authorities.
+    directory: new URL(directory).href,
     ...optional("authorityFile", given.value("acme-ca")?.text),
     ...optional("contact", email && `mailto:${email.text}`),
   };

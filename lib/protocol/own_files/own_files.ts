@@ -81,6 +81,8 @@ const table = {
   mounts: { prefix: "_ring/keys/_ring/mounts/", about: "ring" },
   /** The certificates of public sites (`lib/server/sites/certificate_files.ts`). */
   certificates: { prefix: "_ring/certificates/", about: "ring", guard: "fixed" },
+  /** The domains of each server, named by its ID (`lib/server/sites/ring_domains.ts`). */
+  domains: { prefix: "_ring/certificates/servers/", about: "ring", guard: "fixed" },
   /** The last deploys (`lib/server/sites/deploys.ts`). */
   deploys: { prefix: "_ring/notices/deploys.json", about: "ring" },
   /** The last command of each client that no undo takes back (`lib/files/history/last_commands.ts`). */

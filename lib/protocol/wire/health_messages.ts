@@ -2,6 +2,7 @@
 import { nameBytesMax } from "../../ring/file_record.ts";
 import {
   type Condition,
+  domainsMax,
   droppedFoldersMax,
   flagsMax,
   type Health,
@@ -26,9 +27,6 @@ import {
 
 /** The most steps of a problem. */
 const stepsMax = 16;
-
-/** The most domains of a server: more than a certificate can have names. */
-const domainsMax = 128;
 
 /** A sentence may have the names of many domains, or the answer of an authority. */
 const readSentence = textUpTo(64 * 1024);
@@ -88,6 +86,14 @@ export const readCondition: Reader<Condition> = objectOf(
     minCopies: readCount,
     certificate: readCertificate,
     moreCertificates: listOf(readCertificate, certificatesMax),
+    missingDomains: listOf(
+      objectOf({ name: readSentence, folder: readSentence, isRefused: readBoolean, since: readDate }),
+      domainsMax,
+    ),
+    authorityConflict: objectOf({
+      names: listOf(readSentence, domainsMax),
+      servers: listOf(objectOf({ id: readId, host: readSentence }), membersMax),
+    }),
     port: objectOf({ usual: readCount, used: readCount }),
     webhook: objectOf({ state: oneOf(webhookStates) }, {
       failure: readSentence,

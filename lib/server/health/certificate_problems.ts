@@ -14,7 +14,7 @@ export interface NameState {
   readonly name: string;
   /** In milliseconds since 1970. */
   readonly certificate: { readonly validFrom: number; readonly validTo: number } | undefined;
-  /** Whether the authority has refused this name since its last certificate. */
+  /** Whether the authority has refused this name since its last certificate, or a change of the authority fails. */
   readonly isFailing?: boolean;
   /** Why its last order has failed. */
   readonly reason?: string | undefined;

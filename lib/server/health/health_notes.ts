@@ -30,9 +30,10 @@ const readSite = objectOf({ server: readKey, place: readKey, hasSiteUrl: readBoo
   dismissals: readCount,
   closedSince: readDate,
 });
+const readDates = listOf(objectOf({ key: readKey, at: readDate }), entriesMax);
 const readNotes = objectOf(
   {
-    since: listOf(objectOf({ key: readKey, at: readDate }), entriesMax),
+    since: readDates,
     ports: listOf(objectOf({ key: readKey, port: readCount }), entriesMax),
     lost: listOf(objectOf({ name: readName, at: readDate }, { sha256: readDigest }), lostFilesMax),
   },
@@ -43,6 +44,7 @@ const readNotes = objectOf(
     dropped: readDroppedFiles,
     sent: readSentLog,
     sites: listOf(readSite, entriesMax),
+    missingDomains: readDates,
   },
 );
 
@@ -70,6 +72,8 @@ export class HealthNotes implements Job {
   readonly retryMs = 30_000;
   /** When the lasting states of this server began, and when members were found gone, by their IDs. */
   readonly since = new Map<string, number>();
+  /** Since when it lacks domains of other servers, by their names. */
+  readonly missingDomains = new Map<string, number>();
   /** The first port that the server has chosen for each purpose. */
   readonly ports = new Map<string, number>();
   /** By the IDs of the members. */
@@ -96,6 +100,7 @@ export class HealthNotes implements Job {
       const notes = readNotes(JSON.parse(text), "health.json");
       const { since, ports, lost, lostAt, dropped, rebuiltAt, sent = [], wasPrivate = false } = notes;
       for (const { key, at } of since) this.since.set(key, at);
+      for (const { key, at } of notes.missingDomains ?? []) this.missingDomains.set(key, at);
       for (const { key, port } of ports) this.ports.set(key, port);
       for (const { name, ...file } of lost) this.lost.set(name, file);
       for (const site of notes.sites ?? []) this.sites.set(site.server, site);
@@ -144,6 +149,7 @@ export class HealthNotes implements Job {
   run(): void {
     const notes = {
       since: [...this.since].slice(-entriesMax).map(([key, at]) => ({ key, at })),
+      missingDomains: [...this.missingDomains].map(([key, at]) => ({ key, at })),
       ports: [...this.ports].slice(-entriesMax).map(([key, port]) => ({ key, port })),
       lost: [...this.lost].map(([name, file]) => ({ name, ...file })),
       sites: [...this.sites.values()],

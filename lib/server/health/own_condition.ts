@@ -1,6 +1,5 @@
 /** The condition of this server: collects the facts that only it knows, and notes since when each has been so. */
 import { isDismissedAt } from "../../files/own_files.ts";
-import type { Backend } from "../../files/server_backend.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import {
   type Condition,
@@ -13,6 +12,7 @@ import { isLive, type MemberId } from "../../ring/membership/member.ts";
 import { idOfDropped, idOfMissingFlag } from "../../status/health.ts";
 import type { Store } from "../../storage/store.ts";
 import { acceptDropped, expireDropped } from "../../storage/versions/dropped_files.ts";
+import type { ServerBackend } from "../backend.ts";
 import type { Scrub } from "../bodies/scrub.ts";
 import type { Driver } from "../driver.ts";
 import type { Job } from "../jobs.ts";
@@ -20,6 +20,7 @@ import type { SiteCertificate } from "../sites/site_certificate.ts";
 import type { WebFront } from "../web_front.ts";
 import type { Courier } from "../news/courier.ts";
 import { findCertificateProblems, type NameState } from "./certificate_problems.ts";
+import { readDomainCondition } from "./domain_condition.ts";
 import type { HealthNotes } from "./health_notes.ts";
 import type { LastingFlags } from "./lasting_flags.ts";
 
@@ -32,7 +33,7 @@ export interface OwnConditionOptions {
   readonly driver: Driver;
   readonly notes: HealthNotes;
   readonly flags: LastingFlags;
-  readonly backend: Pick<Backend, "look">;
+  readonly backend: Pick<ServerBackend, "look" | "domains">;
   readonly minCopies: number | undefined;
   readonly pauseMs?: number | undefined;
   readonly scrub: Pick<Scrub, "isRepairing">;
@@ -122,6 +123,7 @@ export class OwnCondition implements Job {
     const [lost, port] = [this.#readLost(), this.#readPort()];
     const certificates = findCertificateProblems(this.#readNames(), Date.now());
     const [certificate, ...moreCertificates] = certificates;
+    const domains = readDomainCondition(backend.domains, this.#notes);
     const dropped = this.#readDropped();
     const aheadMs = 1000 * Math.round(node.wrongClockMs / 1000);
     const side = aheadMs > 0 ? "ahead of" : "behind";
@@ -150,6 +152,7 @@ export class OwnCondition implements Job {
       rebuiltAt,
       dropped?.lastAt,
       ...certificates.map(({ hosts }) => hosts),
+      ...Object.values(domains).map((fact) => JSON.stringify(fact)),
     ].join("");
     if (summary !== this.#summary) this.version++;
     this.#summary = summary;
@@ -173,6 +176,7 @@ export class OwnCondition implements Job {
       ...(hasTooFew && { minCopies }),
       ...(certificate && { certificate }),
       ...(moreCertificates.length > 0 && { moreCertificates }),
+      ...domains,
       ...(port && { port }),
       webhook,
     };

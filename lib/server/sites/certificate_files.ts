@@ -5,6 +5,9 @@
  *     a.org+b.org.pem   the combined file: the only one that a server of an older release with these names uses
  *     failed/NAME       the failures of a name, so that its pauses hold for all servers, and after a restart
  *     ordering          the server that orders now; empty if none does
+ *     servers/ID        the domains of a server (`ring_domains.ts`)
+ *
+ * The last line of a certificate's file is a note in JSON. Older releases ignore text outside the blocks of PEM.
  */
 import { hash, X509Certificate } from "node:crypto";
 import { namesOf } from "../../certificates/certificate.ts";
@@ -15,11 +18,13 @@ import {
   isNewer,
   isObsolete,
   nextCombined,
+  type OrderNote,
 } from "../../certificates/plan.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { Credentials, CredentialsError } from "../../protocol/wire/credentials.ts";
+import { parseFields } from "../../protocol/wire/frame.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import type { Replaceable } from "../../ring/request.ts";
 import { messageOf } from "../../runtime/errors.ts";
@@ -128,7 +133,7 @@ export class CertificateFiles {
     this.#files = new Map();
     for (const name of backend.namesHere(ownNames.certificates, filesMax)) {
       const record = backend.look(ownNames.certificates + name);
-      if (record === undefined) continue;
+      if (record === undefined || record.name.startsWith(ownNames.domains)) continue;
       const { stamp, sha256 } = record;
       const known = before.get(name);
       const isKnown = known?.sha256 === sha256 && (known.kept ?? known.failure ?? known.claim) !== undefined;
@@ -142,6 +147,7 @@ export class CertificateFiles {
     const [validFrom, validTo] = [Date.parse(parsed.validFrom), Date.parse(parsed.validTo)];
     const fitting = this.#keys.map((key) => credentialsOf({ certificate: text, key }, validFrom));
     return {
+      ...decodeNote(text),
       id: hash("sha256", text),
       text,
       names: new Set(namesOf(parsed)),
@@ -221,6 +227,17 @@ export class CertificateFiles {
       return {};
     }
   }
+}
+
+/** The text of a certificate's file. */
+export function withNote(chain: string, note: OrderNote): string {
+  return `${chain.trimEnd()}\n${JSON.stringify({ version, ...note })}\n`;
+}
+
+function decodeNote(text: string): OrderNote {
+  const { authority, sortedAt, isEarly } = parseFields(text.trimEnd().split("\n").at(-1) ?? "");
+  const isValid = typeof authority === "string" && typeof sortedAt === "number";
+  return isValid ? { authority, sortedAt, isEarly: isEarly === true } : {};
 }
 
 function credentialsOf(texts: { certificate: string; key: string }, now: number): Credentials | undefined {

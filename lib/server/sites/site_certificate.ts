@@ -20,10 +20,13 @@ import {
   defaultCertificate,
   type Facts,
   failureOf,
+  isForeign,
   nextFailure,
+  orderNoteFor,
   type OrderPlan,
   pauseMsAfter,
   planOrder,
+  renewAtMinOf,
   retryAtOf,
   suspectsAmong,
 } from "../../certificates/plan.ts";
@@ -38,7 +41,8 @@ import { challengeFolder } from "../../web/web_options.ts";
 import type { Driver } from "../driver.ts";
 import type { NameState } from "../health/certificate_problems.ts";
 import type { Job } from "../jobs.ts";
-import { type CertificateBackend, CertificateFiles, type Kept, type Write } from "./certificate_files.ts";
+import { type CertificateBackend, CertificateFiles, type Kept, withNote, type Write } from "./certificate_files.ts";
+import type { RingDomains } from "./ring_domains.ts";
 
 /** How often to check whether the ring has a new certificate, or needs one, in milliseconds. */
 const lookMsDefault = 1_000;
@@ -86,6 +90,7 @@ export interface AuthorityOptions {
 /** Dependencies and settings of {@linkcode SiteCertificate}. */
 export interface SiteCertificateOptions extends AuthorityOptions {
   readonly names: readonly string[];
+  readonly domains: Pick<RingDomains, "otherAuthoritiesOf">;
   readonly secret: Secret;
   /** The server's folder; absent if it keeps its data in memory. */
   readonly folder: string | undefined;
@@ -151,7 +156,9 @@ export class SiteCertificate {
       // `ring service --install` waits until there is a reason, so it must not get the one from before the restart.
       const isStale = failure?.times.every((time) => time < facts.startedAt) && retryAtOf(failure, facts) <= facts.now;
       const reason = (isStale ? undefined : failure?.reason) ?? this.#outage?.reason;
-      return { name, certificate: this.#chosen.get(name), isFailing: failure !== undefined, reason };
+      const certificate = this.#chosen.get(name);
+      const cannotSwitch = certificate !== undefined && isForeign(certificate, facts) && this.#outage !== undefined;
+      return { name, certificate, isFailing: failure !== undefined || cannotSwitch, reason };
     });
   }
 
@@ -196,11 +203,13 @@ export class SiteCertificate {
   }
 
   get #facts(): Facts<Kept> {
-    const { names } = this.#options;
+    const { names, directory, domains } = this.#options;
     return {
       names,
       certificates: this.#known,
       failures: this.#files.failures,
+      authority: directory,
+      otherAuthoritiesOf: (name) => domains.otherAuthoritiesOf(name),
       startedAt: this.#startedAt,
       now: Date.now(),
     };
@@ -313,7 +322,7 @@ export class SiteCertificate {
       if (info !== undefined) {
         const { start, end, askAgainMs = askMs.usual } = info;
         pauseMs = Math.min(askMs.max, Math.max(askMs.min, askAgainMs));
-        const renewAt = start + Math.random() * (end - start);
+        const renewAt = Math.max(start + Math.random() * (end - start), renewAtMinOf(kept));
         if (renewAt < kept.validTo) kept.renewAt = renewAt;
       }
     } catch (error) {
@@ -350,8 +359,9 @@ export class SiteCertificate {
     log.info(`Orders a certificate for ${names.join(", ")}`);
     const old = names.map((name) => certificateFor(name, facts))
       .find((kept) => kept !== undefined && kept.renewAt <= facts.now && facts.now < kept.validTo);
-    const text = await orderCertificate({ ...options, replaces: old && renewalIdOf(parse(old)) });
-    const kept = this.#files.decodeCertificate(text);
+    const chain = await orderCertificate({ ...options, replaces: old && renewalIdOf(parse(old)) });
+    const validFrom = Date.parse(new X509Certificate(chain).validFrom);
+    const kept = this.#files.decodeCertificate(withNote(chain, orderNoteFor({ validFrom, old }, facts)));
     // Without the two errors here, the next look would order again.
     if (kept.hasOldKey || !names.every((name) => kept.names.has(name))) {
       throw new Error("The authority has sent a certificate for another key, or for other names");

@@ -12,6 +12,17 @@ export const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
 /** Its directory. No request leaves the process. */
 export const directory = "https://authority.invalid/directory";
 
+/** Its directory for tests. Certificates from there are not backdated. */
+export const testDirectory = "https://test.invalid/directory";
+
+/** A certificate, and the directory of its order. */
+interface Issued {
+  readonly names: readonly string[];
+  readonly validTo: number;
+  readonly directory: string;
+  readonly text: string;
+}
+
 /** Token buckets: their sizes, and after how long they get one token back. */
 const limits = {
   orders: { size: 300, refillMs: 36_000 },
@@ -21,6 +32,9 @@ const limits = {
   consecutiveFailures: { size: 1152, refillMs: dayMs },
 };
 
+/** The extension with the ID of its key. A question about the renewal needs that. */
+const keyIdentifier = Uint8Array.fromHex("300c0603551d2304053003800101");
+
 /** The ways in which a name can fail. */
 export const faults = ["dns", "forbidden", "paused", "caa", "undecided", "unexplained"] as const;
 
@@ -29,10 +43,12 @@ export class ModelAuthority {
   readonly failing = new Map<string, typeof faults[number]>();
   /** The names of each order. */
   readonly orders: (readonly string[])[] = [];
-  readonly issued: { readonly names: readonly string[]; readonly validTo: number }[] = [];
+  readonly issued: Issued[] = [];
   readonly exceeded = new Set<string>();
   failedValidations = 0;
   isDown = false;
+  /** Whether the renewal window of every certificate is in the past. */
+  wantsRenewals = false;
   /** When each bucket will be full again. */
   readonly #fullAt = new Map<string, number>();
   /** The paths of the accepted challenges. */
@@ -71,27 +87,37 @@ export class ModelAuthority {
       case "finalize": {
         const refused = names.find((name) => this.failing.has(name));
         if (refused !== undefined) return Response.json(problem("caa", `Rechecking "${refused}"`), { status: 403 });
-        this.#certificates.set(id, this.issue(names, Buffer.from(content.csr, "base64url")));
+        this.#certificates.set(
+          id,
+          this.issue(names, Buffer.from(content.csr, "base64url"), { at: `${origin}/directory` }),
+        );
         return reply({});
       }
       case "order":
         return reply({ status: this.#certificates.has(id) ? "valid" : "ready", certificate: `${origin}/pem/${id}` });
       case "pem":
         return new Response(this.#certificates.get(id), { headers });
+      case "renewal":
+        return reply({ suggestedWindow: { start: new Date(this.clock.now - hourMs), end: new Date(this.clock.now) } });
       default:
-        return reply({ newNonce: `${origin}/nonce`, newAccount: `${origin}/account`, newOrder: `${origin}/new` });
+        return reply({
+          newNonce: `${origin}/nonce`,
+          newAccount: `${origin}/account`,
+          newOrder: `${origin}/new`,
+          ...(this.wantsRenewals && { renewalInfo: `${origin}/renewal` }),
+        });
     }
   }
 
   /** Issues a certificate with the key and the extensions of a signing request. */
-  issue(names: readonly string[], request: Uint8Array): string {
+  issue(names: readonly string[], request: Uint8Array, { at = directory } = {}): string {
     this.#spend("certificates");
     this.#spend("duplicates", names.toSorted().join());
-    const validFrom = this.clock.now - hourMs;
+    const validFrom = this.clock.now - (at === testDirectory ? 0 : hourMs);
     const validTo = validFrom + (names.some(isIP) ? 160 * hourMs : 90 * dayMs);
-    this.issued.push({ names, validTo });
     const part = (...path: number[]) => der.sequence(path.reduce((bytes, at) => der.read(bytes)[at]!.content, request));
-    const [algorithm, key, extensions] = [part(0, 1), part(0, 0, 2), part(0, 0, 3, 0, 1, 0)];
+    const [algorithm, key] = [part(0, 1), part(0, 0, 2)];
+    const extensions = der.sequence(part(0, 0, 3, 0, 1, 0, 0), keyIdentifier);
     const dates = [validFrom, validTo].map((ms) =>
       der.time(new Date(ms).toISOString().replace(/^20|[-:T]|\.\d+/g, ""))
     );
@@ -100,7 +126,9 @@ export class ModelAuthority {
       der.integer(Buffer.from(`${this.issued.length}`)),
       ...[algorithm, der.sequence(), der.sequence(...dates), der.sequence(), key, der.tagged(3, extensions)],
     );
-    return der.pem("CERTIFICATE", der.sequence(content, algorithm, der.bitString(Uint8Array.of(0))));
+    const text = der.pem("CERTIFICATE", der.sequence(content, algorithm, der.bitString(Uint8Array.of(0))));
+    this.issued.push({ names, validTo, directory: at, text });
+    return text;
   }
 
   #refuse(names: readonly string[]): Response | undefined {

@@ -1,4 +1,4 @@
-/** Planted bugs, which `names_slow_test.ts` finds. The first three bring back faults that a release had. */
+/** Planted bugs, which the tests in this folder find. The first three bring back faults that a release had. */
 import type { Mutant } from "../../simulator/mutants/mutant.ts";
 
 /** The bugs about the certificates of sites. */
@@ -36,7 +36,7 @@ export const certificateMutants: readonly Mutant[] = [
   {
     name: "the combined file keeps a certificate that expires",
     file: "lib/certificates/plan.ts",
-    find: "isEnding(held) ?",
+    find: "isEnding(held, now) ?",
     replace: "false ?",
   },
   {
@@ -44,5 +44,29 @@ export const certificateMutants: readonly Mutant[] = [
     file: "lib/certificates/plan.ts",
     find: "&& certificates.some(({ validFrom }) => validTo < validFrom)",
     replace: "",
+  },
+  {
+    name: "a test authority's certificate stays until its renewal",
+    file: "lib/certificates/plan.ts",
+    find: "now < one.renewAt && !isForeign(one, facts)",
+    replace: "now < one.renewAt",
+  },
+  {
+    name: "one server changes the authority of all",
+    file: "lib/certificates/plan.ts",
+    find: "hasForeign && keepsAuthority(name, facts)",
+    replace: "false",
+  },
+  {
+    name: "a backdated certificate of the new authority is not stored",
+    file: "lib/certificates/plan.ts",
+    find: "Math.max(validFrom, ...times)",
+    replace: "validFrom",
+  },
+  {
+    name: "a renewal window in the past orders again and again",
+    file: "lib/certificates/plan.ts",
+    find: "return isEarly ?",
+    replace: "return false ?",
   },
 ];

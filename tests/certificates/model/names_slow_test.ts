@@ -196,5 +196,8 @@ Deno.test("the files of names that no server has any more are deleted", async ()
   await world.pass();
   await world.start([club]);
   await world.pass(130 * dayMs);
-  assertMatch(world.backend.namesHere("_ring/certificates/", 10).join(" "), /^club\.test\.pem issued\/\S+ ordering$/);
+  assertMatch(
+    world.backend.namesHere("_ring/certificates/", 10).join(" "),
+    /^club\.test\.pem issued\/\S+ ordering servers\/0$/,
+  );
 });

@@ -5,20 +5,34 @@
  * 1. No limit of the authority is exceeded.
  * 2. If a valid certificate was issued for a name, each server with that name shows one.
  * 3. A name without a valid certificate is in a problem.
+ * 4. If all servers with a name agree on an authority, they show no other one's certificate, or that is a problem.
+ * 5. If they disagree, that is a problem.
  */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { assert, assertEquals } from "@std/assert";
 import { deriveKey, makeSigningRequest } from "../../../lib/certificates/certificate.ts";
 import { Credentials } from "../../../lib/protocol/wire/credentials.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import type { MemberStatus } from "../../../lib/ring/membership/member.ts";
 import { findCertificateProblems } from "../../../lib/server/health/certificate_problems.ts";
+import { RingDomains } from "../../../lib/server/sites/ring_domains.ts";
 import { SiteCertificate } from "../../../lib/server/sites/site_certificate.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
-import { dayMs, directory, hourMs, ModelAuthority } from "./authority.ts";
+import { dayMs, directory as usualDirectory, hourMs, ModelAuthority } from "./authority.ts";
 
 /** Names under one domain. */
 export function manyNames(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `site-${100 + index}.example.org`);
+}
+
+/** A running server. */
+interface Server {
+  readonly id: string;
+  readonly names: readonly string[];
+  readonly directory: string;
+  readonly domains: RingDomains;
+  readonly part: SiteCertificate;
 }
 
 /** A ring, its authority, and their clock. Servers have numbers from 0. */
@@ -29,7 +43,10 @@ export class World implements AsyncDisposable {
   secret = new Secret(Secret.generate());
   readonly authority: ModelAuthority = new ModelAuthority(this);
   readonly backend = new FakeBackend();
-  readonly #servers: { readonly id: string; readonly names: readonly string[]; readonly part: SiteCertificate }[] = [];
+  readonly #servers: Server[] = [];
+  readonly #members = new Map<string, MemberStatus>();
+  /** The certificates whose authority the ring has not recorded. */
+  readonly #unrecorded = new Set<string | undefined>();
   readonly #replaced = new DisposableStack();
   /** A cache: until when each certificate is valid for a name, or 0. */
   readonly #validity = new Map<string | undefined, Map<string, number>>();
@@ -44,12 +61,20 @@ export class World implements AsyncDisposable {
   }
 
   /** Starts or restarts a server. Without a `folder`, it gets the keys of former secrets from its last run. */
-  async start(names: readonly string[], { server = 0, folder }: { server?: number; folder?: string } = {}) {
+  async start(
+    names: readonly string[],
+    { server = 0, folder, directory = usualDirectory }: { server?: number; folder?: string; directory?: string } = {},
+  ) {
     const [id, former] = [`${server}`, this.#servers[server]?.part];
     await former?.close();
     this.now += 1000;
     const { secret, backend } = this;
+    const members = this.#members;
+    this.setMember(id, "alive");
     const driver = {
+      get members() {
+        return [...members].map(([id, status]) => ({ id, status, address: `s${id}:4043`, web: `https://s${id}/` }));
+      },
       node: { circle: this.#servers },
       fail: () => {},
       get isCurrentOrFull() {
@@ -57,8 +82,23 @@ export class World implements AsyncDisposable {
       },
     };
     const keys = { secret, folder, former: folder === undefined ? former : undefined };
-    const part = new SiteCertificate({ names, directory, self: id, backend, driver, ...keys });
-    this.#servers[server] = { id, names, part };
+    const flags = { domains: names.map((name) => ({ name, folder: "" })), authority: directory };
+    const domains = new RingDomains(backend, { self: id, driver, ...flags });
+    if (domains.isDue()) await domains.run();
+    const part = new SiteCertificate({ names, domains, directory, self: id, backend, driver, ...keys });
+    this.#servers[server] = { id, names, directory, domains, part };
+  }
+
+  /** Changes the list of members. A member that was never started stands for an older release. */
+  setMember(id: string, status: MemberStatus): void {
+    this.#members.set(id, status);
+    this.backend.listVersion++;
+  }
+
+  /** Stops the server with the highest number for good. */
+  async killLast(): Promise<void> {
+    await this.#servers.pop()?.part.close();
+    this.setMember(`${this.#servers.length}`, "dead");
   }
 
   /** Lets all servers work at the same time, so often that each can have its turn. */
@@ -66,6 +106,8 @@ export class World implements AsyncDisposable {
     for (let round = 0; round <= this.#servers.length; round++) {
       const { ownFiles } = this.backend.activity;
       await Promise.all(this.#servers.map(({ part }) => part.look()));
+      // A look does not wait for the renewal window.
+      if (this.authority.wantsRenewals) await nextTurn();
       if (this.backend.activity.ownFiles === ownFiles) break;
     }
   }
@@ -86,6 +128,29 @@ export class World implements AsyncDisposable {
         }
       }
     } while (this.now < end);
+    if (this.#members.size === this.#servers.length) this.#assertAuthorities();
+  }
+
+  #assertAuthorities(): void {
+    for (const [server, { names, directory }] of this.#servers.entries()) {
+      const disputed = this.conflict(server)?.names ?? [];
+      for (const name of names) {
+        const isAgreed = this.#servers.every((other) => other.directory === directory || !other.names.includes(name));
+        assertEquals(disputed.includes(name), !isAgreed, `the conflict about ${name}`);
+        const shown = this.shown(name, server);
+        if (!isAgreed || this.issuerOf(shown) === directory || this.#unrecorded.has(shown?.certificate)) continue;
+        assert(this.problems(server).some(({ hosts }) => hosts.includes(name)), `${name} keeps another authority`);
+      }
+    }
+  }
+
+  /** The directory at which a certificate was ordered. */
+  issuerOf(credentials: Credentials | undefined): string | undefined {
+    return this.authority.issued.findLast(({ text }) => text === credentials?.certificate)?.directory;
+  }
+
+  conflict(server = 0) {
+    return this.#servers[server]?.domains.conflict;
   }
 
   /** The certificate that a client gets. */
@@ -106,7 +171,9 @@ export class World implements AsyncDisposable {
 
   /** Gets and stores a certificate as release 1.0.0 does, a day before whatever follows. */
   orderAsRelease(names: readonly string[]): void {
-    this.backend.put(combinedFileOf(names), this.authority.issue(names, makeSigningRequest(this.#key, names)));
+    const text = this.authority.issue(names, makeSigningRequest(this.#key, names));
+    this.backend.put(combinedFileOf(names), text);
+    this.#unrecorded.add(text);
     this.now += dayMs;
   }
 

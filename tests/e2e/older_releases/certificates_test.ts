@@ -10,6 +10,7 @@ import { testReleases } from "./release.ts";
 /** Pebble's clock cannot be moved, so this stands for 90 days. */
 const validSeconds = 45;
 const [club, bakery, shop] = ["club.test", "bakery.test", "shop.test"];
+const secret = ["--secret-file", "secret"];
 
 /** The system refuses a connection, or resets one that was still in its queue when the port closed. */
 const notAccepted = /^curl: (\(7\)|\(35\) .*(reset by peer|Broken pipe))/;
@@ -29,7 +30,6 @@ testReleases(
     // Builds today's server now, so that the upgrade is over before the first certificate is due.
     await machine.run(["server", "--help"]);
     await Deno.writeTextFile(machine.path("secret"), (await machine.run(["secret"])).stdout, { mode: 0o600 });
-    const secret = ["--secret-file", "secret"];
     const running = new Map<typeof first, ServerProcess>();
     /** The places whose latest server is of the release. */
     const older = new Set<typeof first>();
@@ -41,21 +41,7 @@ testReleases(
       else await stopBeforeHandshake(stopped, { host: ip, port: at.https, servername: club, ca });
       if (options.program === undefined) older.delete(at);
       else older.add(at);
-      const server = await machine.startServer([
-        ...["--port", `${at.port}`, "--site", "www/", ...secret, ...at === second ? ["--prev-port", "4043"] : []],
-        ...[
-          "--http-ip",
-          ip,
-          "--http-port",
-          `${at.https}`,
-          "--plain-port",
-          `${at.plain}`,
-          "--ring-http-port",
-          `${at.page}`,
-        ],
-        ...["--agree", "--acme", pebble.url, "--acme-ca", pebble.authorityPath],
-        ...names.flatMap((name) => ["--domain", name]),
-      ], options);
+      const server = await machine.startServer(flagsFor(at, { ip, pebble, names }), options);
       await waitForRing([...running.set(at, server).values()]);
       // A visit that has found this server down must end before the other one stops.
       const seen = visits;
@@ -124,6 +110,67 @@ testReleases(
   },
   { only: ["c5a9f00d"], ignore: needsPebble.ignore || needsProgram("curl").ignore },
 );
+
+testReleases(
+  "servers with other domains and authorities show no wrong site, and a release reads their status and certificate",
+  async (machine, released) => {
+    const { ip } = machine;
+    const place = (port: number) => ({ port, https: freePort(ip), plain: freePort(ip), page: freePort(ip) });
+    const [first, second] = [place(4043), place(4044)];
+    await using test = await Pebble.start({ ip, httpPort: first.plain });
+    await using real = await Pebble.start({ ip, httpPort: first.plain });
+    await Deno.writeTextFile(machine.path("secret"), (await machine.run(["secret"])).stdout, { mode: 0o600 });
+    const running = new Map<Ports, ServerProcess>();
+    const start = async (at: Ports, { pebble, names, ...options }: ServerOptions & SiteFlags) => {
+      await running.get(at)?.stop("SIGTERM");
+      const server = await machine.startServer(flagsFor(at, { ip, pebble, names }), options);
+      await waitForRing([...running.set(at, server).values()]);
+      return server;
+    };
+    const until = async (result: RegExp, { at, name = club, pebble }: { at: Ports; name?: string; pebble: Pebble }) => {
+      const site = { host: ip, port: at.https, servername: name, ca: machine.path("root.pem") };
+      await Deno.writeTextFile(site.ca, await pebble.root());
+      await eventually(async () => result.test(await visit(site)), { what: `${result} for ${name}` });
+    };
+
+    const names = [club, `${bakery}=bakery/`];
+    const server = await start(first, { pebble: test, names });
+    await Deno.writeTextFile(machine.path("index.html"), "the site");
+    assertEquals((await server.runClient(["--put", "index.html", "--to", "www/", ...secret])).code, 0);
+    await until(/^ok$/, { at: first, pebble: test });
+    const other = await start(second, { pebble: real, names: [club] });
+    await until(/error: 421/, { at: second, name: bakery, pebble: test });
+    const { stdout } = await other.runClient(["--status", ...secret], released);
+    assertMatch(stdout, /different certificate authorities for club\.test/);
+    assertEquals(other.stderr.includes("Orders a certificate"), false);
+
+    await start(first, { pebble: real, names });
+    for (const at of [first, second]) await until(/^ok$/, { at, pebble: real });
+    await until(/error: 421/, { at: second, name: bakery, pebble: real });
+    const old = await start(second, { ...released, pebble: real, names });
+    await until(/^ok$/, { at: second, pebble: real });
+    assertEquals(old.stderr.includes("Orders a certificate"), false);
+  },
+  { only: ["95fd062a"], ignore: needsPebble.ignore || needsProgram("curl").ignore },
+);
+
+/** The ports of one server. */
+type Ports = Readonly<Record<"port" | "https" | "plain" | "page", number>>;
+
+/** The authority of a server, and its values of `--domain`. */
+interface SiteFlags {
+  readonly pebble: Pebble;
+  readonly names: readonly string[];
+}
+
+function flagsFor({ port, https, plain, page }: Ports, { ip, pebble, names }: SiteFlags & { ip: string }): string[] {
+  return [
+    ...["--port", `${port}`, "--site", "www/", ...secret, ...port === 4043 ? [] : ["--prev-port", "4043"]],
+    ...["--http-ip", ip, "--http-port", `${https}`, "--plain-port", `${plain}`, "--ring-http-port", `${page}`],
+    ...["--agree", "--acme", pebble.url, "--acme-ca", pebble.authorityPath],
+    ...names.flatMap((name) => ["--domain", name]),
+  ];
+}
 
 /** A site at one server, and the path of its authority's certificate. */
 interface Place {

@@ -25,6 +25,7 @@ import { comeBack, idle, leave, newServer, reboot, remount, replace, restart, wa
 import { endSite, setSite } from "./site_setting.ts";
 import type { StepKind } from "./step.ts";
 import { stopInDownload } from "./stop_in_download.ts";
+import { changeDomains } from "./domains.ts";
 import { fullServerSite, siteFirst } from "./visits.ts";
 import { startWith, wholeRing } from "./whole_ring.ts";
 
@@ -101,6 +102,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     replace,
     siteFirst,
     fullServerSite,
+    changeDomains,
     stopInDownload,
     wait,
     remount,

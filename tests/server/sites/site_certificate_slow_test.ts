@@ -114,7 +114,8 @@ Deno.test({
   ...needsPebble,
   fn: async () => {
     await using site = await Site.open("127.0.0.1");
-    const unreachable = { directory: `https://127.0.0.1:${freePort("127.0.0.1")}/dir`, lookMs: 50 };
+    // It lacks the root certificate for connections to the authority.
+    const unreachable = { directory: site.pebble.url, lookMs: 50 };
     const { address } = await site.start("127.0.0.1", { authority: unreachable });
     using wire = await Wire.connect(address, secret);
     const problems = async () => {
