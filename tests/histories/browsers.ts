@@ -17,6 +17,8 @@ export interface Browser {
   readonly id: string;
   /** When the login ends, in milliseconds since 1970; 0 after it was ended. */
   until: number;
+  /** Whether the page has left the origin of this login. It stays listed, as it counts again if the page returns. */
+  isSuspended?: true;
 }
 
 /** A browser has asked a server. */

@@ -161,7 +161,7 @@ export const rules = {
     for (const { browser, server, origin, got, isListed, isGuest } of visits) {
       const place = `at the ${origin} of ${server}`;
       if (isGuest) yield `the page of ${browser.name} acts as a link ${place}`;
-      const hasEnded = browser.until < Date.now();
+      const hasEnded = browser.isSuspended || browser.until < Date.now();
       if (hasEnded || (origin === "site" && isSeparate)) {
         for (const thing of got) {
           yield `${browser.name} gets ${thing} ${place}${hasEnded ? " after its end" : ""}`;

@@ -58,7 +58,7 @@ export const logout: StepKind<{ readonly browser: number; readonly via: "itself"
   choose: (dice) => ({ browser: dice.pick(dice.model.browsers.keys()), via: dice.oneOf("itself", "cli", "page") }),
   plan(step, { actor, model }) {
     const browser = model.browsers.get(step.browser);
-    if (browser === undefined || browser.until < Date.now()) return undefined;
+    if (browser === undefined || browser.isSuspended || browser.until < Date.now()) return undefined;
     const ways = {
       itself: () => browse(actor, { method: "POST", path: "_ring/logout" }, browser.cookie),
       cli: () => actor.ring("login", "end", browser.id),

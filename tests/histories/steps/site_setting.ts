@@ -38,7 +38,7 @@ export const setSite: StepKind<{ readonly place: string }> = {
       const result = await actor.ring("site", place, "--yes");
       if (!result.isOk) return result;
       // A login of the shared origin does not count at the page's own. Guests open their links again.
-      if (!hadSeparatePage) { for (const browser of model.browsers.values()) browser.until = 0; }
+      if (!hadSeparatePage) { for (const browser of model.browsers.values()) browser.isSuspended = true; }
       await ring.settle();
       for (const guest of hadSeparatePage ? [] : model.guests.values()) await followLink(actor.server, guest);
       const [, named = ""] = /Visitors read (.*), and nothing else/.exec((await actor.ring("site")).text) ?? [];
