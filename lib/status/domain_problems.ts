@@ -3,7 +3,7 @@ import type { AuthorityConflict, Condition, MissingDomain } from "../ring/health
 import type { ListedMember } from "../ring/status_answer.ts";
 import { system } from "../runtime/system/system.ts";
 import { type Found, hashOf } from "./found_problem.ts";
-import type { Words } from "./problem_words.ts";
+import { nameOf, type Words } from "./problem_words.ts";
 
 /** How many domains a title names. */
 const namedMax = 3;
@@ -15,7 +15,7 @@ interface Reporter {
 }
 
 /** The problems with domains that one server reports. */
-export function findDomainProblems(about: Reporter, nameOf: (member: ListedMember) => string): Found[] {
+export function findDomainProblems(about: Reporter): Found[] {
   const { member, status: { members, condition } } = about;
   const { missingDomains: missing = [], authorityConflict: conflict } = condition ?? {};
   const found: Found[] = [];

@@ -266,7 +266,7 @@ function findReportedProblems(about: Answered, { servers, now }: HealthFacts): F
     room,
     protectedBytes = 0,
   } = condition ?? {};
-  const found = findDomainProblems(about, nameOf);
+  const found = findDomainProblems(about);
   if (lost !== undefined) {
     const isAnyGone = !servers.every(hasAnswered);
     const facts = { about, since: lost.since, names: lost.names, mark: lost.lastAt };

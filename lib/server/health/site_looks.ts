@@ -134,14 +134,14 @@ export class SiteLooks implements Job {
   }
 
   /** Asks a member where its site is; `undefined` if it does not answer. */
-  async #askForSite({ id, address, web }: Member, signal: AbortSignal): Promise<NotedSite | undefined> {
-    if (web === undefined) return { server: id, place: "", hasSiteUrl: false };
+  async #askForSite({ id, address }: Member, signal: AbortSignal): Promise<NotedSite | undefined> {
     const answer = await this.#options.dialler
       .ask(address, { type: "STATUS", with: "condition" }, { stallMs: answerMsMax, signal })
       .catch((error) => log.debug(() => `Cannot ask ${address} for its site port: ${String(error)}`));
     if (answer?.type !== "STATUS" || answer.id !== id) return undefined;
     const { site, flags = [] } = answer.condition ?? {};
     // An older release names only the port of `/_ring/`, which is usually the same.
+    const { web = "" } = answer.members.find((member) => member.id === id) ?? {};
     const url = URL.parse(site?.web ?? (flags.includes("ring-http-port") ? "" : web));
     return {
       server: id,

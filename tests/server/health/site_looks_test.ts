@@ -30,7 +30,10 @@ class Pair {
     members: () => [this.member],
     notes: new HealthNotes(undefined),
     backend: this.backend,
-    dialler: { ask: () => Promise.resolve({ ...this.backend.status(), id: "b", condition: this.condition }) },
+    dialler: {
+      ask: () =>
+        Promise.resolve({ ...this.backend.status(), id: "b", members: [this.member], condition: this.condition }),
+    },
     clock: { now: () => this.#nowMs, date: () => this.#nowMs },
   });
 
