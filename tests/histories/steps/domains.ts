@@ -1,14 +1,18 @@
 /** A step in which the servers of a new ring differ in their `--domain`. */
 import { withQuestions } from "../../server/questions.ts";
 import type { Actor } from "../actor.ts";
-import { hurry, passLongTime, passTime } from "../clock.ts";
+import { hurry, passTime } from "../clock.ts";
 import { visitors } from "../people.ts";
 import { Ring, type Server } from "../servers.ts";
-import type { StepKind } from "./step.ts";
+import { passMinutes } from "./servers.ts";
+import type { Scene, StepKind } from "./step.ts";
 import { put } from "./visits.ts";
 
 const [site, shop] = ["www/", "shop/"];
 const shopName = "shop.test";
+
+/** After this time, a missing domain is a problem. */
+const waitMinutes = 5;
 
 /** The flags of a server, as the folder of each name. */
 const flagSets = {
@@ -50,11 +54,13 @@ export const changeDomains: StepKind<{ readonly events: readonly Event[]; readon
   }),
   plan: ({ id, events, hasHidden }, scene) =>
     scene.setup.hasBreaks ? undefined : {
+      affectsAll: true,
+      lastsMs: events.filter(([action]) => action === "wait").length * waitMinutes * 60_000,
       async run() {
         scene.actor.say(`# in a new ring, two servers change their --domain: ${events.join(" ")}`);
         const setup = { servers: 2, site, ...(hasHidden && { hasHidden }) } as const;
         await using ring = await Ring.start(setup, `${Deno.cwd()}/ring${id}`);
-        const domains = new Domains(ring, scene.actor);
+        const domains = new Domains(ring, scene);
         await put(ring.at(0), { [`${site}index.html`]: site, [`${shop}index.html`]: shop });
         await domains.owner.ring("public", shop, "--yes");
         const wrongSites: string[] = [];
@@ -72,13 +78,13 @@ export const changeDomains: StepKind<{ readonly events: readonly Event[]; readon
 class Domains {
   readonly #members: Map<Server, Expected>;
 
-  constructor(readonly ring: Ring, readonly actor: Actor) {
+  constructor(readonly ring: Ring, readonly scene: Scene) {
     this.#members = new Map(ring.servers.map((server) => [server, { folders: {} }]));
   }
 
   get owner(): Actor {
     const server = this.ring.at(0);
-    return this.actor.with({ server, person: server.owner });
+    return this.scene.actor.with({ server, person: server.owner });
   }
 
   async play([action, index]: Event): Promise<void> {
@@ -88,7 +94,8 @@ class Domains {
       // A server that is off does not learn what the other one has changed.
       for (const away of ring.servers.filter(({ isRunning }) => !isRunning)) await away.start();
       await this.#settle();
-      await passLongTime(5 * 60_000);
+      for (const one of ring.live) await one.disconnect();
+      await passMinutes(this.scene, waitMinutes);
       for (const one of this.#members.values()) if (one.lack === "new") one.lack = "problem";
     } else if (action === "dismiss") {
       for (const { id = "" } of await this.#problems()) await this.owner.ring("status", "--dismiss", id);

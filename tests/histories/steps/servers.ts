@@ -55,10 +55,7 @@ export const idle: StepKind<{ readonly minutes: number }> = {
       lastsMs: minutes * 60_000,
       async run() {
         actor.say(`# ${minutes} minutes pass`);
-        for (const server of [...ring.live, ...store ? [store] : []]) await server.disconnect();
-        await passLongTime(minutes * 60_000);
-        await ring.settle();
-        await endGrants({ actor, model });
+        await passMinutes({ actor, ring, model, store }, minutes);
         return done;
       },
     },
@@ -203,6 +200,17 @@ export const wait: StepKind<{ readonly days: number }> = {
     },
   }),
 };
+
+/** Lets time pass for the ring of the history. People close their connections first, as these would time out. */
+export async function passMinutes(
+  { actor, ring, model, store }: Pick<Scene, "actor" | "ring" | "model" | "store">,
+  minutes: number,
+): Promise<void> {
+  for (const server of [...ring.live, ...store ? [store] : []]) await server.disconnect();
+  await passLongTime(minutes * 60_000);
+  await ring.settle();
+  await endGrants({ actor, model });
+}
 
 /** Takes the rights of the guests whose time is over. */
 async function endGrants({ actor, model }: Pick<Scene, "actor" | "model">): Promise<void> {
