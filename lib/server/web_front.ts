@@ -16,7 +16,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { makeSelfSignedCertificate } from "../certificates/certificate.ts";
 import { isGranted, refuseHostWithoutPrompt } from "../runtime/permissions.ts";
-import { system } from "../runtime/system/system.ts";
 import type { Traffic } from "../status/traffic/activity.ts";
 import { Admission } from "../status/traffic/admission.ts";
 import { logger } from "../runtime/log.ts";
@@ -360,7 +359,7 @@ function listenError({ host, port, flag }: { host: string; port: number; flag: s
   if (reason === undefined) return cause;
   // The web front has another address than the ring's port, which is open already.
   const remedy = reason === missingAddress ? "--http-ip" : flag;
-  const stop = reason === takenPort ? `stop the program that has it, which \`${system.portsCommand}\` shows, or ` : "";
+  const stop = reason === takenPort ? "stop the program that has it, or " : "";
   return new ServerError(
     "address",
     `Cannot listen on ${formatAddress({ host, port })} for HTTP: ${reason}; ${stop}choose another with ${remedy}`,
