@@ -70,7 +70,7 @@ export const binBugs: readonly PlantedBug[] = [
     name: "the last copy of an overwritten file is dropped silently",
     rule: "lastCopy",
     file: "lib/storage/versions/version_choice.ts",
-    find: 'isRecent ? "overwritten" : undefined',
+    find: 'one.harmedAt > recentFrom ? "overwritten" : undefined',
     replace: "undefined",
   },
   {

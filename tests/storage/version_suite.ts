@@ -1,6 +1,7 @@
 /** Tests of versions for every store. */
 import { assert, assertEquals } from "@std/assert";
 import { History } from "../../lib/files/history/history.ts";
+import { fileAt } from "../../lib/files/history/past_steps.ts";
 import { type FileRecord, inlineBytesMax, purgedFolder, stagingFolder } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { EndedVersion, Store } from "../../lib/storage/store.ts";
@@ -322,6 +323,80 @@ export function testVersions(testWithStore: StoreTest): void {
     assertEquals(store.lacksRoomFor("b", 60_000), "protection");
   }, { versions: { date: () => now, keepAtLeastMs: dayMs }, quota: { bytesMax: 100_000 } });
 
+  const protecting = { versions: { date: () => now, keepAtLeastMs: 7 * dayMs }, quota: { bytesMax: 100_000 } };
+
+  for (
+    const [what, upload] of Object.entries<(files: Writer) => FileRecord>({
+      "a new file": (files) => files.put("photo", 15_000),
+      "a file that began empty": (files) => (files.put("photo", 0), files.put("photo", 15_000)),
+      "a file whose name was used before": (files) => {
+        files.put("photo", 10);
+        files.delete("photo");
+        return files.put("photo", 15_000);
+      },
+      "a moved file": (files) => {
+        const record = files.put("upload", 15_000);
+        move(files, { record, to: "photo" });
+        return record;
+      },
+    })
+  ) {
+    testWithStore(`protects the first content of ${what} from thinning and for room`, (store) => {
+      const files = new Writer(store, now);
+      const { sha256 } = upload(files);
+      for (let count = 0; count < 120; count++) files.put("photo", count < 110 ? 10 : 15_000);
+      assert(store.versions({ name: "photo", limit: 200 }).some((version) => version.sha256 === sha256));
+      assert(store.removals.countOf("room").versions > 0);
+    }, protecting);
+  }
+
+  testWithQuota("drops a young first content like any older version without --keep-at-least", (store, files) => {
+    const first = files.put("photo", 30_000);
+    for (let count = 0; count < 3; count++) files.put("photo", 30_000);
+    assertEquals([store.endOf(first), store.removals.lastCopies], [undefined, undefined]);
+  });
+
+  for (
+    const { what, keepDays = 30, name = "dump", flagFrom = 0, refused = [3, 4, 5, 6, 7] } of [
+      { what: "a nightly dump" },
+      { what: "a dump that is renamed into place", name: "dump.tmp" },
+      { what: "a dump whose first copy expires", keepDays: 7 },
+      { what: "a dump that is older than the flag", flagFrom: 10, refused: [] },
+    ]
+  ) {
+    let date = now;
+    testWithStore(`refuses ${what} with three times its room only in its first week`, (store) => {
+      const [files, nights] = [new Writer(store, now), [] as number[]];
+      for (let night = 0; night < 45; night++) {
+        files.skipTo(date = now + night * (dayMs + 100));
+        store.protection.ms = night < flagFrom ? 0 : 7 * dayMs;
+        files.put("other", 0);
+        const size = 32_000 + 10 * night;
+        if (store.lacksRoomFor(name, size) !== undefined) nights.push(night);
+        else if (name === "dump") files.put(name, size);
+        else move(files, { record: files.put(name, size), to: "dump" });
+      }
+      assertEquals([nights, store.removals.lastCopies], [refused, undefined]);
+    }, { ...protecting, versions: { date: () => date, now: () => date, evenMs: 0, keepMs: keepDays * dayMs } });
+  }
+
+  testWithQuota("reports no loss for the content that a restore has replaced", (store, files) => {
+    const [photo, junk] = [files.put("photo", 40_000), files.put("photo", 40_000)];
+    files.restore({ ...photo, more: '{"what":"restore photo"}' });
+    files.put("new", 50_000);
+    assertEquals([store.endOf(junk), store.removals.lastCopies], [undefined, undefined]);
+  });
+
+  for (const [when, start] of [["at once", now], ["a day late", now - dayMs]] as const) {
+    testWithStore(`knows the time of a version whose successor arrived ${when}, and was dropped`, (store) => {
+      const files = new Writer(store, start);
+      const [first, , third] = [1, 2, 3, 4].map(() => files.put("photo", 25_000));
+      files.put("new", 25_000);
+      const records = store.recordsOf(["photo"]).get("photo") ?? [];
+      assertEquals([1, 2, 3].map((ms) => fileAt(store, records, start + ms)), [first, "forgotten", third]);
+    }, protecting);
+  }
+
   /** Writes both records of a move. */
   function move(files: Writer, { record, to }: { readonly record: FileRecord; readonly to: string }): void {
     const more = JSON.stringify({ moved: { from: record.name, to } });
@@ -615,6 +690,11 @@ class Writer {
   /** The names that have versions with content. */
   get keptNames(): readonly string[] {
     return [...new Set(this.store.versions({ limit: 999 }).filter(({ size }) => size > 0).map(({ name }) => name))];
+  }
+
+  /** Dates the next writes after this time. */
+  skipTo(time: number): void {
+    this.#stamp = time;
   }
 
   /** Puts new content. */

@@ -34,7 +34,7 @@ type MountedFiles = Parameters<typeof findRecord>[0] & Partial<Pick<Backend, "pr
 /** The methods of a store that are about the past. */
 export type HistoryStore = Pick<
   Store,
-  | ("look" | "scan" | "versions" | "recordsOf" | "history" | "endOf" | "mayLack")
+  | ("look" | "scan" | "versions" | "recordsOf" | "history" | "endOf" | "replacedAt" | "mayLack")
   | ("versionsFrom" | "versionGaps" | "versionsExpired" | "keepsVersions" | "keepMs" | "droppedStamp" | "openBody")
 >;
 

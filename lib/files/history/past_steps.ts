@@ -12,7 +12,7 @@ import { stampMillis } from "../../ring/stamp.ts";
 import type { Store } from "../../storage/store.ts";
 
 /** The methods of a store that tell which versions may have been dropped. */
-type KeptVersions = Pick<Store, "endOf" | "mayLack" | "versionsFrom">;
+type KeptVersions = Pick<Store, "replacedAt" | "mayLack" | "versionsFrom">;
 
 type UndoStore = KeptVersions & Pick<Store, "look" | "scan" | "recordsOf">;
 
@@ -54,7 +54,7 @@ export function fileAt(store: KeptVersions, records: readonly FileRecord[], at: 
   if (next === undefined) return "forgotten";
   const isKnown = then === undefined
     ? !next.deleted && !store.mayLack(Math.min(at, stampMillis(next.stamp)), next.name)
-    : hasReplaced(store, next, then);
+    : at < (store.replacedAt(then) ?? 0) || hasReplaced(store, next, then);
   return isKnown ? then ?? "missing" : "forgotten";
 }
 
@@ -181,7 +181,7 @@ function isNameTaken(store: UndoStore, { name, stamp }: FileRecord, isOwn: (reco
  */
 export function hasReplaced(store: KeptVersions, record: FileRecord, version: FileRecord): boolean {
   const moment = stampMillis(record.stamp);
-  const end = store.endOf(version);
+  const end = store.replacedAt(version);
   // The end is later if this server has received the record late.
   if (end !== undefined && end >= moment) return true;
   // `ring gc` ends a tombstone without a record that replaces it.

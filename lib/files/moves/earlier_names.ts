@@ -58,13 +58,13 @@ export function earlierVersions(past: Pick<History, "versions">, name: string): 
   return [...new Map(versions.map((record) => [record.stamp + record.name, record])).values()].sort(compareStamps);
 }
 
-/** The state of a file at a time. Earlier names count only if its name had no file then: editors save by a rename. */
+/** The state of a file at a time. A kept file of its own name comes before earlier names: editors save by a rename. */
 export function followedFileAt(
   past: Pick<History, "versions" | "fileAt">,
   { name, at }: { readonly name: string; readonly at: number },
 ): PastFile {
   const own = past.fileAt(name, at);
-  if (own === "forgotten" || (own !== "missing" && !own.deleted)) return own;
+  if (typeof own === "object" && !own.deleted) return own;
   let isForgotten = false;
   for (const { name: earlier, arrival, versions } of findStays(past, name)) {
     if (stampMillis(arrival.stamp) <= at) continue;

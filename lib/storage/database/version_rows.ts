@@ -63,6 +63,7 @@ export class VersionRows {
   readonly #withPrefix: RecordQuery;
   readonly #ended: RecordQuery;
   readonly #atStamp: RecordQuery;
+  readonly #beforeStamp: RecordQuery;
 
   constructor(database: DatabaseSync, records: RecordTable) {
     this.#records = records;
@@ -105,6 +106,10 @@ export class VersionRows {
       SELECT ${columns} FROM records INDEXED BY records_by_place
       WHERE (place, id) > (?1, ?2) AND place < ?3 ORDER BY place, id LIMIT ?4 + 0 OFFSET ?5`,
     );
+    this.#beforeStamp = new RecordQuery(
+      database,
+      `SELECT ${columns} FROM records WHERE name = ? AND stamp < ? ORDER BY stamp DESC LIMIT 1`,
+    );
     this.#atStamp = new RecordQuery(
       database,
       `
@@ -144,6 +149,11 @@ export class VersionRows {
   find({ name, stamp }: Pick<FileRecord, "name" | "stamp">): StoredVersion | undefined {
     const versionName = versionNameOf(name);
     return storedVersionOf(this.#atStamp.get(versionName, versionName, stamp));
+  }
+
+  /** The newest version of a record's name that is older than the record. */
+  findBefore({ name, stamp }: FileRecord): StoredVersion | undefined {
+    return storedVersionOf(this.#beforeStamp.get(versionNameOf(name), stamp));
   }
 
   /** The versions of a file, the newest first. */

@@ -12,6 +12,7 @@ import type { BodyFiles } from "../differences/body_files.ts";
 import type { EndedVersion } from "../store.ts";
 import { keptBody, type RecordChange, type RecordTotals } from "../store_rules.ts";
 import { ExpiryClock, type JumpFile } from "../versions/expiry_clock.ts";
+import { GapEdges } from "../versions/gap_edges.ts";
 import { HeldBodies } from "../versions/held_bodies.ts";
 import type { Removal, RemovalReason } from "../versions/removals.ts";
 import { surplusOf } from "../versions/thinning.ts";
@@ -29,6 +30,7 @@ import {
   versionsMax,
 } from "../versions/version_rules.ts";
 import { ChangeLog } from "./change_log.ts";
+import { EdgeTable } from "./edge_table.ts";
 import { GapTable } from "./gap_table.ts";
 import { PurgeMarks } from "./purge_marks.ts";
 import type { StoredRecord } from "./record_row.ts";
@@ -76,6 +78,7 @@ export class VersionTable implements KeptVersions {
   readonly rows: VersionRows;
   readonly staged: StagedFiles;
   readonly log: ChangeLog;
+  readonly edges: GapEdges;
   readonly purges: PurgeMarks;
   readonly held = new HeldBodies();
   readonly #records: RecordTable;
@@ -106,6 +109,7 @@ export class VersionTable implements KeptVersions {
     });
     this.#gapTable = new GapTable(database);
     this.#missing = new MissingVersions(this.#gapTable.load(records.totals().versionsFrom));
+    this.edges = new GapEdges(this, { notes: new EdgeTable(database), missing: this.#missing });
     this.purges = new PurgeMarks(records);
   }
 
@@ -222,6 +226,10 @@ export class VersionTable implements KeptVersions {
 
   has(version: FileRecord): boolean {
     return this.rows.find(version) !== undefined;
+  }
+
+  versionBefore(record: FileRecord): EndedVersion | undefined {
+    return this.rows.findBefore(record);
   }
 
   look(name: string): FileRecord | undefined {
@@ -364,7 +372,7 @@ export class VersionTable implements KeptVersions {
   /** Drops some versions of a file if it has more than `max`. */
   thin(file: string, { max, changes }: { readonly max: number; readonly changes: Changes }): void {
     if (this.rows.countOf(file) <= max) return;
-    for (const surplus of surplusOf(this.rows.of(file), this.look(file))) {
+    for (const surplus of surplusOf(this.rows.of(file), this.look(file), { keepsFirst: this.keepAtLeastMs > 0 })) {
       const { sha256 } = surplus.record;
       // Keeps the version if the current change restores it, and no other row has its body yet.
       const isNeeded = this.held.ofChange?.has(sha256) && this.#records.withBody(sha256).length === 1;
@@ -375,6 +383,7 @@ export class VersionTable implements KeptVersions {
   /** Removes the row of a version. No other code does. */
   #drop(version: StoredVersion, { reason, changes: { add, released, removals } }: Loss): void {
     const { row, row: { id, record } } = version;
+    if (!isStaged(version.record.name)) this.edges.noteDropping(version.record, reason);
     removals.push({ record: version.record, reason });
     const body = keptBody(record);
     if (this.#records.holdsBody(row)) this.#records.passBodyOn(row);

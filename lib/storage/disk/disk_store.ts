@@ -335,6 +335,11 @@ export class DiskStore implements Store {
     return attempt("read a version", () => this.#parts.versions.rows.find(version)?.ended);
   }
 
+  replacedAt(record: FileRecord): number | undefined {
+    const ended = this.endOf(record);
+    return ended && attempt("read a version", () => this.#parts.versions.edges.replacedAt({ record, ended }));
+  }
+
   keepVersions(versions: readonly (EndedVersion & { body?: Uint8Array })[], gaps?: ListedGaps): void {
     const { cleaner, large, space, trimmer, trimming, writer } = this.#parts;
     const write = ({ hasRoom }: { readonly hasRoom: boolean }) =>

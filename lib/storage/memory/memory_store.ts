@@ -94,7 +94,7 @@ export class MemoryStore implements Store {
 
   constructor(readonly id: MemberId = randomId(), options: MemoryStoreOptions = {}) {
     const now = options.now ?? (() => performance.now());
-    const versions = this.#versions = new MemoryVersions({ now, ...options.versions });
+    const versions = this.#versions = new MemoryVersions({ now, ...options.versions }, (name) => this.look(name));
     this.#records = new MemoryRecords(undefined, this.#versions);
     this.#bytesMax = options.bytesMax ?? Infinity;
     this.#quota = new Quota(options.quota);
@@ -111,7 +111,8 @@ export class MemoryStore implements Store {
       get keepAtLeastMs() {
         return versions.keepAtLeastMs;
       },
-      recordsOf: (name) => this.recordsOf([name]).get(name) ?? [],
+      edges: versions.edges,
+      recordsOf: (name) => versions.recordsOf(name),
       page: (options) => this.#versions.page(options),
       has: (version) => this.endOf(version) !== undefined,
       look: (name) => this.look(name),
@@ -282,6 +283,11 @@ export class MemoryStore implements Store {
 
   endOf({ name, stamp }: Pick<FileRecord, "name" | "stamp">): number | undefined {
     return this.#versions.of(name).find(({ record }) => record.stamp === stamp)?.ended;
+  }
+
+  replacedAt(record: FileRecord): number | undefined {
+    const ended = this.endOf(record);
+    return ended && this.#versions.edges.replacedAt({ record, ended });
   }
 
   keepVersions(versions: readonly (EndedVersion & { body?: Uint8Array })[], gaps?: ListedGaps): void {

@@ -3,6 +3,7 @@ import { type FileRecord, stagingFolder } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { BodyReferences } from "../body.ts";
 import { ExpiryClock } from "../versions/expiry_clock.ts";
+import { GapEdges } from "../versions/gap_edges.ts";
 import { type RemovalReason, Removals } from "../versions/removals.ts";
 import { SortedList, SortedNames } from "../sorted_list.ts";
 import type { EndedVersion, VersionsOptions } from "../store.ts";
@@ -33,6 +34,7 @@ interface NumberedVersion extends EndedVersion {
 /** All versions of a store. */
 export class MemoryVersions {
   readonly removals = new Removals(() => this.#date());
+  readonly edges: GapEdges;
   readonly keepMs: number;
   keepAtLeastMs: number;
   readonly #date: () => number;
@@ -56,13 +58,17 @@ export class MemoryVersions {
   #bytes = 0;
   #count = 0;
   readonly #missing: MissingVersions;
+  readonly #look: (name: string) => FileRecord | undefined;
 
-  constructor(options: VersionOptions = {}) {
+  /** `look` finds the current record of a name. Only `keepAtLeastMs` needs it. */
+  constructor(options: VersionOptions = {}, look: (name: string) => FileRecord | undefined = () => undefined) {
+    this.#look = look;
     this.keepMs = options.keepMs ?? keepMsDefault;
     this.keepAtLeastMs = options.keepAtLeastMs ?? 0;
     this.#date = options.date ?? Date.now;
     this.#expiry = new ExpiryClock(options);
     this.#missing = new MissingVersions(new Gaps({ until: this.#date() }));
+    this.edges = new GapEdges(this, { notes: new Map(), missing: this.#missing });
   }
 
   /** See {@linkcode Store.versionsFrom}. */
@@ -115,6 +121,15 @@ export class MemoryVersions {
     return this.#byName.get(name) ?? [];
   }
 
+  /** The current record of a name and its versions, the newest first. */
+  recordsOf(name: string): readonly FileRecord[] {
+    return [this.#look(name) ?? [], this.of(name).map(({ record }) => record)].flat();
+  }
+
+  versionBefore({ name, stamp }: FileRecord): EndedVersion | undefined {
+    return this.of(name).find(({ record }) => record.stamp < stamp);
+  }
+
   /** A version that a write has just made. See {@linkcode receivedAt}. */
   received(version: EndedVersion): EndedVersion {
     return receivedAt(version, this.#date());
@@ -141,7 +156,8 @@ export class MemoryVersions {
     }
     others.splice(older === -1 ? others.length : older, 0, version);
     this.#refer(version, +1);
-    for (const surplus of others.length > max ? surplusOf(others, current) : []) this.#drop(surplus, "number");
+    const surplus = others.length > max ? surplusOf(others, current, { keepsFirst: this.keepAtLeastMs > 0 }) : [];
+    for (const one of surplus) this.#drop(one, "number");
     return true;
   }
 
@@ -275,6 +291,7 @@ export class MemoryVersions {
 
   #drop(version: NumberedVersion, reason: RemovalReason): void {
     const { record } = version;
+    this.edges.noteDropping(record, reason);
     this.removals.note({ record, reason });
     const others = this.#byName.get(record.name) ?? [];
     this.#versions.remove(version);

@@ -61,6 +61,11 @@ export function splitIntoFiles(records: readonly FileRecord[], read: ReadRecords
   return files;
 }
 
+/** The oldest kept content of a file that is not empty. File managers store an empty file before each upload. */
+export function firstContentOf({ contents }: NamedFile): FileRecord | undefined {
+  return contents.findLast(({ size }) => size > 0);
+}
+
 /** Puts the current record of a name before its versions. On a full disk, `ring gc` leaves no tombstone. */
 export function withCurrent(versions: readonly FileRecord[], current: FileRecord | undefined): readonly FileRecord[] {
   const [newest] = versions;

@@ -11,7 +11,7 @@ import { movedFrom } from "../../protocol/records/move.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import type { EndedVersion } from "../store.ts";
-import { type NamedFile, splitIntoFiles, withCurrent } from "./named_files.ts";
+import { firstContentOf, type NamedFile, splitIntoFiles, withCurrent } from "./named_files.ts";
 import { thinnedTo, versionsMax } from "./version_rules.ts";
 
 /** Records that go together, the oldest first. */
@@ -27,15 +27,19 @@ interface Candidate {
  * Selects the versions to drop.
  *
  * @param versions All versions of a name, the newest first.
+ * @param options With `keepsFirst`, the first content of the newest file stays: `--keep-at-least` protects it.
  */
 export function surplusOf<Version extends EndedVersion>(
   versions: readonly Version[],
   current: FileRecord | undefined,
+  { keepsFirst = false } = {},
 ): Version[] {
   if (versions.length <= versionsMax) return [];
   const older = versions.map(({ record }) => record);
   let records = withCurrent(older, current);
   const staying = new Set([records[0], older[0], older.find(({ deleted }) => !deleted), older.at(-1)]);
+  const [newest] = keepsFirst ? splitIntoFiles(records) : [];
+  if (newest !== undefined) staying.add(firstContentOf(newest));
   const times = new Map(records.map((record) => [record, stampMillis(record.stamp)]));
   for (let count = versions.length; count > thinnedTo;) {
     // The end of a list can always be cut off.

@@ -8,7 +8,7 @@
  *
  * 1. **Older versions**, except the newest of each file. Files that have many lose theirs first.
  * 2. **Originals**: older versions that had stood for a month, and were replaced recently. A program that overwrites a
- *    photo twice leaves one.
+ *    photo twice leaves one. With `--keep-at-least`, the first content of a file need not have stood for a month.
  * 3. **Last copies**, which the undo of a recent mistake needs: deleted files, and the newest version of each file. The
  *    oldest go first. Only the last deleted file of a name counts (`named_files.ts`). So a log that is deleted and made
  *    again every day has older versions like any file.
@@ -27,7 +27,8 @@ import type { EndedVersion, NewBody } from "../store.ts";
 import { keptBody } from "../store_rules.ts";
 import { hasVisitors } from "../../runtime/turn.ts";
 import type { DroppedCopy } from "./dropped_files.ts";
-import { type ReadRecords, splitIntoFiles, withCurrent } from "./named_files.ts";
+import type { GapEdges } from "./gap_edges.ts";
+import { firstContentOf, type NamedFile, type ReadRecords, splitIntoFiles, withCurrent } from "./named_files.ts";
 import { bytesOfVersion, versionsMax } from "./version_rules.ts";
 
 /** The groups of versions, in the order in which they go. */
@@ -66,6 +67,7 @@ export interface KeptVersions {
   readonly date: number;
   /** See `VersionOptions.keepAtLeastMs`. */
   readonly keepAtLeastMs: number;
+  readonly edges: Pick<GapEdges, "hasFirstContent">;
   /** The current record of a name and its versions, the newest first. */
   recordsOf(name: string): readonly FileRecord[];
   /** At least `limit` versions after a name, if there are so many: by name, and all of each name, the newest first. */
@@ -94,6 +96,8 @@ interface Counted {
   readonly bytes: number;
   /** Whether any of its versions is a deleted file that counts as a last copy. */
   readonly isDeleted: boolean;
+  /** Whether any of its versions is the first content of a file, and counts as an original. */
+  readonly isFirst: boolean;
   /** How many newer versions its file has. Empty ones, and those with the content of the file, do not count. */
   readonly depth: number;
   readonly began: number;
@@ -180,12 +184,19 @@ function withMissedWrite(body: Counted, kept: KeptVersions): Counted {
 
 /** Adds a body or a row to its group. */
 function addTo(census: Census, one: Counted, { date, keepAtLeastMs }: { date: number; keepAtLeastMs: number }): void {
-  const isRecent = one.removedAt > date - Math.max(recentMs, keepAtLeastMs);
-  const group = groupOf(one, { isRecent });
+  const recentFrom = date - Math.max(recentMs, keepAtLeastMs);
+  const group = groupOf(one, { isRecent: one.removedAt > recentFrom });
   const end = one.hasBody ? one.harmedAt : one.ended;
   if (group === "older" || keepAtLeastMs === 0 || end <= date - keepAtLeastMs) {
     const isLast = group === "originals" || group === "lastCopies";
-    const loss = !isLast ? undefined : one.isDeleted ? "deleted" : isRecent ? "overwritten" : undefined;
+    // The owner has rejected what a restore or an undo has replaced.
+    const loss = !isLast
+      ? undefined
+      : one.isDeleted
+      ? "deleted"
+      : one.harmedAt > recentFrom
+      ? "overwritten"
+      : undefined;
     return census[group].add({ ...one, group, loss });
   }
   census.protected.count++;
@@ -194,10 +205,13 @@ function addTo(census: Census, one: Counted, { date, keepAtLeastMs }: { date: nu
   if (one.hasBody && one.isDeleted) census.protected.deletedBytes += one.bytes;
 }
 
-function groupOf({ hasBody, isDeleted, depth, began, ended }: Counted, { isRecent }: { isRecent: boolean }): Group {
+function groupOf(
+  { hasBody, isDeleted, isFirst, depth, began, ended }: Counted,
+  { isRecent }: { isRecent: boolean },
+): Group {
   if (!hasBody) return "rows";
   if (isDeleted || depth === 0) return "lastCopies";
-  return isRecent && ended - began >= originalMsMin ? "originals" : "older";
+  return isRecent && (isFirst || ended - began >= originalMsMin) ? "originals" : "older";
 }
 
 /** Whether the protection of some version in a census has ended since. */
@@ -227,7 +241,7 @@ function* versionsOf(kept: KeptVersions): Generator<Counted | undefined> {
     const known = new Map<string, readonly FileRecord[]>();
     const read = (name: string) => known.getOrInsertComputed(name, () => kept.recordsOf(name));
     for (const [name, versions] of Map.groupBy(page, ({ record }) => record.name)) {
-      yield* countName(versions, { current: kept.look(name), read, protectedFrom });
+      yield* countName(versions, { kept, current: kept.look(name), read, protectedFrom });
       after = name;
     }
     if (page.length < limit) return;
@@ -237,11 +251,17 @@ function* versionsOf(kept: KeptVersions): Generator<Counted | undefined> {
 /** The versions of one name. */
 function countName(
   versions: readonly EndedVersion[],
-  { current, read, protectedFrom }: { current: FileRecord | undefined; read: ReadRecords; protectedFrom: number },
+  { kept, current, read, protectedFrom }: {
+    kept: KeptVersions;
+    current: FileRecord | undefined;
+    read: ReadRecords;
+    protectedFrom: number;
+  },
 ): readonly Counted[] {
   const files = splitIntoFiles(withCurrent(versions.map(({ record }) => record), current), read);
   const deleted = files.find(({ end }) => end.type === "deleted")?.contents[0];
   const live = current?.deleted ? undefined : current;
+  const firsts = kept.keepAtLeastMs === 0 ? [] : files.map((file) => findOverwrittenFirst(file, kept));
   let [newer, content] = [0, live?.sha256];
   return versions.map(({ record, ended }, index) => {
     const next = versions[index - 1]?.record ?? current;
@@ -261,6 +281,7 @@ function countName(
       versions: 1,
       bytes: bytesOfVersion(record) - record.size,
       isDeleted: record === deleted || (end?.type === "deleted" && ended > protectedFrom),
+      isFirst: firsts.includes(record),
       depth,
       began: stampMillis(record.stamp),
       ended,
@@ -268,6 +289,12 @@ function countName(
       harmedAt: bringsBack(originOf(next ?? {})) ? 0 : removedAt,
     };
   });
+}
+
+/** The first content of a file, unless it is also the last one: a temporary file only passes its content on. */
+function findOverwrittenFirst(file: NamedFile, kept: KeptVersions): FileRecord | undefined {
+  const first = firstContentOf(file);
+  return first?.sha256 !== file.contents[0].sha256 && kept.edges.hasFirstContent(file) ? first : undefined;
 }
 
 /** Adds a version to the others of its body. */
@@ -278,6 +305,7 @@ function merge(version: Counted, others: Counted): Counted {
     versions: others.versions,
     bytes: others.bytes + version.bytes,
     isDeleted: others.isDeleted || version.isDeleted,
+    isFirst: others.isFirst || version.isFirst,
     depth: Math.min(others.depth, version.depth),
     began: Math.min(others.began, version.began),
     removedAt: Math.max(others.removedAt, version.removedAt),

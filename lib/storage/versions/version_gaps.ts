@@ -89,6 +89,11 @@ export class MissingVersions {
     return Math.max(this.unreceived.completeFrom, this.dropped.completeFrom);
   }
 
+  /** Whether the latest gap of this one file ends at a time. */
+  endsAt(time: number, name: string): boolean {
+    return time === this.until(name) && time > this.until();
+  }
+
   /** See {@linkcode Gaps.until}. */
   until(name?: string): number {
     return Math.max(this.unreceived.until(name), this.dropped.until(name));

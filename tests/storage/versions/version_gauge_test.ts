@@ -32,6 +32,7 @@ for (const { name, keepAtLeastMs, restMs } of cases) {
         now += stepMs;
         return versions.filter(({ record }) => record.name > after).slice(0, limit);
       },
+      edges: { hasFirstContent: () => false },
       recordsOf: () => [],
       has: () => true,
       look: () => undefined,

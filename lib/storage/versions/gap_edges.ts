@@ -1,0 +1,96 @@
+/**
+ * Notes on the records beside a dropped version. They keep two facts that only the dropped version has shown.
+ *
+ * 1. **The next content is not the first one of its file.** Otherwise `--keep-at-least` would protect the oldest copy of
+ *    a nightly dump, week after week.
+ * 2. **The time at which the previous version was replaced.** That is usually its end. But a server that was away ends a
+ *    version when it catches up (`receivedAt`), and a restore would fill the gap with that version.
+ */
+import type { FileRecord } from "../../ring/file_record.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import type { EndedVersion } from "../store.ts";
+import { firstContentOf, type NamedFile, type ReadRecords, splitIntoFiles } from "./named_files.ts";
+import type { RemovalReason } from "./removals.ts";
+import type { MissingVersions } from "./version_gaps.ts";
+import { formatLogCursor } from "./version_rules.ts";
+
+/** The note on one record. */
+export interface EdgeNote {
+  /** Whether the first content of its file was dropped. */
+  readonly lacksFirst?: boolean;
+  /** When a dropped version has replaced it, in milliseconds since 1970, if that was before its end. */
+  readonly replacedAt?: number;
+}
+
+/** The notes of a store, by the log cursors of their records. A `Map` will do. */
+export interface EdgeNotes {
+  get(cursor: string): EdgeNote | undefined;
+  set(cursor: string, note: EdgeNote): void;
+  delete(cursor: string): void;
+}
+
+/** The versions of one store. */
+interface Versions {
+  readonly keepAtLeastMs: number;
+  readonly recordsOf: ReadRecords;
+  /** The newest version of a record's name that is older than the record. */
+  versionBefore(record: FileRecord): EndedVersion | undefined;
+}
+
+/** Writes and reads the notes of one store. */
+export class GapEdges {
+  readonly #versions: Versions;
+  readonly #notes: EdgeNotes;
+  readonly #missing: MissingVersions;
+
+  constructor(versions: Versions, { notes, missing }: { notes: EdgeNotes; missing: MissingVersions }) {
+    this.#versions = versions;
+    this.#notes = notes;
+    this.#missing = missing;
+  }
+
+  /** Call this before a version is dropped. */
+  noteDropping(version: FileRecord, reason: RemovalReason): void {
+    const note = this.#noteOf(version);
+    const leavesGap = reason !== "number" && reason !== "purge";
+    if (leavesGap) this.#noteOnPrevious(version);
+    if (this.#versions.keepAtLeastMs > 0 && (leavesGap || note?.lacksFirst)) this.#noteOnNext(version);
+    if (note !== undefined) this.#notes.delete(formatLogCursor(version));
+  }
+
+  /** See `Store.replacedAt`. */
+  replacedAt({ record, ended }: EndedVersion): number {
+    return this.#noteOf(record)?.replacedAt ?? ended;
+  }
+
+  /** Whether the oldest kept content of a file is the first one that it has had. */
+  hasFirstContent(file: NamedFile): boolean {
+    const first = firstContentOf(file);
+    // Versions that went before the server had the flag, or that it has never fetched, have left only their gap.
+    if (first === undefined || this.#missing.endsAt(stampMillis(first.stamp), first.name)) return false;
+    return !file.contents.some((content) => this.#noteOf(content)?.lacksFirst);
+  }
+
+  #noteOnPrevious(version: FileRecord): void {
+    const [previous, replacedAt] = [this.#versions.versionBefore(version), stampMillis(version.stamp)];
+    if (previous !== undefined && replacedAt < this.replacedAt(previous)) this.#add(previous.record, { replacedAt });
+  }
+
+  #noteOnNext(version: FileRecord): void {
+    const { name, stamp, sha256 } = version;
+    for (const file of splitIntoFiles(this.#versions.recordsOf(name))) {
+      const next = file.contents[file.contents.findIndex((content) => content.stamp === stamp) - 1];
+      if (next === undefined) continue;
+      const isFirst = firstContentOf(file)?.stamp === stamp && next.sha256 !== sha256;
+      if (isFirst || this.#noteOf(version)?.lacksFirst) this.#add(next, { lacksFirst: true });
+    }
+  }
+
+  #noteOf(record: FileRecord): EdgeNote | undefined {
+    return this.#notes.get(formatLogCursor(record));
+  }
+
+  #add(record: FileRecord, note: EdgeNote): void {
+    this.#notes.set(formatLogCursor(record), { ...this.#noteOf(record), ...note });
+  }
+}
