@@ -64,6 +64,14 @@ export async function* readLog(
   } while (before !== undefined && seen.size < limit);
 }
 
+/** See `RingClient.keptFrom`. */
+export async function readKeptFrom(pipeline: Pipeline): Promise<number> {
+  const request: ClientRequest = { type: "LOG", limit: 1 };
+  const answer = await pipeline.ask(request);
+  if (answer.type !== "LOG") throw refusal(answer, request);
+  return answer.keptFrom;
+}
+
 /** See `RingClient.versions`. */
 export async function* readVersions(
   pipeline: Pipeline,

@@ -27,6 +27,7 @@ export const quickFiles = {
   "cli/flags/help_test.ts": () => import("../cli/flags/help_test.ts"),
   "cli/flags/parse_flags_test.ts": () => import("../cli/flags/parse_flags_test.ts"),
   "cli/history/backup_databases_test.ts": () => import("../cli/history/backup_databases_test.ts"),
+  "cli/history/dropped_writes_test.ts": () => import("../cli/history/dropped_writes_test.ts"),
   "cli/history/log_test.ts": () => import("../cli/history/log_test.ts"),
   "cli/history/purge_test.ts": () => import("../cli/history/purge_test.ts"),
   "cli/history/stuck_mirrors_test.ts": () => import("../cli/history/stuck_mirrors_test.ts"),

@@ -9,7 +9,8 @@ import { findEarlierFolder } from "../../sync/ring_files.ts";
 import { dateText, shellWord, sizeText } from "../../sync/words.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import type { PastTime } from "../flags/flag_value.ts";
-import { columns, resolveTime } from "../history/log.ts";
+import { resolveTime } from "../history/command_time.ts";
+import { columns } from "../history/log.ts";
 import { downloadCommand, findPlace, readBin } from "./read_bin.ts";
 import { wayOfKeys } from "./whereabouts.ts";
 
@@ -19,9 +20,10 @@ export async function listDeleted(
   { prefix: given, at }: { readonly prefix: string; readonly at?: PastTime },
 ): Promise<Outcome> {
   await context.useStandIn();
+  const retry = (at: string) => `ring list ${shellWord(given || "/")} --deleted ${at}`;
   const { prefix, since } = await context.askPast(async (client) => ({
     prefix: await findPlace(client, given),
-    since: at === undefined ? undefined : await resolveTime(client, at),
+    since: at === undefined ? undefined : await resolveTime(client, at, { retry }),
   }));
   const { files, others } = await readBin(context, { command: "list", prefix, ...optional("since", since) });
   const rows = [

@@ -11,7 +11,7 @@ import { mayAsk } from "../../runtime/question.ts";
 import { formatTime } from "../../sync/past_time.ts";
 import { namesText, shellWord } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
-import { resolveTime } from "../history/log.ts";
+import { resolveTime } from "../history/command_time.ts";
 import { type BinSource, carryOut, confirmPublic, possibleSteps, printSteps } from "../history/restore.ts";
 import { showUndoEstimate } from "../history/undo_progress.ts";
 import { filesText, judge, mergeFiles } from "../../sync/send/judge.ts";
@@ -29,9 +29,10 @@ export async function restoreDeleted(
 ): Promise<Outcome> {
   await context.useStandIn();
   const began = performance.now();
+  const retry = (at: string) => `ring restore ${shellWord(name)} --deleted ${at} --dry-run`;
   const { prefix, time, status } = await context.askPast(async (client) => ({
     prefix: await findPlace(client, name),
-    time: since === undefined ? undefined : await resolveTime(client, since),
+    time: since === undefined ? undefined : await resolveTime(client, since, { retry }),
     status: await client.status(),
   }));
   const { files, others } = await readBin(context, { command: "restore", prefix, ...optional("since", time) });

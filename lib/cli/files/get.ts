@@ -16,7 +16,7 @@ import { currentVersion, receive } from "../../sync/receive.ts";
 import { type Bases, contentOf, prepareBases } from "../../sync/receive_pieces.ts";
 import { counted } from "../../sync/report.ts";
 import { countLegacyObjects, findRecord } from "../../sync/ring_files.ts";
-import { sizeText } from "../../sync/words.ts";
+import { shellWord, sizeText } from "../../sync/words.ts";
 import { withWhereabouts } from "../bin/whereabouts.ts";
 import { nameLogs } from "../history/past_logs.ts";
 import type { Command } from "../command.ts";
@@ -26,7 +26,7 @@ import { atFlag, dryRunFlag } from "../flags/common_flags.ts";
 import { type PastTime, standardStream } from "../flags/flag_value.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readNames } from "../flags/ring_names.ts";
-import { resolveTime } from "../history/log.ts";
+import { resolveTime } from "../history/command_time.ts";
 import { writeOutput } from "../output.ts";
 import { findExisting, printPlanned } from "./dry_run.ts";
 import { expandNames, isInPrivatePart, type RemoteFile } from "./list.ts";
@@ -116,7 +116,7 @@ function getOnce(
   { bases, options }: { readonly bases: Bases | undefined; readonly options: GetOptions },
 ): Promise<Outcome> {
   return context.ask(async (client) => {
-    const time = at === undefined ? undefined : await resolveTime(client, at);
+    const time = at === undefined ? undefined : await resolveTime(client, at, { retry: dryRunOf([name], path) });
     if (time !== undefined) context.remark(`${name} as of ${formatTime(time)}`);
     if (time !== undefined) {
       await nameLogs(context, { client, name: await nameAt(context, { client, name, time }), time });
@@ -166,6 +166,12 @@ function getOnce(
   });
 }
 
+/** Returns a function that writes this download as a dry run, with another `--at TIME`. */
+function dryRunOf(names: readonly string[], output: string | undefined): (at: string) => string {
+  const target = output === undefined ? "" : ` -o ${shellWord(output)}`;
+  return (at) => `ring get ${names.map(shellWord).join(" ")}${target} ${at} --dry-run`;
+}
+
 /** The name that a file had at a time. Prints it if it was another one. */
 async function nameAt(
   context: CommandContext,
@@ -204,7 +210,7 @@ export async function getFiles(
   const tally = new Tally(context);
   const places = new Set<string>();
   const { time, found, legacyCount } = await context.ask(async (client) => {
-    const time = at === undefined ? undefined : await resolveTime(client, at);
+    const time = at === undefined ? undefined : await resolveTime(client, at, { retry: dryRunOf(names, folder) });
     if (time !== undefined) context.print(`as of ${formatTime(time)}`);
     const found = await expandNames(client, names, {
       at: time,

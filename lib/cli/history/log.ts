@@ -14,7 +14,6 @@ import { formatAgo } from "../../sync/past_time.ts";
 import { dateText, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
-import type { PastTime } from "../flags/flag_value.ts";
 import { readFileName } from "../flags/ring_names.ts";
 import { widthOf } from "../output.ts";
 
@@ -183,18 +182,6 @@ async function showVersions(context: CommandContext, name: string): Promise<Outc
     });
     return { json: { name, versions: json } };
   });
-}
-
-/**
- * The time that the user means, in milliseconds since 1970.
- *
- * @throws {RingError} `notFound` if it is the ID of a command that the server does not know.
- */
-export async function resolveTime(client: RingClient, at: PastTime): Promise<number> {
-  if (typeof at === "number") return at;
-  const command = await findCommand(client, at);
-  if (command !== undefined) return command.from - 1;
-  throw new RingError("notFound", `There is no command ${at}; \`ring log\` shows the last ones`);
 }
 
 /** The command with this ID, if the log still has it. */

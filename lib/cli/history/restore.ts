@@ -35,7 +35,8 @@ import { atFlag, dryRunFlag, yesFlag } from "../flags/common_flags.ts";
 import type { PastTime } from "../flags/flag_value.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readNames } from "../flags/ring_names.ts";
-import { describeCommand, findCommand, resolveTime } from "./log.ts";
+import { adviseTimeOfId, resolveTime, timeBeforeId, withTimeOfId } from "./command_time.ts";
+import { describeCommand, findCommand } from "./log.ts";
 import { PlanProgress, showUndoEstimate } from "./undo_progress.ts";
 import { describeStuckMirrors } from "./stuck_mirrors.ts";
 
@@ -164,7 +165,9 @@ async function undo(
   const { steps, command = id, undone, rival } = await context.askPast(async (client) => {
     using progress = new PlanProgress(context, client);
     const onPage = context.showsProgress ? (page: PlanAnswer) => progress.handlePage(page) : undefined;
-    const plan = await readPlan(client, { undo: id, onPage });
+    const plan = await readPlan(client, { undo: id, onPage }).catch(async (error) => {
+      throw await withTimeOfId(client, { id, error, retry: (at) => `ring restore / ${at} --dry-run` });
+    });
     return { ...plan, undone: plan.undone ?? await findCommand(client, plan.command ?? id) };
   });
   if (undone !== undefined) {
@@ -230,13 +233,17 @@ export async function restoreFiles(
   const prefix = name === "/" ? "" : name;
   const { steps, time, status, mirrors } = await context.askPast(async (client) => {
     const status = isFolderName(name) ? await client.status() : undefined;
-    const time = await resolveTime(client, at);
+    const retry = (at: string) => `ring restore ${shellWord(name)} ${at} --dry-run`;
+    const time = await resolveTime(client, at, { retry });
     const purpose = `restore ${name} as of ${formatTime(time)}`;
     const { steps } = await readPlan(
       client,
       { prefix, at: time, partial: true, withLogs: true, follows: true },
       purpose,
     );
+    if (typeof at === "string" && await bringsBackMore(client, { prefix, at: timeBeforeId(at), steps })) {
+      context.warn(adviseTimeOfId(at, { retry }));
+    }
     const named = steps.filter(({ item }) => isFolderName(name) || !logsOf(name).includes(item));
     if (named.every(({ to, lost }) => to === undefined && !lost)) {
       await assertExisted(client, { name, prefix, time, deletions: named.length });
@@ -262,6 +269,22 @@ export async function restoreFiles(
     yes,
     earlier,
   });
+}
+
+/** Whether another time has a version of a file that is lost in these steps. */
+async function bringsBackMore(
+  client: RingClient,
+  { steps, ...other }: { readonly prefix: string; readonly at: number; readonly steps: readonly PlannedStep[] },
+): Promise<boolean> {
+  const lost = new Set(steps.filter(({ lost }) => lost).map(({ item }) => item));
+  if (lost.size === 0) return false;
+  try {
+    return (await client.plan({ ...other, partial: true })).steps.some(({ item, to }) => to && lost.has(item));
+  } catch (error) {
+    // The server refuses that time.
+    if (error instanceof RingError && !client.closed) return false;
+    throw error;
+  }
 }
 
 /**

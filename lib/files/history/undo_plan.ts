@@ -2,8 +2,8 @@
 import { isMade } from "../../protocol/own_files/marker.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { commandTime } from "../../protocol/records/command_id.ts";
-import { commandKindOf, undoneBy } from "../../protocol/records/command_kind.ts";
-import { isMirrorCommand, mirrorSaveText, type Origin, originOf } from "../../protocol/records/origin.ts";
+import { commandKindOf, isTyped, undoneBy } from "../../protocol/records/command_kind.ts";
+import { isMirrorCommand, mirrorSaveText, originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, newerOf, pageRecordsMax } from "../../ring/file_record.ts";
 import type { HistoryRequest, PlanAnswer } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -213,11 +213,6 @@ export class UndoPlanner {
   #pastOf(records: readonly FileRecord[]): ReturnType<HistoryStore["recordsOf"]> {
     return this.#source.read((store) => store.recordsOf(records.map(({ name }) => name)));
   }
-}
-
-/** Whether a person has given a command. A text of one word names a program. */
-function isTyped({ what = "" }: Origin): boolean {
-  return what.includes(" ");
 }
 
 /** Explains how to take back a command that has no steps for an undo; `undefined` for all others. */

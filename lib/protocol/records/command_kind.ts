@@ -38,6 +38,11 @@ export function commandKindOf({ what = "" }: { readonly what?: string | undefine
   }
 }
 
+/** Whether a person has given a command. A text of one word names a program. */
+export function isTyped({ what = "" }: { readonly what?: string | undefined }): boolean {
+  return what.includes(" ");
+}
+
 /** The ID of the command that an undo has taken back; `undefined` for all other commands. */
 export function undoneBy(origin: { readonly what?: string | undefined }): string | undefined {
   const kind = commandKindOf(origin);
