@@ -49,7 +49,8 @@ export class BusyError extends RingError {
 
 /** The server has no room for a file. */
 export class NoRoomError extends RingError {
-  constructor(message: string) {
+  /** `reason` is the part of the message that is the same for all files. */
+  constructor(message: string, readonly reason = message) {
     super("failed", message);
   }
 }

@@ -78,6 +78,8 @@ export interface StatusAnswer extends Privacy {
   readonly undoBytes?: number;
   /** How long this server keeps a version after its end, in milliseconds. Older releases omit it. */
   readonly keepMs?: number;
+  /** Its `--keep-at-least`, in milliseconds; absent without that flag, and from older servers. */
+  readonly keepAtLeastMs?: number;
   /** Present, and true, if the ring can change many files at one moment: no live server is of an older release. */
   readonly changes?: true;
   /**

@@ -10,7 +10,7 @@ import { countText } from "../../runtime/counts.ts";
 import { largeDeletionBytes } from "../../status/units.ts";
 import { type ReadersQuestion, reportReaders } from "../../sync/access/readers_report.ts";
 import { areInBucket, commonName, urlOf } from "../../sync/places.ts";
-import { namesText, shellWord, sizeText } from "../../sync/words.ts";
+import { dateText, namesText, shellWord, sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 
 /** Ends a command about these files: prints how to undo it and their address, and adds both to the result. */
@@ -115,16 +115,17 @@ async function showUndo(context: CommandContext, client: RingClient, change: Cha
 }
 
 /** Says after a large deletion that it has freed no room yet. */
-function showKept(context: CommandContext, { names, deleted, isGone }: ChangedFiles): void {
+function showKept(context: CommandContext, { status, names, deleted, isGone }: ChangedFiles): void {
   const bytes = deleted.reduce((sum, { size }) => sum + size, 0);
   if (bytes < largeDeletionBytes) return;
   // The folder of a sync also has files that stay.
   const [name = "", other] = names;
   const purged = isGone && other === undefined ? shellWord(name) : "NAME";
+  const time = status.keepAtLeastMs === undefined
+    ? "until they expire or new files need the room"
+    : `and keep their room until ${dateText(new Date(Date.now() + status.keepAtLeastMs))} (--keep-at-least)`;
   context.remark(
-    `The deleted ${
-      sizeText(bytes)
-    } stay on the servers for \`ring undo\`, until they expire or new files need the room; ` +
+    `The deleted ${sizeText(bytes)} stay on the servers for \`ring undo\`, ${time}; ` +
       `\`ring purge ${purged} --deleted\` frees it now`,
   );
 }

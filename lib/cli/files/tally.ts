@@ -1,4 +1,6 @@
 /** Collects the results of a command about many files: for `--json`, and for the exit code. */
+import { NoRoomError } from "../../client/ring_error.ts";
+import { namesText } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
 import type { Report } from "../../sync/report.ts";
 import type { Result } from "../../sync/send/send.ts";
@@ -11,6 +13,8 @@ export class Tally {
   readonly files: Record<string, unknown>[] = [];
   readonly failures: Failure[] = [];
   readonly #report: Report;
+  /** Each printed reason for a lack of room, with the further files that have failed for it. */
+  readonly #withoutRoom = new Map<string, string[]>();
 
   constructor(report: Report) {
     this.#report = report;
@@ -23,10 +27,31 @@ export class Tally {
 
   /** Notes that a file has failed, and prints why, after `start`. */
   fail(file: { readonly name?: string; readonly path?: string }, error: unknown, start = ""): void {
+    this.#report.warn(start + this.#noteFailure(file, error).message);
+  }
+
+  /** The same, but prints a lack of room only for the first file. {@linkcode reportRepeated} names the others. */
+  failUpload(file: { readonly name?: string; readonly path: string }, error: unknown): void {
+    if (!(error instanceof NoRoomError)) return this.fail(file, error);
+    const { message } = this.#noteFailure(file, error);
+    const further = this.#withoutRoom.get(error.reason);
+    if (further !== undefined) return void further.push(file.name ?? file.path);
+    this.#withoutRoom.set(error.reason, []);
+    this.#report.warn(message);
+  }
+
+  /** Prints one line for the files that {@linkcode failUpload} has left out. */
+  reportRepeated(): void {
+    const names = [...this.#withoutRoom.values()].flat();
+    this.#withoutRoom.clear();
+    if (names.length > 0) this.#report.warn(`No room for ${countText(names.length, "more file")}${namesText(names)}`);
+  }
+
+  #noteFailure(file: object, error: unknown): Failure {
     const failure = describeFailure(error);
     this.failures.push(failure);
     this.files.push({ ...file, error: failureJson(failure) });
-    this.#report.warn(start + failure.message);
+    return failure;
   }
 
   /** Passes on the results of the steps that were tried. At the end, says how many were not. */

@@ -184,6 +184,7 @@ export class Uploads {
       } else this.#unreachable = describeFailure(error);
     }
     const advice = `Run the command again${this.#lacksRoom ? " when there is room" : ""}`;
+    this.#tally.reportRepeated();
     if (isWhole && this.canRetry) {
       const changed = doneCount === 0 ? "Nothing was changed" : `Only ${countText(doneCount, fileWords)} changed`;
       this.#context.warn(`${changed} because of these errors. ${advice}`);
@@ -224,7 +225,7 @@ export class Uploads {
   fail(error: unknown, file: { readonly name?: string; readonly path: string }): void {
     this.#lacksRoom ||= error instanceof NoRoomError;
     this.#hasRingFailed ||= isOfRing(error);
-    this.#tally.fail(file, error);
+    this.#tally.failUpload(file, error);
   }
 
   /**

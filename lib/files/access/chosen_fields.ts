@@ -29,6 +29,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   health: false,
   undoBytes: true,
   keepMs: false,
+  keepAtLeastMs: true,
   changes: true,
   withPrivateFlag: true,
   older: true,

@@ -582,6 +582,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         certifiedUntil: readCount,
         undoBytes: readCount,
         keepMs: readCount,
+        keepAtLeastMs: readCount,
         changes: readTrue,
         isPrivate: readTrue,
         published: listOf(textUpTo(nameBytesMax), publishedMax),

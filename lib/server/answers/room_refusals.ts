@@ -19,9 +19,10 @@ export function refusalForLack(lack: Lack, driver: StoreReader): Refusal {
 /** The reason and the ways out, if `--keep-at-least` has made this server refuse a write. */
 export function describeProtection(driver: StoreReader): string | undefined {
   if (!driver.read((store) => store.protection.ms > 0)) return undefined;
+  const ways = driver.read((store) => store.protection.hasQuota) ? "--max-bytes, or a larger disk" : "a larger disk";
   return "This server has no room left beside the deleted and overwritten files that it protects (--keep-at-least). " +
-    "If they were lost by mistake, see `ring log`, and use `ring undo`. Otherwise give it more room (--max-bytes, " +
-    "or a larger disk), wait until that time is over, or shorten it";
+    "If they were lost by mistake, see `ring log`, and use `ring undo`. Otherwise give it more room " +
+    `(${ways}), wait until that time is over, or shorten it`;
 }
 
 function describeFullDisk(driver: StoreReader): string {

@@ -81,6 +81,7 @@ export class StatusAnswers {
       ...(validTo === undefined ? {} : { certifiedUntil: validTo.getTime() }),
       ...this.#totals(),
       keepMs: Math.ceil(this.#store.keepMs),
+      ...(this.#store.protection.ms > 0 && { keepAtLeastMs: Math.ceil(this.#store.protection.ms) }),
       pastBytes: { versions: this.#store.storedVersionBytes, log: this.#store.logBytes },
       ...optional("dropped", droppedEarlyIn(this.#store)),
     };

@@ -200,7 +200,8 @@ export class BodyFetches {
       if (error instanceof StoreFailedError) throw error;
       const name = JSON.stringify(record.name);
       if (error instanceof StoreFullError) {
-        log.warn(() => `Cannot fetch ${name}: ${error.message}`);
+        // The core logs once that this server is full.
+        log.debug(() => `cannot fetch ${name}: ${error.message}`);
         return "full";
       }
       // The other side has failed, so another source is asked.

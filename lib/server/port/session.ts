@@ -57,7 +57,7 @@ import type {
 import type { Link } from "../../ring/step.ts";
 import { sha256Of } from "../../storage/body.ts";
 import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
-import { type Answered, BodyDamagedError, type BodyReader, type Store } from "../../storage/store.ts";
+import { type Answered, BodyDamagedError, type BodyReader, type Store, StoreFullError } from "../../storage/store.ts";
 import { isStaged } from "../../storage/versions/version_rules.ts";
 import type { Keys } from "../../web/auth/keys.ts";
 import type { ServerBackend } from "../backend.ts";
@@ -598,7 +598,10 @@ export class Session {
     } catch (error) {
       const refusal = storeRefusal(error, driver);
       if (refusal === undefined) throw error;
-      log.warn(() => `Cannot store a body of ${size} bytes: ${refusal.error}`);
+      // The core logs once that this server is full.
+      log[error instanceof StoreFullError ? "debug" : "warn"](() =>
+        `Cannot store a body of ${size} bytes: ${refusal.error}`
+      );
       // The rest of the body is fetched when its record comes.
       throw new ConnectionError(`Cannot accept a body: ${refusal.error}`, { cause: error });
     }

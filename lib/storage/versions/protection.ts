@@ -55,6 +55,11 @@ export class Protection {
     return Math.max(0, Math.min(this.#leftOfQuota(room), this.#leftOfDisk(room)));
   }
 
+  /** Whether the store has `--max-bytes`. */
+  get hasQuota(): boolean {
+    return this.#options.measure().quota < Infinity;
+  }
+
   /** Whether they have caused a refusal, and still leave too little room. */
   get isFull(): boolean {
     if (this.#wantedBytes === 0) return false;

@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { stateOfProblem } from "../../../lib/status/problems.ts";
 import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
+import { largeDeletionBytes } from "../../../lib/status/units.ts";
 import { SmallDisk } from "../../storage/small_disk.ts";
 import { eventually } from "../../support/eventually.ts";
 import { askPage, contents } from "../bin/household.ts";
@@ -124,11 +125,26 @@ for (const [where, { onDisk, server }] of Object.entries(limits)) {
     await owner.run("delete Pictures/");
     owner.save(Object.fromEntries(names.map((name) => [`New/${name}`, name.padStart(photoBytes)])));
     const output = await owner.run("put ~/New").then(({ output }) => output, String);
-    assertStringIncludes(output, "--keep-at-least");
+    assertEquals(output.match(/--keep-at-least/g)?.length, 1, output);
+    assertEquals(output.includes("--max-bytes"), "bytesMax" in server, output);
     assertStringIncludes((await owner.run("purge / --deleted --yes")).output, "12 deleted files purged");
     assertEquals((await owner.run("put ~/New")).exitCode, 0);
   }, { onDisk, server: { ...server, keepAtLeastMs } });
 }
+
+testAsOwner("a full server's advice is printed once, and the other files are counted", async (owner) => {
+  owner.save(photos);
+  const { output, json } = await owner.run("put ~/Pictures");
+  assertEquals(output.match(/--max-bytes/g)?.length, 1, output);
+  assertStringIncludes(output, "No room for 11 more files");
+  assertEquals(JSON.stringify(json.files).match(/--max-bytes/g)?.length, 12);
+}, { server: { bytesMax: photoBytes / 2 } });
+
+testAsOwner("a large deletion says that --keep-at-least keeps its room", async (owner) => {
+  owner.save({ film: "film".padEnd(largeDeletionBytes) });
+  await owner.run("put ~/film");
+  assertStringIncludes((await owner.run("delete film")).output, "keep their room until");
+}, { server: { keepAtLeastMs } });
 
 testAsOwner("a full disk without protected files does not blame --keep-at-least", async (owner) => {
   using _ = new SmallDisk(owner.ring.directories[0] ?? "", { freeBytes: 0, isReported: true });

@@ -312,7 +312,7 @@ export class Bookkeeping {
    */
   postpone(name: string, error: unknown): void {
     if (error instanceof FileChangedError) this.planAgain(name);
-    else this.#wait(name, this.#parts.notes.explain(name, error));
+    else this.#wait(name, this.#parts.notes.explain(name, error), { error });
   }
 
   /** Lets a file wait for the user, as it may have been purged or deleted, or was ignored under its former name. */
@@ -336,11 +336,11 @@ export class Bookkeeping {
     this.#wait(name, { neededBytes });
   }
 
-  #wait(name: string, reason: WaitReason): void {
+  #wait(name: string, reason: WaitReason, { error }: { readonly error?: unknown } = {}): void {
     const before = this.of(name).failure?.ms;
     const ms = before === undefined ? postponedMsMin : Math.min(2 * before, postponedMsMax);
     this.note(name, { failure: { at: this.#parts.clock.now(), ms, reason } });
-    if (typeof reason === "string") this.#parts.notes.warn(reason);
+    if (typeof reason === "string") this.#parts.notes.reportWaiting(name, { text: reason, error });
   }
 
   /** The files that wait after a failure or are left in the ring, and the reasons. */
