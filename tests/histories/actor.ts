@@ -36,6 +36,8 @@ export interface Result {
   readonly wrongDrops?: readonly string[];
   /** The last copies that are gone without a problem, or although they were protected. */
   readonly silentLosses?: readonly string[];
+  /** The listed versions that do not come back, and the gaps that another version fills. */
+  readonly wrongVersions?: readonly string[];
   readonly wrongRotation?: readonly string[];
   /** The visitors who got a wrong answer, or whose server has asked the others. */
   readonly unserved?: readonly string[];

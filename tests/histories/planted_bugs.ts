@@ -13,6 +13,7 @@ import type { RuleName } from "./rules.ts";
 import { siteBugs } from "./site_bugs.ts";
 import { storageBugs } from "./storage_bugs.ts";
 import { statusBugs } from "./troubles/planted_bugs.ts";
+import { versionBugs } from "./version_bugs.ts";
 
 /** A patch, and the rule that has to find it. */
 export interface PlantedBug extends Mutant {
@@ -401,6 +402,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...linkBugs,
   ...computerBugs,
   ...binBugs,
+  ...versionBugs,
   ...photoBugs,
   ...storageBugs,
   ...siteBugs,

@@ -74,6 +74,9 @@ export const rules = {
   /** A recent last copy can come back, or a problem has reported it. With `--keep-at-least`, it can come back. */
   lastCopy: ({ result }: Evidence) => result.silentLosses ?? [],
 
+  /** Each listed version comes back, and none takes the place of a dropped one (`listed_versions.ts`). */
+  listed: ({ result }: Evidence) => result.wrongVersions ?? [],
+
   /** A backup deletes only the backups that the owner has chosen, and not the last one before a cleanup. */
   rotation: ({ result }: Evidence) => result.wrongRotation ?? [],
 

@@ -17,9 +17,11 @@ import { backup, gc, purge, rebuild, recover, restore, revert, uncover, undo } f
 import { lookAt, placelessLink, putFilm } from "./photos.ts";
 import { getLarge, guess, putLarge } from "./pieces.ts";
 import { program } from "./programs.ts";
+import { protectedPhotos } from "./protected_photos.ts";
 import { race } from "./race.ts";
 import { listen, read } from "./reads.ts";
 import { relink } from "./relink.ts";
+import { restoredDatabase } from "./restored_database.ts";
 import { reusedNames } from "./reused_names.ts";
 import { comeBack, idle, leave, newServer, reboot, remount, replace, restart, wait } from "./servers.ts";
 import { endSite, setSite } from "./site_setting.ts";
@@ -110,6 +112,8 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     squeeze,
     fillingDisk,
     reusedNames,
+    protectedPhotos,
+    restoredDatabase,
     damage,
     readRanges,
   }),

@@ -6,6 +6,7 @@ import { hash } from "node:crypto";
 import { stampAt } from "../../storage/sample.ts";
 import { passTime, waitUntil } from "../clock.ts";
 import type { HttpRequest } from "../http_connection.ts";
+import { findWrongVersions } from "../listed_versions.ts";
 import { Ring, type Server } from "../servers.ts";
 import type { StepKind } from "./step.ts";
 
@@ -76,8 +77,10 @@ export const reusedNames: StepKind<ReusedNames> = {
           await events[event](home);
           await home.checkBin();
         }
+        const wrongVersions: string[] = [];
+        for (const name of [...oldPhotos, talk]) wrongVersions.push(...await findWrongVersions(ring.at(0), { name }));
         actor.server.crashes.push(...ring.at(0).crashes);
-        return { isOk: true, text: "", ...home.findings };
+        return { isOk: true, text: "", ...home.findings, wrongVersions };
       },
     },
 };
@@ -135,6 +138,8 @@ class Home {
     if (status < 300) {
       this.#end(name, { isDeleted: false });
       this.#files.set(name, hash("sha256", body));
+      // The talk is the only new file that is overwritten, and the first write of all.
+      if (this.#protects && this.count === 1) this.#originals.add(hash("sha256", body));
     } else if (status !== 507 || !mayRefuse) this.findings.wrongDrops.push(`a write of ${name} gets ${status}`);
     await this.#checkCopies({ isShort });
     return status < 300;

@@ -1,0 +1,34 @@
+/** Planted bugs in the protection of first contents, and in restores. */
+import type { PlantedBug } from "./planted_bugs.ts";
+
+/** These bugs. */
+export const versionBugs: readonly PlantedBug[] = [
+  {
+    name: "--keep-at-least protects no first content that is younger than a month",
+    rule: "lastCopy",
+    file: "lib/storage/versions/version_choice.ts",
+    find: "isFirst: firsts.includes(record)",
+    replace: "isFirst: false",
+  },
+  {
+    name: "a listed version needs its successor to come back",
+    rule: "listed",
+    file: "lib/files/history/past_steps.ts",
+    find: "at < (store.replacedAt(then) ?? 0)",
+    replace: "false",
+  },
+  {
+    name: "a listed version fills the gap after it",
+    rule: "listed",
+    file: "lib/files/history/past_steps.ts",
+    find: "at < (store.replacedAt(then) ?? 0)",
+    replace: "true",
+  },
+  {
+    name: "a mirror deletes the log of a database that comes back from a backup",
+    rule: "listed",
+    file: "lib/protocol/records/command_kind.ts",
+    find: '"restore", "restoreBackup"]',
+    replace: '"restore"]',
+  },
+];
