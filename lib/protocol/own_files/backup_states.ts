@@ -103,7 +103,9 @@ export function withReport(
   const others = backups.filter((backup) => backup !== before);
   if (report.failure === undefined || report.held !== undefined) return [asComplete(report, before), ...others];
   const { held: _, ...earlier } = before ?? report;
-  return [{ ...earlier, ...report, ...(before && isDismissed?.(before) && { watchedAt: report.triedAt }) }, ...others];
+  // A run ends the lateness of a backup that was never complete. An earlier dismissal must not hide this failure.
+  const isNews = before && (isDismissed?.(before) || (!before.doneAt && troubleOf(before, report.triedAt) === "late"));
+  return [{ ...earlier, ...report, ...(isNews && { watchedAt: report.triedAt }) }, ...others];
 }
 
 function asComplete(report: BackupReport & Received, before: ListedBackup | undefined): ListedBackup {
