@@ -327,9 +327,11 @@ export class Remote {
     let isKept = false;
     try {
       const result = await request(client);
-      isKept = this.#keepers > 0 && this.#kept === undefined && command === this.#command;
+      isKept = this.#keepers > 0 && !client.closed && command === this.#command;
       return result;
     } finally {
+      // Keeps the newest: a command without any connection counts as ended, and its staged files may give way.
+      if (isKept) this.#closeKept();
       if (isKept) this.#kept = { client, since: performance.now() };
       else client.close();
     }

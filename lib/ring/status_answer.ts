@@ -70,6 +70,8 @@ export interface StatusAnswer extends Privacy {
   /** The facts that only this server knows, and the health of the whole ring, if the request has asked for them. */
   readonly condition?: Condition;
   readonly health?: Health;
+  /** The IDs of the commands that stage files at this server, if the request has asked. Older releases omit them. */
+  readonly commands?: readonly string[];
   /**
    * How many bytes of files can be deleted at once so that `ring undo` can bring all of them back. Only older releases
    * have a limit; later ones send the greatest safe integer. Absent if commands cannot be undone: this server keeps no

@@ -52,6 +52,7 @@ import { SecretParts } from "./secret_parts.ts";
 import { ChangeLists } from "./sites/change_lists.ts";
 import { PageOrigin } from "./sites/page_origin.ts";
 import { ExpiryWarning } from "./sites/site_certificate.ts";
+import { Staging } from "./sites/staging.ts";
 import type { WebFront } from "./web_front.ts";
 
 /** How often idle connections to other servers are looked for, in milliseconds. */
@@ -93,6 +94,7 @@ export class ServerParts {
   readonly #options: ServerOptions;
   readonly #refusedHosts = new RefusedHostLog();
   readonly #names: ServerNames;
+  readonly #staging: Staging;
   readonly #flags: LastingFlags;
   readonly #health: HealthWatch;
   readonly #notifier: Notifier;
@@ -157,6 +159,7 @@ export class ServerParts {
       dialler,
       members: () => this.driver.members,
     });
+    this.#staging = new Staging({ store, jobs, dialler, others: () => this.driver.node.circle.slice(1) });
 
     // The core, and what clients can ask of it.
     const urls = web?.urls;
@@ -190,6 +193,7 @@ export class ServerParts {
         this.transfers.handleCircle(members);
         routes?.refresh();
         this.#names.refresh();
+        this.#staging.commands.handleCircle();
         void this.backend.privacyKeeper.refresh();
         void jobs.wake(this.#olderGuestFiles);
         this.missedVersions.handleList();
@@ -320,6 +324,7 @@ export class ServerParts {
         transfers: this.transfers,
         backend: this.backend,
         scrub: this.scrub,
+        commands: this.#staging.commands,
         health: this.#health,
         switchboard: routes?.switchboard,
         dialler,
@@ -351,6 +356,7 @@ export class ServerParts {
       this.backend.mirrors,
       ...computerKeeper === undefined ? [] : [computerKeeper, computerKeeper.disclosures, computerKeeper.secretUses],
       this.#names,
+      ...this.#staging.jobs,
       this.#legacyObjects,
       this.droppedLog,
       this.#health.own,

@@ -123,6 +123,8 @@ export class WriteQueue {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#lastChange = promise;
     const end: QueuedWrite["then"] = (result) => {
+      // Missing bodies are fetched next.
+      if (result.outcome.outcome !== "bodyMissing") this.#options.lists.endClaim(write.record);
       resolve();
       then(result);
     };

@@ -32,6 +32,10 @@ export interface Result {
   readonly restored?: View;
   /** The files that a backup has lost although nobody has deleted them. */
   readonly lostInBackup?: readonly string[];
+  /** The versions that went, and the writes that were refused, while abandoned files took room. */
+  readonly keptRubbish?: readonly string[];
+  /** The staged files that went although they were needed. */
+  readonly lostStaged?: readonly string[];
   /** The findings about versions that went for room, and about kept backups, in a new ring. */
   readonly wrongDrops?: readonly string[];
   /** The last copies that are gone without a problem, or although they were protected. */

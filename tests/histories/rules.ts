@@ -68,6 +68,12 @@ export const rules = {
   /** Every content that was ever confirmed can be read at every server, unless one of five reasons applies. */
   kept: ({ givenUp }: Evidence) => givenUp,
 
+  /** No version goes, and no write is refused, while the files of a refused or cancelled command take the room. */
+  rubbish: ({ result }: Evidence) => result.keptRubbish ?? [],
+
+  /** The staged files of a running command, a preview or a claimed change stay at every server. */
+  staged: ({ result }: Evidence) => result.lostStaged ?? [],
+
   /** Older versions make room first; then deleted files and the newest version of each file, the oldest first. */
   room: ({ result }: Evidence) => result.wrongDrops ?? [],
 

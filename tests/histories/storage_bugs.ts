@@ -4,6 +4,41 @@ import type { PlantedBug } from "./planted_bugs.ts";
 /** The bugs about room and damage. */
 export const storageBugs: readonly PlantedBug[] = [
   {
+    name: "versions go before abandoned files",
+    rule: "rubbish",
+    file: "lib/storage/space/room.ts",
+    find: "this.#dropAbandoned(needOf().bytes) || this.#dropVersions(needOf())",
+    replace: "this.#dropVersions(needOf()) || this.#dropAbandoned(needOf().bytes)",
+  },
+  {
+    name: "the other servers are not told of abandoned files",
+    rule: "rubbish",
+    file: "lib/server/sites/running_commands.ts",
+    find: ".mustTell = true",
+    replace: ".mustTell = false",
+  },
+  {
+    name: "the files of a silent command count as abandoned at other servers",
+    rule: "staged",
+    file: "lib/server/sites/running_commands.ts",
+    find: "withCommands ? {",
+    replace: "withCommands ? { commands: [] } ?? {",
+  },
+  {
+    name: "the files of a preview count as abandoned after a restart",
+    rule: "staged",
+    file: "lib/server/sites/previewed_bodies.ts",
+    find: "#isListed = false",
+    replace: "#isListed = true",
+  },
+  {
+    name: "the files of a claimed change count as abandoned",
+    rule: "staged",
+    file: "lib/server/sites/change_lists.ts",
+    find: "claim?.add(file.sha256)",
+    replace: "void claim",
+  },
+  {
     name: "deleted files go before the older versions of a dump",
     rule: "room",
     file: "lib/storage/versions/version_choice.ts",

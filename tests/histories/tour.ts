@@ -73,6 +73,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "restore", place: "ddd/", step: 4, via: "page" },
   { do: "recover", place: "bbb/", step: 4 },
   { do: "rebuild" },
+  { do: "cancelledCommands", servers: 2, events: ["preview", "slow", "exceed", "upload", "finish"] },
   { do: "fillingDisk", percent: 92, days: ["delete", "edit", "film", "add"] },
   { do: "reusedNames", protects: false, events: ["deleteScan", "fileScan", "save", "overwriteTwice", "add", "add"] },
   { do: "nights", nights: [{ keep: 1 }, { cleansUp: true }] },

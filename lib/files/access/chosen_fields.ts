@@ -27,6 +27,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   completeness: false,
   condition: false,
   health: false,
+  commands: false,
   undoBytes: true,
   keepMs: false,
   keepAtLeastMs: true,
@@ -103,6 +104,7 @@ const factChoice: Choice<Facts> = {
   restores: false,
   sender: false,
   isContent: false,
+  stagedAgainBy: false,
 };
 
 /** The status for a visitor or a key. `maySee` tells whether the client may know a mounted folder. */

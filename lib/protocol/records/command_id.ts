@@ -10,6 +10,9 @@ const commandUnitMs = 10;
 const commandTimeDigits = 8;
 const commandRandomDigits = 2;
 
+/** How many running commands a server names to the others. */
+export const runningCommandsMax = 4096;
+
 /** Makes the ID of a new command. It begins with `now`, in milliseconds since 1970, so IDs sort by time. */
 export function commandId(now: number): string {
   const time = Math.floor(now / commandUnitMs).toString(36).padStart(commandTimeDigits, "0");

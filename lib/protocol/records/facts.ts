@@ -163,6 +163,8 @@ export interface Facts {
    * whatever they look like: a preview may name any hash.
    */
   readonly isContent?: true | undefined;
+  /** Only in the staging area of one store: the last commands that have staged the same bytes after `command`. */
+  readonly stagedAgainBy?: readonly string[] | undefined;
   /** Whether the file is in a bucket. Only lists for clients have this; `etag` is then the tag from the bucket. */
   readonly mounted?: true | undefined;
 }
@@ -213,6 +215,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     executable: readTrue,
     series: readSeries,
     isContent: readTrue,
+    stagedAgainBy: listOf(readCommand, factsBytesMax),
     mounted: readTrue,
   } satisfies { readonly [Key in keyof Facts]-?: Reader<Facts[Key]> },
 ));

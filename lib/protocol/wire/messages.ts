@@ -83,6 +83,7 @@ import { readJudgeAnswer, readJudgeRequest } from "./judge_messages.ts";
 import { pieceAnswers, pieceRequests, readPatch } from "./piece_messages.ts";
 import { ProtocolError } from "./protocol_error.ts";
 import { isServerName, serverNameRule } from "./server_name.ts";
+import { runningCommandsMax } from "../records/command_id.ts";
 
 // Messages between servers.
 
@@ -328,7 +329,7 @@ const readPackFields = objectOf({
   type: oneOf(["PACK"]),
   size: readCount,
   files: listOf(objectOf({ item: readName, size: readCount }, { modified: readDate }), packedFilesMax),
-}, inCommand);
+}, { ...inCommand, following: readCount });
 
 /** Reads a pack: its files must be small, and have as many bytes as will follow. */
 const readPack: Reader<ClientRequest> = (value, at) => {
@@ -416,7 +417,15 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
       },
     ),
   ],
-  ["STATUS", objectOf({ type: oneOf(["STATUS"]) }, { with: oneOf(["condition", "health"]), testsWebhook: readTrue })],
+  [
+    "STATUS",
+    objectOf({ type: oneOf(["STATUS"]) }, {
+      with: oneOf(["condition", "health"]),
+      testsWebhook: readTrue,
+      withCommands: readTrue,
+      askBack: readId,
+    }),
+  ],
   ["LEAVE", objectOf({ type: oneOf(["LEAVE"]) }, { safely: readTrue })],
   ["GC", objectOf({ type: oneOf(["GC"]) })],
   ["VERIFY", objectOf({ type: oneOf(["VERIFY"]) })],
@@ -578,6 +587,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         }),
         condition: readCondition,
         health: readHealth,
+        commands: listOf(readLabel, runningCommandsMax),
         certifiedFrom: readCount,
         certifiedUntil: readCount,
         undoBytes: readCount,

@@ -2,7 +2,7 @@
 import type { Refusal } from "../../files/backend.ts";
 import { formatSize } from "../../status/units.ts";
 import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
-import { FileTooLargeError, type Lack, StoreFullError } from "../../storage/store.ts";
+import { FileTooLargeError, type Lack, type NewBody, StoreFullError } from "../../storage/store.ts";
 import type { Driver } from "../driver.ts";
 
 type StoreReader = Pick<Driver, "read">;
@@ -14,6 +14,12 @@ export function refusalForLack(lack: Lack, driver: StoreReader): Refusal {
     ? "This server has no room left: it has reached its limit (--max-bytes, --max-files)"
     : (protects ? describeProtection(driver) : undefined) ?? describeFullDisk(driver);
   return { status: 507, error };
+}
+
+/** The answer to small files that would take the room of versions, although the rest of their change cannot fit. */
+export function refuseSmallFiles(files: Pick<NewBody, "size" | "following">, driver: StoreReader): Refusal | undefined {
+  const fits = !files.following || driver.read((store) => store.canHold({ ...files, isInline: true }));
+  return fits ? undefined : refusalForLack("disk", driver);
 }
 
 /** The reason and the ways out, if `--keep-at-least` has made this server refuse a write. */

@@ -64,7 +64,7 @@ import type { ServerBackend } from "../backend.ts";
 import type { BodyTransfers } from "../bodies/body_transfers.ts";
 import { PageBodies } from "../bodies/page_bodies.ts";
 import type { Scrub } from "../bodies/scrub.ts";
-import { storeRefusal } from "../answers/room_refusals.ts";
+import { refuseSmallFiles, storeRefusal } from "../answers/room_refusals.ts";
 import type { Guest } from "../computers/computer_keeper.ts";
 import type { Driver } from "../driver.ts";
 import type { HealthWatch } from "../health/health_watch.ts";
@@ -72,10 +72,12 @@ import { refuseOlderNewcomer } from "../older_releases/hidden_servers.ts";
 import type { Switchboard } from "../hidden/switchboard.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { describeMessage, post } from "../peers/peers.ts";
+import type { RunningCommands } from "../sites/running_commands.ts";
 import { AnswerQueue, type QueuedAnswer } from "./answer_queue.ts";
 import { accessOfComputer, accessWith, answerFor, type ClientAccess, listDeletedFor } from "./client_access.ts";
 import { PieceRequests } from "./piece_requests.ts";
 import type { RefusedHostLog } from "./ring_port.ts";
+import { SessionCommand } from "./session_command.ts";
 import { readSmallBodies } from "./small_bodies.ts";
 import { stoppingAnswer } from "./stopping_answer.ts";
 import type { TlsAcceptor } from "./tls_acceptor.ts";
@@ -116,6 +118,7 @@ export interface SessionOptions {
   readonly transfers: BodyTransfers;
   readonly backend: ServerBackend;
   readonly scrub: Scrub;
+  readonly commands: RunningCommands;
   readonly health: Pick<HealthWatch, "answer">;
   /** Absent if the ring has no secret. */
   readonly switchboard: Switchboard | undefined;
@@ -131,6 +134,7 @@ export class Session {
   readonly #options: SessionOptions;
   readonly #link: Link;
   readonly #answers: AnswerQueue;
+  readonly #command: SessionCommand;
   readonly #pageBodies: PageBodies;
   /** The rights of the other side. */
   #access: ClientAccess;
@@ -145,6 +149,7 @@ export class Session {
     this.#options = options;
     const { connection, driver } = options;
     this.#access = { files: options.backend };
+    this.#command = new SessionCommand(options.commands);
     this.#pageBodies = new PageBodies(options.store);
     this.#answers = new AnswerQueue(connection, (error) => this.#handleError(error));
     this.#link = driver.openLink((message) => {
@@ -171,6 +176,7 @@ export class Session {
       else this.#handleError(error);
       log.debug(() => `lost the connection from ${remote}: ${String(error)}`);
     } finally {
+      this.#command.end();
       driver.closeLink(this.#link);
       connection.close();
     }
@@ -285,7 +291,7 @@ export class Session {
       // Servers keep their short timeouts: they can ask another server.
       connection.route = from === undefined && message.type !== "FETCH" ? this.#options.route : undefined;
       log.debug(() => `received ${describeMessage(message)} from ${this.#addressOf(from)}`);
-      await this.#handleMessage(message, received);
+      await this.#handleMessage(this.#command.note(message), received);
     }
   }
 
@@ -385,7 +391,8 @@ export class Session {
       case "STATUS":
         if (key !== undefined) return await this.#answers.add({ answer: files.status() });
         if (message.with === undefined) {
-          return await this.#answers.add({ answer: { ...files.status(), ...optional("verified", scrub.verified) } });
+          const more = { ...optional("verified", scrub.verified), ...this.#options.commands.answer(message) };
+          return await this.#answers.add({ answer: { ...files.status(), ...more } });
         }
         return await this.#answers.add(answerOf(this.#options.health.answer(message)));
       case "FORGET":
@@ -490,9 +497,9 @@ export class Session {
   }
 
   /** Handles a request so that its writes name the client, and its command if there is one. */
-  #handle<Result>({ command, what }: InCommand & Incoming, handle: () => Result): Result {
+  #handle<Result>({ command, what }: InCommand & Incoming, handle: () => Promise<Result>): Promise<Result> {
     const inCommand = { ...(command && { command }), ...(what && { what }) };
-    return handleFor({ ...this.#requester, ...inCommand }, handle);
+    return this.#command.during(handleFor({ ...this.#requester, ...inCommand }, handle));
   }
 
   get #requester(): Requester {
@@ -540,6 +547,9 @@ export class Session {
       // The change that uses a staged file checks its name against the folders.
       : backend.putRefusal(item, patch?.size ?? size, { areKeys: beside === true });
     if (refusal !== undefined) return await refuse(refusal);
+    const noRoom = (patch?.size ?? size) <= inlineBytesMax &&
+      refuseSmallFiles({ size, following }, this.#options.driver);
+    if (noRoom) return await refuse(noRoom);
     const source = { whole: () => connection.readBody(inlineBytesMax), chunks: () => connection.body() };
     try {
       const receive = () =>
@@ -576,7 +586,8 @@ export class Session {
     const list = await this.#receiving(() => connection.readBody(listBytesMax));
     const { preview: isPreview = false, deploy } = change;
     const options = { isPreview, deploy, refusalToWrite: this.#access.refusalToWrite };
-    await this.#answers.add(answerOf(this.#handle(change, () => backend.siteChanges.change(list, options))));
+    const answer = this.#handle(change, () => backend.siteChanges.change(list, options));
+    await this.#answers.add(answerOf(this.#command.afterChange(answer)));
   }
 
   /** Answers a request without using its body, and lets the client finish sending that. */

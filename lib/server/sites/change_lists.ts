@@ -14,6 +14,7 @@ import type { ListedFile } from "../../ring/request.ts";
 import { stampZero } from "../../ring/stamp.ts";
 import type { BodyName, ListCheck, RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import { PendingRecords } from "../../storage/pending_records.ts";
+import type { Claim } from "../../storage/space/staging_needs.ts";
 import type { BodyReader, Store, StoreWrite } from "../../storage/store.ts";
 import { growthOf } from "../../storage/store_rules.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
@@ -92,7 +93,9 @@ export class ChangeLists {
       const result = await last.result;
       const { names } = result;
       const hasChanged = (name: string) => versions.hasChanged(name, last.version);
-      if (names !== undefined && !names.values().some(hasChanged)) return result;
+      if (names !== undefined && !names.values().some(hasChanged)) {
+        return await this.#claim(what.list, () => last.result);
+      }
       // Another claim has begun to compare it again meanwhile.
       if (this.#compared !== last) return await this.check(what);
     }
@@ -115,6 +118,7 @@ export class ChangeLists {
     const isRead = isHere
       ? await this.#read(list, handle)
       : await readList(await this.#openElsewhere(list, sources), handle);
+    if (changed.length > 0) this.endClaim(list);
     return { changed, ...(isRead ? { names } : {}) };
   }
 
@@ -145,6 +149,21 @@ export class ChangeLists {
 
   /** Fetches the list of a change, and all bodies that are missing here. */
   async fetch(list: BodyName, sources: readonly Address[]): Promise<Fetched> {
+    const fetched = await this.#claim(list, () => this.#fetch(list, sources));
+    if (!fetched.ok) this.endClaim(list);
+    return fetched;
+  }
+
+  /** Notes that the change with this list is decided or refused: its staged files may give way again. */
+  endClaim({ sha256 }: BodyName): void {
+    this.#store.abandoned?.needs.endClaim(sha256);
+  }
+
+  #claim<Result>({ sha256 }: BodyName, read: (claim?: Claim) => Promise<Result>): Promise<Result> {
+    return this.#store.abandoned?.needs.claim(sha256, read) ?? read();
+  }
+
+  async #fetch(list: BodyName, sources: readonly Address[]): Promise<Fetched> {
     if (!this.#store.hasBody(list.sha256)) await this.#fetchStaged(list, sources);
     const missing = new Map<string, Staged>();
     const isRead = await this.#read(list, (file) => {
@@ -184,8 +203,16 @@ export class ChangeLists {
     return await this.#fetcher?.open?.({ record, sources });
   }
 
-  /** Calls `handle` with each file of a list. Returns whether the list could be read. */
-  async #read({ sha256, size }: BodyName, handle: (file: ListedFile) => void): Promise<boolean> {
+  /** Calls `handle` with each file of a list, and keeps its body for the change. Returns whether the list could be read. */
+  #read(list: BodyName, handle: (file: ListedFile) => void): Promise<boolean> {
+    return this.#claim(list, (claim) =>
+      this.#readFiles(list, (file) => {
+        if (file.sha256 !== undefined) claim?.add(file.sha256);
+        handle(file);
+      }));
+  }
+
+  async #readFiles({ sha256, size }: BodyName, handle: (file: ListedFile) => void): Promise<boolean> {
     if (this.#last?.sha256 === sha256) {
       await forEachInTurns(this.#last.files, handle);
       return true;

@@ -61,6 +61,7 @@ import { forEachInTurns, giveWay, Turns } from "../../runtime/turn.ts";
 import { findGains } from "../access/gains.ts";
 import type { LinkEnds } from "../access/link_ends.ts";
 import type { PrivacyKeeper } from "../access/privacy_keeper.ts";
+import { refuseSmallFiles } from "../answers/room_refusals.ts";
 import type { ObjectIndex } from "../buckets/object_index.ts";
 import type { Driver } from "../driver.ts";
 import type { Dialler } from "../peers/dialler.ts";
@@ -175,7 +176,8 @@ export class SiteChanges {
     { files, preview }: ClientList,
     { isPreview = false, deploy, refusalToWrite }: ListOptions,
   ): Promise<FileAnswer> {
-    const refusal = await this.#refusalOf(files, refusalToWrite, { mustUpload: () => true });
+    const refusal = await this.#refuseDropped(files, refusalToWrite) ??
+      await this.#refusalOf(files, refusalToWrite, { mustUpload: () => true });
     if (refusal !== undefined) return refusal;
     if (!isPreview) return await this.#changeTogether(files, deploy);
     const ofRing = this.#refuseWholeDeploy(preview?.folder ?? "");
@@ -196,6 +198,18 @@ export class SiteChanges {
     if (published !== undefined && "status" in published) return { ...changeAnswer, ...published };
     const lines = await permissions.readers.addToPreview(marked);
     return { ...changeAnswer, status: 200, ...await putList(backend, lines, { preview: facts }) };
+  }
+
+  /** Refuses the list of a command whose staged files have given way while it had no connection. */
+  async #refuseDropped(files: readonly ListedFile[], refusalToWrite?: RefusalToWrite): Promise<FileAnswer | undefined> {
+    const [{ driver }, { command = "" } = {}] = [this.#options, currentRequester()];
+    if (!driver.read((store) => store.abandoned?.hasDroppedFrom(command))) return undefined;
+    // A key must not learn which contents there are. It is told to upload the missing ones.
+    if (refusalToWrite !== undefined) return undefined;
+    const error = "Other uploads took the room of its files while the connection was down; run the command again";
+    const isMissing = ({ sha256 }: ListedFile) => sha256 && !driver.read((store) => store.hasBody(sha256));
+    const missing = await findRefused(files, (file) => isMissing(file) ? { status: 507 } : undefined);
+    return missing.size > 0 ? { ...changeAnswer, status: 507, error } : undefined;
   }
 
   /** Answers a JUDGE, whose body is `bytes`. */
@@ -451,7 +465,7 @@ export class SiteChanges {
 
   /** Uploads many small files to the staging area; `bytes` has their bodies, one after the other. */
   async keepPack(
-    { files }: PackRequest,
+    { files, following }: PackRequest,
     { bytes, refusalToWrite }: { bytes: Uint8Array; refusalToWrite: RefusalToWrite | undefined },
   ): Promise<PackAnswer> {
     const { backend, driver } = this.#options;
@@ -460,6 +474,8 @@ export class SiteChanges {
       const error = `${describeAbsence("packs", "A server")}: upload the files one by one`;
       return { type, status: 409, error };
     }
+    const noRoom = refuseSmallFiles({ size: bytes.length, following }, driver);
+    if (noRoom !== undefined) return { type, ...noRoom };
     const packed: PackedFile[] = [];
     const facts: PackedFacts[] = [];
     let at = 0;
@@ -496,7 +512,8 @@ export class SiteChanges {
     const withoutCharset = withoutUtf8(byName);
     const contentType = record.contentType === withoutCharset ? withoutCharset : byName;
     const put = { type: "PUT", item, sha256, size, contentType } as const;
-    const { answer } = await this.#options.backend.request(stagingRequest(put));
+    const release = this.#options.driver.read((store) => store.holdVersions([sha256]));
+    const { answer } = await this.#options.backend.request(stagingRequest(put)).finally(release);
     return { ...answer, type: "KEEP", item, sha256, contentType, isNew: this.isNew(item) };
   }
 

@@ -9,6 +9,8 @@ import { keptBody } from "../store_rules.ts";
 import { stagedMs, versionNameOf } from "../versions/version_rules.ts";
 import type { RecordTable } from "./record_table.ts";
 import { firstSortKey, type StoredVersion, type VersionRows } from "./version_rows.ts";
+import { factsOf, withFacts } from "../../protocol/records/facts.ts";
+import type { StagedFile, StagingNeeds } from "../space/staging_needs.ts";
 
 /** The sort key of a staged file that expires at 0 ms. All staged files come before all versions. */
 const firstStagedSortKey = 2 * firstSortKey;
@@ -16,27 +18,43 @@ const firstStagedSortKey = 2 * firstSortKey;
 /** How many staged files are counted in one step, which takes some milliseconds. */
 const countedRows = 1000;
 
+/** How many later commands a staged file names. */
+const laterCommandsMax = 8;
+
+/** A position among the staged files: a sort key, and the ID of a row. */
+export type StagedCursor = readonly SQLInputValue[];
+
+/** Some staged files, without a check for damage. */
+interface StagedPage {
+  /** `isShared` says that a file or a version has the body, too. */
+  readonly files: readonly (StagedFile & { readonly isShared: boolean })[];
+  readonly from: StagedCursor;
+  readonly isLast: boolean;
+}
+
 /** Reads and writes the staged files of one store. `VersionTable` drops them. */
 export class StagedFiles {
+  readonly needs: StagingNeeds;
   readonly #rows: VersionRows;
   readonly #records: RecordTable;
-  readonly #count: StatementSync;
+  readonly #page: StatementSync;
 
   constructor(
     database: DatabaseSync,
-    { rows, records }: { readonly rows: VersionRows; readonly records: RecordTable },
+    { rows, records, needs }: { rows: VersionRows; records: RecordTable; needs: StagingNeeds },
   ) {
+    this.needs = needs;
     this.#rows = rows;
     this.#records = records;
-    this.#count = database.prepare(`
-      SELECT place, id, iif(EXISTS (
+    this.#page = database.prepare(`
+      SELECT place, id, lower(hex(sha256)) AS hash, size, content_type, CAST(more AS TEXT) AS more, EXISTS (
         SELECT 1 FROM records WHERE substr(sha256, 1, 6) = substr(staged.sha256, 1, 6) AND deleted = 0
           AND id <> staged.id
-      ), 0, size) AS bytes
+      ) AS is_shared
       FROM records AS staged INDEXED BY records_by_place
       WHERE (place, id) > (?1, ?2) AND place < ${firstSortKey} ORDER BY place, id LIMIT ${countedRows}`);
     // A damaged integer may be too large for a JavaScript number.
-    this.#count.setReadBigInts(true);
+    this.#page.setReadBigInts(true);
   }
 
   /** Keeps a staged file for `stagedMs` from `now` on, in milliseconds since 1970. */
@@ -51,7 +69,7 @@ export class StagedFiles {
       (isUnknown ? keptBody(record) !== undefined : this.#records.offerBody(record, body));
     if (known === undefined) return this.#rows.insert({ record: stored, sortKey }, isNewBody ? body : undefined);
     const { row } = known;
-    this.#rows.rename(row.id, { record: row.record, sortKey });
+    this.#rows.renew(row.id, { record: withCommandOf(record, row.record), sortKey });
     if (isNewBody) this.#records.restoreBody(record.sha256, body);
   }
 
@@ -61,13 +79,38 @@ export class StagedFiles {
    */
   *count(): Generator<void, number> {
     let bytes = 0;
-    for (let after: SQLInputValue[] = [firstStagedSortKey, 0];; yield) {
-      const rows = this.#count.all(...after);
-      for (const row of rows) bytes += Number(row.bytes) || 0;
-      if (rows.length < countedRows) return bytes;
-      const { place: sortKey = null, id = null } = rows.at(-1) ?? {};
-      after = [sortKey, id];
+    for (const { files, isLast } of this.pages()) {
+      for (const { size, isShared } of files) if (!isShared) bytes += size;
+      if (!isLast) yield;
     }
+    return bytes;
+  }
+
+  /** All staged files after a position, in the order in which they were last staged. */
+  *pages(from: StagedCursor = [firstStagedSortKey, 0]): Generator<StagedPage> {
+    for (let isLast = false; !isLast;) {
+      const rows = this.#page.all(...from);
+      const files = rows.map((row) => ({
+        name: stagingFolder + row.hash,
+        sha256: String(row.hash),
+        size: Number(row.size) || 0,
+        contentType: String(row.content_type),
+        more: String(row.more ?? "{}"),
+        isShared: Boolean(row.is_shared),
+      }));
+      isLast = rows.length < countedRows;
+      yield { files, from, isLast };
+      const { place: sortKey = null, id = null } = rows.at(-1) ?? {};
+      from = [sortKey, id];
+    }
+  }
+
+  /** Whether a body is staged for a command, a preview or a change that may still use it. */
+  isNeeded(sha256: string): boolean {
+    const { needs } = this;
+    return this.withBody(sha256).some(({ record }) =>
+      needs.isInDoubt || needs.isWanted(record) || needs.isClaimed(sha256)
+    );
   }
 
   /** Up to `limit` staged files that have expired before `time`, in milliseconds since 1970. */
@@ -79,6 +122,13 @@ export class StagedFiles {
   withBody(sha256: string): StoredVersion[] {
     return this.#rows.of(stagingFolder + sha256);
   }
+}
+
+/** Adds the command of a write to a file that is staged already. Its other facts go on naming the first uploader. */
+function withCommandOf(write: FileRecord, known: FileRecord): FileRecord {
+  const [{ command }, { command: first, stagedAgainBy: later = [] }] = [factsOf(write), factsOf(known)];
+  if (command === undefined || command === first || later.includes(command)) return known;
+  return { ...known, more: withFacts(known.more, { stagedAgainBy: [...later, command].slice(-laterCommandsMax) }) };
 }
 
 /** Whether the sort key `first` is that of a file that was staged after the end of the version with the key `last`. */

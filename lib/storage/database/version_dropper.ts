@@ -69,6 +69,19 @@ export class VersionDropper {
     return true;
   }
 
+  /** Drops staged files, and gives their room back to the disk. */
+  dropStaged(files: readonly { readonly sha256: string }[]): void {
+    const versions = this.#versions;
+    for (let first = 0; first < files.length; first += dropStep) {
+      const rows = files.slice(first, first + dropStep).flatMap(({ sha256 }) => versions.staged.withBody(sha256));
+      this.changeVersions("drop staged files", (changes) => {
+        for (const row of rows) versions.lose(row, { reason: "room", changes });
+      });
+      this.#space.noteTransaction();
+    }
+    this.#freeDropped();
+  }
+
   /**
    * Drops some versions that are too old, and entries of the log. Returns whether the log still takes too much room.
    */

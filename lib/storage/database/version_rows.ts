@@ -54,6 +54,7 @@ export class VersionRows {
   readonly #copy: StatementSync;
   readonly #insert: StatementSync;
   readonly #rename: StatementSync;
+  readonly #renew: StatementSync;
   readonly #remove: StatementSync;
   readonly #count: StatementSync;
   readonly #users: StatementSync;
@@ -75,6 +76,9 @@ export class VersionRows {
     this.#insert = database.prepare(insertStatement);
     this.#rename = database.prepare(
       "UPDATE records SET name = ?2, place = ?3, deleted = 2 * deleted, checksum = ?4 WHERE id = ?1",
+    );
+    this.#renew = database.prepare(
+      "UPDATE records SET place = ?2, checksum = ?3, more = CAST(?4 AS BLOB) WHERE id = ?1",
     );
     this.#remove = database.prepare("DELETE FROM records WHERE id = ?");
     this.#count = database.prepare("SELECT count(*) AS count FROM records WHERE name = ?");
@@ -130,6 +134,11 @@ export class VersionRows {
   /** Gives the row `id` the name and the sort key of a version. */
   rename(id: StoredRecord["id"], { record, sortKey }: StoredForm): void {
     this.#rename.run(id, record.name, sortKey, checksumOf(record, sortKey));
+  }
+
+  /** Gives the row `id` of a staged file another sort key, and other facts. */
+  renew(id: StoredRecord["id"], { record, sortKey }: StoredForm): void {
+    this.#renew.run(id, sortKey, checksumOf(record, sortKey), record.more ?? null);
   }
 
   remove(id: StoredRecord["id"]): void {

@@ -9,6 +9,7 @@ import type { DatabaseSync } from "node:sqlite";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { BodyFiles } from "../differences/body_files.ts";
+import { StagingNeeds } from "../space/staging_needs.ts";
 import type { EndedVersion } from "../store.ts";
 import { keptBody, type RecordChange, type RecordTotals } from "../store_rules.ts";
 import { ExpiryClock, type JumpFile } from "../versions/expiry_clock.ts";
@@ -100,7 +101,7 @@ export class VersionTable implements KeptVersions {
     this.#date = options.date ?? Date.now;
     this.#expiry = new ExpiryClock(options, jumpFile);
     this.rows = new VersionRows(database, records);
-    this.staged = new StagedFiles(database, { rows: this.rows, records });
+    this.staged = new StagedFiles(database, { rows: this.rows, records, needs: new StagingNeeds(options.now) });
     this.log = new ChangeLog(database, {
       rows: this.rows,
       expiry: this.#expiry,
@@ -245,7 +246,8 @@ export class VersionTable implements KeptVersions {
     const { versions, first, last } = this.rows.usersOf(sha256);
     if (last >= 0) return { user: "file", versions, bytes: size };
     const bytes = size - (this.#bodies?.savedBy(sha256) ?? 0);
-    return { user: isStagedAfter(first, last) ? "upload" : "versions", versions, bytes };
+    const isUpload = isStagedAfter(first, last) && this.staged.isNeeded(sha256);
+    return { user: isUpload ? "upload" : "versions", versions, bytes };
   }
 
   dependentsOf(sha256: string): readonly string[] {

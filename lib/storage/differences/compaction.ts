@@ -20,6 +20,7 @@ import { versionOf } from "../database/version_rows.ts";
 import type { VersionTable } from "../database/version_table.ts";
 import { ifFound } from "../disk/data_directory.ts";
 import { diskError, fullError, isFull, isTooManyOpenFiles } from "../disk/disk_error.ts";
+import type { AbandonedFiles } from "../space/abandoned_files.ts";
 import { type DiskSpace, reserveBytes } from "../space/disk_space.ts";
 import { BodyDamagedError, type BodyReader, StoreFailedError } from "../store.ts";
 import type { RecordChange } from "../store_rules.ts";
@@ -42,6 +43,7 @@ export interface CompactionOptions {
   readonly records: RecordTable;
   readonly versions: VersionTable;
   readonly space: DiskSpace;
+  readonly abandoned: AbandonedFiles;
   readonly format: FormatMark;
   /** Removes a body unless it is needed. */
   readonly release: (sha256: string) => void;
@@ -342,9 +344,10 @@ export class Compaction {
 
   /** @throws {StoreFullError} If so many bytes could fill the disk. Compaction never takes the room of files. */
   #assertRoom(bytes: number): void {
-    const { space } = this.#options;
-    if (space.isFull || (space.bytesLeft ?? Infinity) < bytes + reserveBytes) {
-      throw fullError("compact a version");
+    const { space, abandoned } = this.#options;
+    const lacking = () => bytes + reserveBytes + space.missingBytes - (space.isFull ? 0 : space.bytesLeft ?? Infinity);
+    while (lacking() > 0) {
+      if (abandoned.bytes < lacking() || !abandoned.drop(lacking())) throw fullError("compact a version");
     }
   }
 }

@@ -25,9 +25,11 @@ export class Capacity {
   }
 
   get bytesLeft(): number | undefined {
-    const { gauge, protection, quota, space, writer } = this.#parts;
+    const { abandoned, gauge, protection, quota, space, writer } = this.#parts;
     if (this.#isDiskFull) return 0;
-    const disk = (space.bytesLeft ?? Infinity) + gauge.bytes;
+    // The reserve takes its room back first.
+    const free = space.isFull ? -space.missingBytes : space.bytesLeft ?? Infinity;
+    const disk = Math.max(0, free + gauge.bytes + attempt("look for room", () => abandoned.knownBytes));
     const bytes = Math.min(disk, protection.bytesLeft, quota.bytesLeft(writer.totals));
     return bytes === Infinity ? undefined : bytes;
   }
@@ -56,7 +58,8 @@ export class Capacity {
   canHold(body: NewBody): boolean {
     const fits = () => attempt("look for room", () => this.#parts.room.canHold(body));
     const { isList, size = inlineBytesMax, following = 0 } = body;
-    const onDisk = isList ? 0 : size + (following < Infinity ? following : 0);
+    // A write checks small bodies itself, as it knows which of them are new.
+    const onDisk = isList || body.isInline ? 0 : size + (following < Infinity ? following : 0);
     return this.#parts.protection.admits({ inQuota: 0, onDisk }) && (fits() || (this.#checkDiskAgain() && fits()));
   }
 

@@ -31,6 +31,7 @@ export class ChangeWriter {
   /** The last change, until all its records are in the table. */
   #change: FileRecord | undefined;
   #pending: PendingRecords | undefined;
+  #releaseList: (() => void) | undefined;
   readonly #stepSize = new StepSize(appliedRecords);
 
   /** `unfinished` is the change that the last run has left. */
@@ -62,6 +63,8 @@ export class ChangeWriter {
   decide(record: FileRecord, pending: PendingRecords): WriteOutcome {
     const { batches, cleaner, server, space, transactions, versions } = this.#parts;
     this.applyAll();
+    using held = new DisposableStack();
+    held.defer(versions.held.hold(pending.bodies));
     if (!batches.findRoomFor(pending.first(Infinity))) return { outcome: "full" };
     const text = JSON.stringify(record);
     const decided = ifRoom("write a change", () => {
@@ -75,6 +78,8 @@ export class ChangeWriter {
     this.#change = record;
     this.#pending = pending;
     versions.held.ofChange = pending.bodies;
+    // After a crash, the rest of the change is read from its list.
+    this.#releaseList = versions.held.hold([record.sha256]);
     return { outcome: "stored" };
   }
 
@@ -110,6 +115,7 @@ export class ChangeWriter {
     space.withReserve(action, () => transactions.commit(() => server.saveChange("")));
     cleaner.noteCommit();
     versions.held.ofChange = undefined;
+    this.#releaseList?.();
     room.noteUnfinished();
     trimming.noteChangeWritten();
     this.#pending = undefined;

@@ -18,6 +18,7 @@ import { transactionsOf } from "../database/record_writer.ts";
 import { versionOf } from "../database/version_rows.ts";
 import type { Compaction } from "../differences/compaction.ts";
 import { PendingRecords } from "../pending_records.ts";
+import type { AbandonedFiles } from "../space/abandoned_files.ts";
 import { loggedBytesMax } from "../space/batch_writer.ts";
 import type {
   BodyReader,
@@ -53,6 +54,7 @@ export class DiskStore implements Store {
   readonly id: MemberId;
   readonly failed: Promise<StoreFailedError>;
   readonly pictures: PictureFiles;
+  readonly abandoned: AbandonedFiles;
   readonly compaction: Compaction;
   onDamage: Store["onDamage"] = () => {};
   readonly #opened: DisposableStack;
@@ -67,6 +69,7 @@ export class DiskStore implements Store {
     this.id = parts.id;
     this.failed = parts.failed;
     this.pictures = parts.pictures;
+    this.abandoned = parts.abandoned;
     this.compaction = parts.compaction;
   }
 
@@ -190,9 +193,24 @@ export class DiskStore implements Store {
     if (batch.some(({ record }) => purgedBy(record) !== undefined)) changes.applyAll();
     changes.applyNames(batch.map(({ record }) => record.name));
     if (batch.some(({ record }) => isStaged(record.name) || isPart(record))) room.noteUnfinished();
-    const outcomes = transactionsOf(batch).flatMap((part) => batches.write(part));
+    const outcomes = this.#staging(batch, () => transactionsOf(batch).flatMap((part) => batches.write(part)));
     trimming.dropSome();
     return outcomes;
+  }
+
+  /** Tells the server of the staged files among some writes. No body that the writes name makes room for them. */
+  #staging<Result>(writes: readonly { readonly record: FileRecord }[], write: () => Result): Result {
+    const records = writes.map(({ record }) => record);
+    const staged = records.filter(({ name }) => isStaged(name));
+    const { needs } = this.abandoned;
+    for (const record of staged) needs.noteArrival(record);
+    const release = this.holdVersions(records.map(({ sha256 }) => sha256));
+    try {
+      return write();
+    } finally {
+      release();
+      for (const record of staged) needs.noteWritten(record);
+    }
   }
 
   get unfinishedChange(): FileRecord | undefined {
@@ -341,7 +359,7 @@ export class DiskStore implements Store {
   }
 
   keepVersions(versions: readonly (EndedVersion & { body?: Uint8Array })[], gaps?: ListedGaps): void {
-    const { cleaner, large, space, trimmer, trimming, writer } = this.#parts;
+    const { cleaner, large, room, space, trimmer, trimming, writer } = this.#parts;
     const write = ({ hasRoom }: { readonly hasRoom: boolean }) =>
       writer.update((changes) => {
         let bytes = 0;
@@ -354,7 +372,10 @@ export class DiskStore implements Store {
         return [bytes, changes.released] as const;
       });
     const action = "write versions";
-    const written = space.isFull ? undefined : ifRoom(action, () => write({ hasRoom: true }));
+    const written = this.#staging(versions, () => {
+      if (versions.length > 0) room.regainReserve();
+      return space.isFull ? undefined : ifRoom(action, () => write({ hasRoom: true }));
+    });
     const [storedBytes, released] = written ?? space.withReserve(action, () => write({ hasRoom: false }));
     cleaner.release(released);
     cleaner.noteVersions(versions.map(({ record }) => record));

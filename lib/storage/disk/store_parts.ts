@@ -16,6 +16,7 @@ import { Transactions, WriteAheadLog } from "../database/write_ahead_log.ts";
 import { BodyFiles } from "../differences/body_files.ts";
 import { Compaction } from "../differences/compaction.ts";
 import { ConvertedRecords, hasOldTables } from "../older_releases/format_4.ts";
+import { AbandonedFiles } from "../space/abandoned_files.ts";
 import { BatchWriter } from "../space/batch_writer.ts";
 import { DiskSpace } from "../space/disk_space.ts";
 import { Room } from "../space/room.ts";
@@ -87,6 +88,7 @@ export class StoreParts {
   readonly space: DiskSpace;
   readonly room: Room;
   readonly dropper: VersionDropper;
+  readonly abandoned: AbandonedFiles;
   readonly trimmer: VersionTrimmer;
   readonly gauge: VersionGauge;
   readonly protection: Protection;
@@ -164,12 +166,19 @@ export class StoreParts {
       space: this.space,
       sync: () => this.syncNow(),
     });
+    this.abandoned = new AbandonedFiles({
+      versions: this.versions,
+      dropper: this.dropper,
+      commits: () => this.transactions.count,
+      now,
+    });
     this.compaction = new Compaction({
       bodies,
       release,
       records: this.records,
       versions: this.versions,
       space: this.space,
+      abandoned: this.abandoned,
       format: new FormatMark(database, this.transactions),
       sync: () => this.syncNow(),
       onSized: () => this.trimming.afterCompaction(),
@@ -185,6 +194,7 @@ export class StoreParts {
     this.protection = new Protection({
       versions: this.versions,
       gauge: this.gauge,
+      abandonedBytes: () => this.abandoned.knownBytes,
       measure: () => this.room.measure(),
       versionBytes: () => this.versionBytes,
     });
@@ -201,6 +211,7 @@ export class StoreParts {
       bodies,
       cleaner: this.cleaner,
       pictures: this.pictures,
+      abandoned: this.abandoned,
       records: this.records,
       versions: this.versions,
       totals: () => this.writer.totals,
@@ -217,6 +228,7 @@ export class StoreParts {
       measureExactly: () => this.room.measureExactly(),
       versionBytes: () => this.versionBytes,
       drop: (chosen) => ifRoom("drop versions", () => this.dropper.drop(chosen)),
+      dropAbandoned: () => this.abandoned.drop(Infinity),
       shrink: () => this.space.shrinkSome(),
       unsized: bodies.uncompacted,
     });

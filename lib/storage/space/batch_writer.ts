@@ -79,7 +79,7 @@ export class BatchWriter {
     }
     const others = rest.map(({ record }) => record);
     if (contents.length > 0) this.#space.noteRefusal();
-    const fits = others.length === 0 || this.#space.borrow(bytesOfRows(others)) ||
+    const fits = others.length === 0 || this.#room.borrow(bytesOfRows(others)) ||
       others.every((record) => this.#writer.makesRoom(record));
     return (fits ? write(true) : undefined) ?? this.#writeHalves(batch);
   }

@@ -3,6 +3,7 @@
  *
  * 1. A write that cannot fit is refused, and nothing is dropped for it.
  * 2. Leftovers go first: the parts of interrupted uploads, bodies whose records have not come, and small pictures.
+ *    Then abandoned files go (`abandoned_files.ts`), as many as the write needs.
  * 3. Versions go last, in the order of `version_choice.ts`. They go only for new content, and only if that is known to
  *    fit then. They go in steps, while the upload needs them: it may still be cancelled. An upload of unknown size
  *    takes no last copy.
@@ -13,6 +14,7 @@
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import type { BodyCleaner } from "../body.ts";
 import type { BodyFiles } from "../differences/body_files.ts";
+import type { AbandonedFiles } from "./abandoned_files.ts";
 import type { DiskSpace } from "./disk_space.ts";
 import type { FileWriter } from "../bodies/file_writer.ts";
 import type { PictureFiles } from "../bodies/picture_files.ts";
@@ -31,7 +33,7 @@ import {
   lastGroupFor,
   takeCensusNow,
 } from "../versions/version_choice.ts";
-import type { StoreRoom } from "../versions/version_rules.ts";
+import { marginOf, type StoreRoom } from "../versions/version_rules.ts";
 import type { VersionTable } from "../database/version_table.ts";
 
 /** The least room that a write needs, in bytes: the pages of one transaction, in the log and in the database. */
@@ -40,6 +42,9 @@ const writeBytesMin = 32 * 1024;
 /** One step drops versions for this share of a write, and for at least so many bytes of it. */
 const stepShare = 1 / 16;
 const stepBytesMin = 1024 * 1024;
+
+/** The most room that a folder leaves free if it cannot fit, in bytes: enough for all writes that are under way. */
+const slackBytesMax = 32 * 1024 * 1024;
 
 /** A body is a leftover if it has waited this long for its record, in milliseconds. A write takes less time. */
 const leftoverMs = 60_000;
@@ -60,6 +65,7 @@ export interface RoomOptions {
   readonly bodies: BodyFiles;
   readonly cleaner: BodyCleaner;
   readonly pictures: PictureFiles;
+  readonly abandoned: AbandonedFiles;
   readonly records: RecordTable;
   readonly versions: VersionTable;
   readonly totals: () => RecordTotals;
@@ -83,6 +89,8 @@ export interface Need {
 /** A census, and the store that it describes. */
 interface KnownCensus extends Census {
   readonly fileBytes: number;
+  /** The version of the needs: a version cannot go while its body is staged for a command. */
+  readonly needs: number;
   versionBytes: number;
   /** Until this time of the monotonic clock, it stands for a store that has changed a little. */
   readonly until: number;
@@ -97,7 +105,7 @@ export class Room {
   #census: KnownCensus | undefined;
   /** The last measure of the disk, as a cache: each write needs one. */
   #disk = { at: -Infinity, usedBytes: 0, free: 0, inAll: 0 };
-  /** How often versions were dropped. */
+  /** How often abandoned files or versions were dropped. */
   #drops = 0;
   /** The bytes of the rows of unfinished uploads, as a cache; absent if they may have changed. */
   #unfinished: { staged?: number; parts?: number } = {};
@@ -125,10 +133,28 @@ export class Room {
     const { space } = this.#options;
     if (body.isList) return true;
     const free = space.isFull ? -space.missingBytes : space.bytesLeft ?? Infinity;
-    const lacking = Math.max(body.size ?? 0, writeBytesMin) - free;
+    const ahead = this.#bytesAhead(body);
+    const lacking = Math.max((body.size ?? 0) + ahead, writeBytesMin) - free;
     if (!space.isFull && lacking <= 0) return true;
-    const bytes = lacking - this.#leftoverBytes;
-    return bytes <= 0 || this.#choose({ ...this.#needOf(body), bytes }).length > 0;
+    const bytes = lacking - this.#leftoverBytes - this.#options.abandoned.bytes;
+    const { besides = 0, ...need } = this.#needOf(body);
+    return bytes <= 0 || this.#choose({ ...need, bytes, besides: Math.max(0, besides - ahead) }).length > 0;
+  }
+
+  /**
+   * The part of the following files that needs room now. So a folder that cannot fit is refused before the disk is full.
+   * There, its last records would take the room of versions, and so would its copies at other servers.
+   */
+  #bytesAhead({ following = 0 }: NewBody): number {
+    if (following === 0 || following === Infinity) return 0;
+    const margin = marginOf({ diskBytes: this.#options.space.bytesInAll ?? Infinity });
+    return Math.min(following, this.#arrivingBytes() + Math.min(slackBytesMax, margin));
+  }
+
+  /** The bytes that the uploads of known size will still write. */
+  #arrivingBytes(except?: FileWriter): number {
+    const writers = [...this.#options.bodies.writers].filter((one) => one !== except && !one.isInterrupted);
+    return sumOf(writers.map(({ missingBytes }) => missingBytes).filter(Number.isFinite));
   }
 
   /**
@@ -142,7 +168,7 @@ export class Room {
     // The log may have taken the room, or an earlier write the reserve.
     if (space.shrinkLog() && !space.isFull) yield;
     // Another upload may have made room since the last attempt began.
-    while (drops !== this.#drops || this.#dropVersions(needOf())) {
+    while (drops !== this.#drops || this.#dropAbandoned(needOf().bytes) || this.#dropVersions(needOf())) {
       drops = this.#drops;
       if (!space.isFull) yield;
     }
@@ -152,6 +178,20 @@ export class Room {
   *attemptsInReserve(bytes: () => number): Generator<void> {
     yield* this.#attemptsWithLeftovers();
     if (this.#options.space.borrow(bytes())) yield;
+    while (this.#dropAbandoned(bytes())) if (!this.#options.space.isFull) yield;
+  }
+
+  /** Releases the reserve for a write of so many bytes. Returns whether it fits, if need be without abandoned files. */
+  borrow(bytes: number): boolean {
+    const { space } = this.#options;
+    if (space.borrow(bytes)) return true;
+    this.regainReserve();
+    return !space.isFull && space.borrow(bytes);
+  }
+
+  /** Drops abandoned files while the disk is full. */
+  regainReserve(): void {
+    while (this.#options.space.isFull && this.#dropAbandoned(0));
   }
 
   *#attemptsWithLeftovers(): Generator<void> {
@@ -170,10 +210,8 @@ export class Room {
     const [{ size, following = 0 }, upTo] = [body, lastGroupFor(body)];
     if (size === undefined) return { bytes: writeBytesMin, upTo };
     if (writer === undefined) return { bytes: size, besides: following, upTo };
-    const writers = [...this.#options.bodies.writers].filter(({ isInterrupted }) => !isInterrupted);
     // The other uploads have to fit, too: they might take the room.
-    const others = writers.filter((other) => other !== writer && other.missingBytes < Infinity);
-    const rest = Math.max(following, sumOf(others.map(({ missingBytes }) => missingBytes)));
+    const rest = Math.max(following, this.#arrivingBytes(writer));
     // Its record needs room, too.
     return { bytes: writer.missingBytes + writeBytesMin, besides: rest, upTo };
   }
@@ -232,11 +270,24 @@ export class Room {
     return true;
   }
 
+  /** Drops the abandoned files for the next part of a write. Returns whether there were any. */
+  #dropAbandoned(bytes: number): boolean {
+    const { abandoned, space } = this.#options;
+    const hasDropped = abandoned.drop(stepOf(Math.max(bytes, writeBytesMin) + space.missingBytes));
+    if (hasDropped) {
+      this.#drops++;
+      this.noteUnfinished();
+    }
+    return hasDropped;
+  }
+
   /** Drops the versions for the next part of a write. Returns whether it has dropped anything. */
   #dropVersions({ bytes: own, besides = 0, upTo = "rows" }: Need): boolean {
-    const { drop, totals, space } = this.#options;
+    const { abandoned, drop, totals, space } = this.#options;
+    // Refuses the write: in a moment, it is known which staged files can go instead.
+    if (abandoned.needs.isInDoubt && abandoned.bytes > 0) return false;
     const all = Math.max(own, writeBytesMin) + space.missingBytes;
-    const bytes = Math.min(all, Math.max(stepBytesMin, stepShare * all));
+    const bytes = stepOf(all);
     const chosen = this.#choose({ bytes, besides: all - bytes + besides, upTo });
     const before = totals().versionBytes;
     const hasDropped = drop(chosen);
@@ -278,7 +329,8 @@ export class Room {
   /** Whether nothing has changed since a census, or it is too early for the next one. */
   #isCurrent(known: KnownCensus): boolean {
     const { bytes, versionBytes } = this.#options.totals();
-    const isSame = known.versionBytes === versionBytes && known.fileBytes === bytes;
+    const isSame = known.versionBytes === versionBytes && known.fileBytes === bytes &&
+      known.needs === this.#options.abandoned.needs.version;
     return (isSame && !hasProtectionEnded(known.protected, this.#options.versions)) ||
       this.#options.now() < known.until;
   }
@@ -287,12 +339,18 @@ export class Room {
     const { versions, totals, now } = this.#options;
     const [{ bytes: fileBytes, versionBytes }, beganAt] = [totals(), now()];
     const census = takeCensusNow(versions, { wantedBytes });
-    return this.#census = { ...census, fileBytes, versionBytes, until: now() + censusPause * (now() - beganAt) };
+    const until = now() + censusPause * (now() - beganAt);
+    return this.#census = { ...census, fileBytes, versionBytes, needs: this.#options.abandoned.needs.version, until };
   }
 
   #bytesOf(hashes: readonly string[]): number {
     return sumOf(hashes.map((sha256) => this.#options.bodies.sizeOf(sha256) ?? 0));
   }
+}
+
+/** How many of the bytes that a write needs are freed in one step. */
+function stepOf(bytes: number): number {
+  return Math.min(bytes, Math.max(stepBytesMin, stepShare * bytes));
 }
 
 function sumOf(numbers: readonly number[]): number {

@@ -22,6 +22,8 @@ export interface ProtectionOptions {
   readonly measure: () => StoreRoom;
   /** The bytes of all versions, with a shared body once for each. */
   readonly versionBytes: () => number;
+  /** The bytes of abandoned files, which `measure` does not count as free. */
+  readonly abandonedBytes?: () => number;
 }
 
 /** The protected copies of one store. */
@@ -96,8 +98,8 @@ export class Protection {
   /** Files alone may fill the disk. So a few protected bytes keep only as many free. */
   #leftOfDisk(room: StoreRoom): number {
     const { bytes } = this;
-    return bytes === 0
-      ? Infinity
-      : room.freeBytes + this.#options.gauge.bytes - bytes - Math.min(marginOf(room), bytes);
+    if (bytes === 0) return Infinity;
+    const { gauge, abandonedBytes } = this.#options;
+    return room.freeBytes + (abandonedBytes?.() ?? 0) + gauge.bytes - bytes - Math.min(marginOf(room), bytes);
   }
 }

@@ -152,7 +152,7 @@ export function excessOf(room: StoreRoom, { olderBytes, deletedBytes }: VersionB
 }
 
 /** The bytes of the disk that versions leave free. */
-export function marginOf({ diskBytes }: StoreRoom): number {
+export function marginOf({ diskBytes }: Pick<StoreRoom, "diskBytes">): number {
   return Math.min(freeShare * diskBytes, freeBytesMax);
 }
 
@@ -191,8 +191,8 @@ export function bytesOfName(name: string): number {
 }
 
 /**
- * Whether a file is staged ({@linkcode stagingFolder}). Such a file is stored like a version, but not dropped to make
- * room.
+ * Whether a file is staged ({@linkcode stagingFolder}). Such a file is stored like a version, but makes room only when
+ * it is abandoned (`abandoned_files.ts`).
  */
 export function isStaged(name: string): boolean {
   return name.startsWith(stagingFolder);

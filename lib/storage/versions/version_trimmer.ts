@@ -14,7 +14,7 @@ import {
   type KeptVersions,
   takeCensus,
 } from "./version_choice.ts";
-import { excessOf, type StoreRoom } from "./version_rules.ts";
+import { excessOf, marginOf, type StoreRoom } from "./version_rules.ts";
 
 /**
  * A census reads all versions. So the next one waits until writes have stored this many bytes for each version, or this
@@ -36,6 +36,8 @@ export interface VersionTrimmerOptions {
   /** The bytes of all versions, with a shared body once for each. */
   readonly versionBytes: () => number;
   readonly drop: (chosen: readonly Droppable[]) => void;
+  /** Drops some abandoned files. Returns whether there were any. */
+  readonly dropAbandoned?: () => boolean;
   /** Gives some of the freed room back to the disk. Returns whether there is more. */
   readonly shrink?: () => boolean;
   /** The bodies of new versions that may become differences in a moment. */
@@ -95,7 +97,7 @@ export class VersionTrimmer {
   }
 
   *#trim(): Generator<void> {
-    const { kept, measure, measureExactly, drop, shrink, unsized } = this.#options;
+    const { kept, measure, measureExactly, drop, dropAbandoned, shrink, unsized } = this.#options;
     const owed = this.#owedBytes;
     this.#isDue = false;
     const census = yield* takeCensus(kept, { wantedBytes: owed, unsized });
@@ -114,6 +116,8 @@ export class VersionTrimmer {
     // Bytes that have fitted are not owed any more. A write whose version has no size yet may still need room.
     this.#owedBytes -= isUnsized ? bytesOf(chosen) : Math.max(owed, bytesOf(chosen));
     this.#isDue &&= this.#owedBytes > this.#dueBytes;
+    // Their room has counted as free, and the disk is short even so. They are outside the other limits.
+    while (chosen.length > 0 && room.freeBytes < marginOf(room) && dropAbandoned?.()) yield;
     for (let start = 0; start < chosen.length; start += dropsAtOnce) {
       if (start > 0) yield;
       drop(chosen.slice(start, start + dropsAtOnce));

@@ -41,13 +41,16 @@ export function isSmall({ source, size }: Upload): boolean {
 export async function putPacks(
   client: RingClient,
   tasks: readonly Upload[],
-  { limit, done }: {
+  { limit, isWhole = false, done }: {
+    /** Whether the files are of use only if all of them fit. */
+    readonly isWhole?: boolean;
     readonly limit: UploadLimit;
     readonly done: (task: Upload, kept: KeptFile & { readonly size: number }) => void;
   },
 ): Promise<void> {
   const queue = new SmallFiles(tasks.filter(isSmall).sort(compareHashes).values());
   let [bytesMax, isRefused] = [bytesAtFirst, false];
+  let unsentBytes = isWhole ? tasks.reduce((sum, { size }) => sum + size, 0) : 0;
   const work = async () => {
     for (;;) {
       await limit.begin();
@@ -55,7 +58,8 @@ export async function putPacks(
       if (pack.length === 0) return limit.end();
       const begunAt = performance.now();
       try {
-        const kept = await client.putPack(pack);
+        const kept = await client.putPack(pack, { following: Math.max(0, unsentBytes - bytesIn(pack)) });
+        unsentBytes -= bytesIn(pack);
         const ms = performance.now() - begunAt;
         limit.end({ size: bytesIn(pack), ms });
         bytesMax = bytesAfter(bytesMax, ms);

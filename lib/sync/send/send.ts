@@ -176,6 +176,7 @@ class Sender {
   }
 
   async *preview(steps: readonly Step[], facts: PreviewFacts): ReturnType<typeof sendPreview> {
+    using _ = this.#remote.keepConnection();
     const ready = yield* this.#stage(steps);
     if (ready === undefined) return undefined;
     const lines = [...this.#private.folders, ...this.#linesOf(ready)];
@@ -245,8 +246,10 @@ class Sender {
         return { type: "failed" as const, step, error };
       }
     };
+    // A mirror's note must not wait for a film that does not fit.
+    const restAfter = (step: Upload) => this.#options.mode !== "whole" && isSmall(step) ? 0 : unsentBytes - step.size;
     const put = stageBy((client, step) =>
-      putFile(client, step, { remote, progress, stages: true, following: unsentBytes - step.size })
+      putFile(client, step, { remote, progress, stages: true, following: restAfter(step) })
     );
     const withoutRoom = new Map<Upload, Failure>();
     for await (const failure of remote.each(uploads, { act: put, sizeOf, limit: this.#limit })) {
@@ -279,6 +282,7 @@ class Sender {
       if (this.#status?.packs === undefined) return;
       await putPacks(client, uploads, {
         limit: this.#limit,
+        isWhole: this.#options.mode === "whole",
         done: (step, staged) => {
           // The PUT of a file that has changed reports that.
           if (step.expected !== undefined && step.expected.sha256 !== staged.sha256) return;

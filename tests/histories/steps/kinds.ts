@@ -9,6 +9,7 @@ import { listDeleted, purgeDeleted, restoreMoved, undelete } from "./bin.ts";
 import { forget, join, listAccess } from "./computers.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
+import { cancelledCommands } from "./cancelled_commands.ts";
 import { fillingDisk } from "./filling_disk.ts";
 import { download, mirror, preview, privateMirror, publish, sync } from "./folders.ts";
 import { guestPut, promote, putHidden } from "./guests.ts";
@@ -110,6 +111,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     remount,
     overfill,
     squeeze,
+    cancelledCommands,
     fillingDisk,
     reusedNames,
     protectedPhotos,

@@ -35,6 +35,7 @@ const all: Required<Facts> = {
   sender: "9f86d081",
   mounted: true,
   isContent: true,
+  stagedAgainBy: ["0000000001"],
 };
 
 Deno.test("each fact is read as it was written, alone and with the others", () => {

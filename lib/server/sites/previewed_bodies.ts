@@ -1,0 +1,90 @@
+/** Reads the lists of all previews in a store, so that their files do not give way to other uploads. */
+import { ListDecoder, previewIn } from "../../protocol/change_list.ts";
+import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import { forEachInTurns, Turns } from "../../runtime/turn.ts";
+import type { AbandonedFiles } from "../../storage/space/abandoned_files.ts";
+import { shortHash } from "../../storage/space/staging_needs.ts";
+import { BodyDamagedError, type Store } from "../../storage/store.ts";
+import type { Job, Jobs } from "../jobs.ts";
+
+/** Dependencies of {@linkcode PreviewedBodies}. */
+export interface PreviewedBodiesOptions {
+  readonly store: Store;
+  readonly abandoned: AbandonedFiles;
+  readonly jobs: Jobs;
+}
+
+/** The bodies that the previews on one server's disk need. */
+export class PreviewedBodies implements Job {
+  readonly purpose = "read the previews";
+  readonly #options: PreviewedBodiesOptions;
+  /** When the last preview with each body ends, in milliseconds since 1970. */
+  readonly #until = new Map<number, number>();
+  /** The hashes of the staged files that may be previews. */
+  readonly #unread = new Set<string>();
+  /** Whether the files from before the start were added to `#unread`. */
+  #isListed = false;
+
+  constructor(options: PreviewedBodiesOptions) {
+    this.#options = options;
+  }
+
+  get areRead(): boolean {
+    return this.#isListed && this.#unread.size === 0;
+  }
+
+  has(sha256: string): boolean {
+    return (this.#until.get(shortHash(sha256)) ?? 0) >= Date.now();
+  }
+
+  noteStaged({ sha256 }: FileRecord): void {
+    this.#unread.add(sha256);
+    void this.#options.jobs.wake(this);
+  }
+
+  isDue(): boolean {
+    return !this.areRead;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const turns = new Turns();
+    for (const hashes of this.#isListed ? [] : this.#options.abandoned.listPreviews()) {
+      for (const sha256 of hashes) this.#unread.add(sha256);
+      await turns.share();
+      if (signal.aborted) return;
+    }
+    this.#isListed = true;
+    for (const sha256 of this.#unread) {
+      if (turns.isOver) await turns.share();
+      if (signal.aborted) return;
+      await this.#read(sha256);
+      this.#unread.delete(sha256);
+    }
+  }
+
+  async #read(list: string): Promise<void> {
+    const body = this.#options.store.openBody(list);
+    if (body === undefined) return;
+    const decoder = new ListDecoder();
+    try {
+      let end: number | undefined;
+      for await (const chunk of body.chunks()) {
+        const until = end ??= previewIn(chunk)?.until;
+        if (until === undefined) return;
+        await forEachInTurns(decoder.decode(chunk), ({ sha256 }) => sha256 && this.#keep(shortHash(sha256), until));
+      }
+      await forEachInTurns(this.#until, ([key, until]) => until < Date.now() && this.#until.delete(key));
+      this.#options.abandoned.needs.version++;
+    } catch (error) {
+      // The first is no list. The second is staged again when it is repaired.
+      if (!(error instanceof ProtocolError || error instanceof BodyDamagedError)) throw error;
+    } finally {
+      body.close();
+    }
+  }
+
+  #keep(key: number, until: number): void {
+    this.#until.set(key, Math.max(until, this.#until.get(key) ?? 0));
+  }
+}
