@@ -1,7 +1,6 @@
 /** The problems of servers whose `--domain` or `--acme` differ (`lib/server/sites/ring_domains.ts`), with their words. */
 import type { AuthorityConflict, Condition, MissingDomain } from "../ring/health_answer.ts";
 import type { ListedMember } from "../ring/status_answer.ts";
-import { system } from "../runtime/system/system.ts";
 import { type Found, hashOf } from "./found_problem.ts";
 import { nameOf, type Words } from "./problem_words.ts";
 
@@ -32,7 +31,9 @@ export function findDomainProblems(about: Reporter): Found[] {
 }
 
 function describeMissing(server: string, missing: readonly MissingDomain[]): Words {
-  const flags = missing.map(({ name, folder }) => `--domain ${name}=${system.shellWord(folder)}`);
+  const flags = missing.map(({ name, folder }) =>
+    `--domain ${name}=${/^[\p{L}\d_./-]+$/u.test(folder) ? folder : JSON.stringify(folder)}`
+  );
   const effects = [...Map.groupBy(missing, ({ isRefused }) => isRefused)].map(([isRefused, some]) =>
     `Visitors of ${shortList(some.map(({ name }) => name))} get ${isRefused ? "an error" : "another site"} there.`
   );

@@ -72,7 +72,7 @@ export class HealthNotes implements Job {
   readonly retryMs = 30_000;
   /** When the lasting states of this server began, and when members were found gone, by their IDs. */
   readonly since = new Map<string, number>();
-  /** Since when it lacks domains of other servers, by their names. */
+  /** The domains of other servers that it lacks, each with the date on which it noticed that. */
   readonly missingDomains = new Map<string, number>();
   /** The first port that the server has chosen for each purpose. */
   readonly ports = new Map<string, number>();
