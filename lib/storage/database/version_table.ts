@@ -13,7 +13,7 @@ import { StagingNeeds } from "../space/staging_needs.ts";
 import type { EndedVersion } from "../store.ts";
 import { keptBody, type RecordChange, type RecordTotals } from "../store_rules.ts";
 import { ExpiryClock, type JumpFile } from "../versions/expiry_clock.ts";
-import { GapEdges } from "../versions/gap_edges.ts";
+import { findHalfSave, GapEdges } from "../versions/gap_edges.ts";
 import { HeldBodies } from "../versions/held_bodies.ts";
 import type { Removal, RemovalReason } from "../versions/removals.ts";
 import { surplusOf } from "../versions/thinning.ts";
@@ -229,7 +229,7 @@ export class VersionTable implements KeptVersions {
     return this.rows.find(version) !== undefined;
   }
 
-  versionBefore(record: FileRecord): EndedVersion | undefined {
+  versionBefore(record: FileRecord): StoredVersion | undefined {
     return this.rows.findBefore(record);
   }
 
@@ -285,6 +285,8 @@ export class VersionTable implements KeptVersions {
   lose(version: StoredVersion, how: Loss): void {
     if (!isStaged(version.record.name)) this.#noteMissing(version, how);
     this.#drop(version, how);
+    const half = how.reason === "time" ? undefined : findHalfSave(version.record, this);
+    if (half !== undefined) this.#drop(half, how);
   }
 
   /** Notes that a late write, or a version of another server, is not kept, as the disk is full. */

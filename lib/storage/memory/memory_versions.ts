@@ -3,7 +3,7 @@ import { type FileRecord, stagingFolder } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { BodyReferences } from "../body.ts";
 import { ExpiryClock } from "../versions/expiry_clock.ts";
-import { GapEdges } from "../versions/gap_edges.ts";
+import { findHalfSave, GapEdges } from "../versions/gap_edges.ts";
 import { type RemovalReason, Removals } from "../versions/removals.ts";
 import { SortedList, SortedNames } from "../sorted_list.ts";
 import type { EndedVersion, VersionsOptions } from "../store.ts";
@@ -126,7 +126,7 @@ export class MemoryVersions {
     return [this.#look(name) ?? [], this.of(name).map(({ record }) => record)].flat();
   }
 
-  versionBefore({ name, stamp }: FileRecord): EndedVersion | undefined {
+  versionBefore({ name, stamp }: FileRecord): NumberedVersion | undefined {
     return this.of(name).find(({ record }) => record.stamp < stamp);
   }
 
@@ -212,6 +212,8 @@ export class MemoryVersions {
   #lose(version: NumberedVersion, reason: RemovalReason): void {
     this.#missing.dropped.add(version.ended, reason === "time" ? undefined : version.record.name);
     this.#drop(version, reason);
+    const half = reason === "time" ? undefined : findHalfSave(version.record, this);
+    if (half !== undefined) this.#drop(half, reason);
   }
 
   /** Whether a version has a body. A staged file does not count. */

@@ -9,7 +9,7 @@
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import type { EndedVersion } from "../store.ts";
-import { firstContentOf, type NamedFile, type ReadRecords, splitIntoFiles } from "./named_files.ts";
+import { firstContentOf, isStepOfSave, type NamedFile, type ReadRecords, splitIntoFiles } from "./named_files.ts";
 import type { RemovalReason } from "./removals.ts";
 import type { MissingVersions } from "./version_gaps.ts";
 import { formatLogCursor } from "./version_rules.ts";
@@ -30,11 +30,25 @@ export interface EdgeNotes {
 }
 
 /** The versions of one store. */
-interface Versions {
+interface Versions<Version = EndedVersion> {
   readonly keepAtLeastMs: number;
   readonly recordsOf: ReadRecords;
   /** The newest version of a record's name that is older than the record. */
-  versionBefore(record: FileRecord): EndedVersion | undefined;
+  versionBefore(record: FileRecord): Version | undefined;
+}
+
+/**
+ * The tombstone of the save that has written a content, if it has to go with that content, as in `thinning.ts`. Alone,
+ * it would split the document into two files, and the older content would look deleted.
+ */
+export function findHalfSave<Version extends EndedVersion>(
+  content: FileRecord,
+  versions: Versions<Version>,
+): Version | undefined {
+  const tombstone = content.deleted ? undefined : versions.versionBefore(content);
+  if (!tombstone?.record.deleted || !isStepOfSave(tombstone.record, content)) return undefined;
+  const older = versions.versionBefore(tombstone.record);
+  return older === undefined || older.record.deleted ? undefined : tombstone;
 }
 
 /** Writes and reads the notes of one store. */

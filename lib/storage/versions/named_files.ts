@@ -80,7 +80,8 @@ function isSameFile(
   return next.sha256 === content.sha256 || tombstones.every((tombstone) => isStepOfSave(tombstone, next));
 }
 
-function isStepOfSave(tombstone: FileRecord, next: FileRecord): boolean {
+/** Whether a program has moved a document aside with this tombstone, to write the `next` content. */
+export function isStepOfSave(tombstone: FileRecord, next: FileRecord): boolean {
   const aside = movedTo(tombstone);
   return aside !== undefined && isOneCommand(tombstone, next) && completesSave(next, aside);
 }
@@ -120,7 +121,11 @@ function findSavedDocument(aside: FileRecord, read: ReadRecords): string | undef
   if (document === undefined || folderAbove(document) !== folderAbove(aside.name)) return undefined;
   const records = read(document);
   const next = records.findLast(({ stamp, deleted }) => !deleted && stamp > aside.stamp);
-  if (next === undefined || !completesSave(next, aside.name)) return undefined;
+  if (next === undefined) return undefined;
+  // Only a save loses its tombstone while the content before it stays.
+  const before = records.find(({ stamp }) => stamp <= aside.stamp);
+  if (before?.sha256 === aside.sha256 && !before.deleted) return document;
+  if (!completesSave(next, aside.name)) return undefined;
   // If this save was thinned out, the next one shows how the document is saved.
   const isThinned = !records.some(({ stamp }) => stamp === aside.stamp);
   return isThinned || isSoonAfter(next, aside) ? document : undefined;

@@ -66,6 +66,33 @@ testAsOwner("the error for the ID of a dropped command prints a dry run with its
   assertEquals(await contents(owner), photos("d"));
 }, options);
 
+for (const onDisk of [false, true]) {
+  testAsOwner(
+    `saves by renames keep the first content, and fill no bin, ${onDisk ? "on disk" : "in memory"}`,
+    async (owner) => {
+      await owner.send({ method: "PUT", target: "/d/talk", body: "first".padEnd(2 * photoBytes) });
+      const before = new Date().toISOString();
+      await owner.run("log");
+      for (let n = 0; n < 16; n++) {
+        // Each program has a command of its own.
+        const headers = { "User-Agent": `office${n}` };
+        const move = (target: string, Destination: string) =>
+          owner.send({ method: "MOVE", target, headers: { ...headers, Destination } });
+        const body = `${n}`.padEnd(2 * photoBytes);
+        assert(await owner.send({ method: "PUT", target: n < 12 ? `/d/A${n}` : "/d/talk", body, headers }) < 300);
+        if (n >= 12) continue;
+        await move("/d/talk", `/d/B${n}`);
+        await move(`/d/A${n}`, "/d/talk");
+        await owner.send({ method: "DELETE", target: `/d/B${n}`, headers });
+      }
+      assertStringIncludes((await owner.run("list --deleted")).output, "no deleted files");
+      await owner.run(`restore d/talk --at ${before}`);
+      assertEquals((await contents(owner))["d/talk"]?.trim(), "first");
+    },
+    { ...options, onDisk },
+  );
+}
+
 testAsOwner("a version under an earlier name comes back although the new name has a gap", async (owner) => {
   owner.save({ "new.jpg": "photo" });
   await put(owner, "other");
