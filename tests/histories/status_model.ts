@@ -163,11 +163,7 @@ export class StatusModel {
       if (!trouble?.isSure) this.noteWorse(text);
       // A disk at its limit is full again and again, and each reboot hides who has --notify.
       const overMs = isOf(recent, "full", "room", "unwatched") ? dueMs.long : dueMs.usual;
-      // A server that is off does not catch up, and nobody sees whether it has room.
-      const lasts = trouble !== undefined || (isOf(recent, "behind", "full") && recent.server?.isRunning === false) ||
-        // For the owner, a server is off until its all-clear.
-        (isOf(recent, "gone") && this.#open.has(`gone ${recent.server?.id}`));
-      if (lasts || lastedMs < overMs || !this.#ring.canSend) continue;
+      if (trouble !== undefined || this.#seemsToLast(recent) || lastedMs < overMs || !this.#ring.canSend) continue;
       this.#sent.delete(text);
       this.#recent.delete(text);
     }
@@ -179,6 +175,15 @@ export class StatusModel {
       this.#mayHaveForgotten = false;
     }
     return [...wrong, ...findOpen(), ...findUnsent().map(({ text }) => `no message says that ${text}`)];
+  }
+
+  /** Whether the alarm about a trouble still stands, although the trouble is not in the truth. */
+  #seemsToLast(trouble: Trouble): boolean {
+    const { server, kinds: [kind] } = trouble;
+    const isOpen = this.#open.has(`${kind} ${server?.id}`);
+    // A server that is off watches no other one, does not catch up, and shows nobody whether it has room.
+    if (kind === "unwatched") return isOpen && this.#ring.servers.some(({ isRunning }) => !isRunning);
+    return kind === "gone" ? isOpen : isOf(trouble, "behind", "full") && server?.isRunning === false;
   }
 
   #isAnyRunning(names: ReadonlySet<string>): boolean {
