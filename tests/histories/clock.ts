@@ -153,6 +153,8 @@ export async function passTime(ms: number): Promise<void> {
 /** Lets any time pass quickly. Servers run at its start and end, and are suspended in between. */
 export async function passLongTime(ms: number): Promise<void> {
   await passTime(awakeMs.before);
+  // The last timers may have sent requests, which would time out.
+  while (!await isSilent());
   skip(Math.max(0, ms - awakeMs.before - awakeMs.after));
   await passTime(awakeMs.after);
 }
