@@ -30,7 +30,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   commands: false,
   undoBytes: true,
   keepMs: false,
-  keepAtLeastMs: true,
+  keepAtLeastMs: false,
   changes: true,
   withPrivateFlag: true,
   older: true,
