@@ -272,6 +272,7 @@ export const quickFiles = {
   "storage/sorted_list_test.ts": () => import("../storage/sorted_list_test.ts"),
   "storage/store_rules_test.ts": () => import("../storage/store_rules_test.ts"),
   "storage/versions/dropped_files_test.ts": () => import("../storage/versions/dropped_files_test.ts"),
+  "storage/versions/gap_edges_test.ts": () => import("../storage/versions/gap_edges_test.ts"),
   "storage/versions/named_files_test.ts": () => import("../storage/versions/named_files_test.ts"),
   "storage/versions/version_gauge_test.ts": () => import("../storage/versions/version_gauge_test.ts"),
   "storage/write_ahead_log_test.ts": () => import("../storage/write_ahead_log_test.ts"),

@@ -20,16 +20,20 @@ export class EdgeTable implements EdgeNotes {
     const row = this.#prepare("SELECT lacks_first, 0.0 + replaced_at AS at FROM gap_edges WHERE cursor = ?").get(
       cursor,
     );
-    return row && { lacksFirst: row.lacks_first === 1, ...(typeof row.at === "number" && { replacedAt: row.at }) };
+    return row && {
+      ...(row.lacks_first !== null && { lacksFirst: row.lacks_first === 1 }),
+      ...(typeof row.at === "number" && { replacedAt: row.at }),
+    };
   }
 
-  set(cursor: string, { lacksFirst = false, replacedAt }: EdgeNote): void {
+  set(cursor: string, { lacksFirst, replacedAt }: EdgeNote): void {
     if (!this.#exists) {
       this.#database.prepare(`
-        CREATE TABLE gap_edges (cursor TEXT PRIMARY KEY, lacks_first INTEGER NOT NULL, replaced_at REAL)
+        CREATE TABLE gap_edges (cursor TEXT PRIMARY KEY, lacks_first INTEGER, replaced_at REAL)
         STRICT, WITHOUT ROWID`).run();
     }
-    this.#prepare("REPLACE INTO gap_edges VALUES (?, ?, ?)").run(cursor, Number(lacksFirst), replacedAt ?? null);
+    const lacks = lacksFirst === undefined ? null : Number(lacksFirst);
+    this.#prepare("REPLACE INTO gap_edges VALUES (?, ?, ?)").run(cursor, lacks, replacedAt ?? null);
   }
 
   delete(cursor: string): void {

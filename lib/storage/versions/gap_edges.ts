@@ -1,8 +1,8 @@
 /**
  * Notes on the records beside a dropped version. They keep two facts that only the dropped version has shown.
  *
- * 1. **The next content is not the first one of its file.** Otherwise `--keep-at-least` would protect the oldest copy of
- *    a nightly dump, week after week.
+ * 1. **Whether the next content is the first one of its file.** Otherwise `--keep-at-least` would protect the oldest
+ *    copy of a nightly dump, week after week, or no photo that began as an empty file.
  * 2. **The time at which the previous version was replaced.** That is usually its end. But a server that was away ends a
  *    version when it catches up (`receivedAt`), and a restore would fill the gap with that version.
  */
@@ -16,7 +16,7 @@ import { formatLogCursor } from "./version_rules.ts";
 
 /** The note on one record. */
 export interface EdgeNote {
-  /** Whether the first content of its file was dropped. */
+  /** Whether the first content of its file was dropped. Absent if that is unknown. */
   readonly lacksFirst?: boolean;
   /** When a dropped version has replaced it, in milliseconds since 1970, if that was before its end. */
   readonly replacedAt?: number;
@@ -80,9 +80,9 @@ export class GapEdges {
   /** Whether the oldest kept content of a file is the first one that it has had. */
   hasFirstContent(file: NamedFile): boolean {
     const first = firstContentOf(file);
+    if (first === undefined || file.contents.some((content) => this.#noteOf(content)?.lacksFirst)) return false;
     // Versions that went before the server had the flag, or that it has never fetched, have left only their gap.
-    if (first === undefined || this.#missing.endsAt(stampMillis(first.stamp), first.name)) return false;
-    return !file.contents.some((content) => this.#noteOf(content)?.lacksFirst);
+    return this.#noteOf(first)?.lacksFirst === false || !this.#missing.endsAt(stampMillis(first.stamp), first.name);
   }
 
   #noteOnPrevious(version: FileRecord): void {
@@ -92,10 +92,16 @@ export class GapEdges {
 
   #noteOnNext(version: FileRecord): void {
     const { name, stamp, sha256 } = version;
-    for (const file of splitIntoFiles(this.#versions.recordsOf(name))) {
+    const records = this.#versions.recordsOf(name);
+    const successor = records.findLast((record) => record.stamp > stamp);
+    for (const file of splitIntoFiles(records)) {
+      const first = firstContentOf(file);
+      if (first !== undefined && first === successor && this.hasFirstContent(file)) {
+        this.#add(first, { lacksFirst: false });
+      }
       const next = file.contents[file.contents.findIndex((content) => content.stamp === stamp) - 1];
       if (next === undefined) continue;
-      const isFirst = firstContentOf(file)?.stamp === stamp && next.sha256 !== sha256;
+      const isFirst = first?.stamp === stamp && next.sha256 !== sha256;
       if (isFirst || this.#noteOf(version)?.lacksFirst) this.#add(next, { lacksFirst: true });
     }
   }
