@@ -3,15 +3,14 @@ import { ListDecoder, previewIn } from "../../protocol/change_list.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
-import type { AbandonedFiles } from "../../storage/space/abandoned_files.ts";
 import { shortHash } from "../../storage/space/staging_needs.ts";
-import { BodyDamagedError, type Store } from "../../storage/store.ts";
+import { type Abandoned, BodyDamagedError, type Store } from "../../storage/store.ts";
 import type { Job, Jobs } from "../jobs.ts";
 
 /** Dependencies of {@linkcode PreviewedBodies}. */
 export interface PreviewedBodiesOptions {
   readonly store: Store;
-  readonly abandoned: AbandonedFiles;
+  readonly abandoned: Abandoned;
   readonly jobs: Jobs;
 }
 

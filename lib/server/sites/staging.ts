@@ -1,8 +1,7 @@
 /** Connects a store with the parts of its server that know which staged files are needed (`staging_needs.ts`). */
 import { stagingFolder } from "../../ring/file_record.ts";
 import { nextTurn } from "../../runtime/turn.ts";
-import type { AbandonedFiles } from "../../storage/space/abandoned_files.ts";
-import type { Store } from "../../storage/store.ts";
+import type { Abandoned, Store } from "../../storage/store.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import { PreviewedBodies } from "./previewed_bodies.ts";
 import { RunningCommands, type RunningCommandsOptions } from "./running_commands.ts";
@@ -40,7 +39,7 @@ class Counting implements Job {
   readonly purpose = "count the abandoned files";
   #isWanted = true;
 
-  constructor(readonly abandoned: AbandonedFiles, readonly jobs: Jobs) {}
+  constructor(readonly abandoned: Abandoned, readonly jobs: Jobs) {}
 
   noteChange({ isUsual }: { readonly isUsual: boolean }): void {
     this.abandoned.needs.version++;
