@@ -171,7 +171,9 @@ export class PermittedList {
     await this.#revive();
     this.#releaseCopiedFolders();
     let open = await this.#findOpen(this.#copies);
-    if (!this.#isSingle && await this.#closeNewFolders(open)) open = await this.#findOpen(open);
+    if (!this.#isSingle && await this.#closeNewFolders(open.concat(await this.#findMarked()))) {
+      open = await this.#findOpen(open);
+    }
     for (const { index, name, from } of open) {
       const line = this.lines[index] ?? { name };
       const was = factOf(line, "was");
@@ -339,6 +341,17 @@ export class PermittedList {
       if (!copy.readers.every((readers) => isCovered(readers, guard))) open.push(copy);
     }
     return open;
+  }
+
+  /** Finds the copies that leave a private folder, but have a mark of their own. Each gets the readers of that folder. */
+  async #findMarked(): Promise<readonly Copy[]> {
+    const marked: Copy[] = [];
+    await forEachInTurns(this.#copies, (copy) => {
+      if (aclOf(this.lines[copy.index]) !== "private") return;
+      const [place, destination] = [copy.from, copy.name].map((name) => this.#folders.findHere(folderAbove(name)));
+      if (place !== undefined && destination === undefined) marked.push({ ...copy, readers: [{ users: [], place }] });
+    });
+    return marked;
   }
 
   /** Makes each new folder private that is the copy of a protected folder. Returns whether it has found any. */
