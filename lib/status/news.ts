@@ -62,7 +62,8 @@ export class ProblemNews {
   /** When each problem was first seen, and when each of those that were sent was first missed. */
   #seen = new Map<string, number>();
   #over = new Map<string, number>();
-  #firstLookAt: number | undefined;
+  /** The incarnations of the servers that were gone at the first look. */
+  #goneAtStart: ReadonlyMap<string, number | undefined> | undefined;
   /** When the site went down, unless a message has said so. That makes a problem worse which was already sent. */
   #siteDownAt: number | undefined;
 
@@ -72,8 +73,8 @@ export class ProblemNews {
 
   /** Returns the news. Their `told` is the object `before` if nothing has changed. */
   look(health: Health, before: Told, { now, date, seenByOthers = [] }: Look): News {
-    this.#firstLookAt ??= now;
     const { problems } = health;
+    this.#goneAtStart ??= new Map(problems.map(({ key, incarnation }) => [key, incarnation]));
     const told = withPresentKeys(before, problems);
     const over = Object.entries(told).flatMap(([key, sent]) => {
       const end = endOf({ ...sent, key }, { health, date });
@@ -117,12 +118,12 @@ export class ProblemNews {
   }
 
   #isNews(
-    { key, id, size = Infinity, incarnation = 0 }: Problem,
+    { key, id, size = Infinity }: Problem,
     { sent, date }: { sent: Sent | undefined; date: number },
   ): boolean {
     if (sent === undefined) return true;
     // The server was back before this one started, and the note of its all-clear may be lost.
-    if (incarnation > (sent.incarnation ?? Infinity) && this.#seen.get(key) === this.#firstLookAt) return true;
+    if ((this.#goneAtStart?.get(key) ?? 0) > (sent.incarnation ?? Infinity)) return true;
     return sent.id !== id && size > (sent.size ?? 0) && date - sent.at >= repeatMs;
   }
 

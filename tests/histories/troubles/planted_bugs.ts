@@ -134,8 +134,8 @@ export const statusBugs: readonly PlantedBug[] = [
     name: "an alarm about an earlier absence stands for the next one",
     rule: "status",
     file: "lib/status/news.ts",
-    find: "incarnation > (sent.incarnation ?? Infinity)",
-    replace: "false",
+    find: "sent.incarnation ?? Infinity",
+    replace: "Infinity",
   },
   {
     name: "a slow webhook gets each alarm several times",
