@@ -136,6 +136,8 @@ async function findLost(client: RingClient, command: string): Promise<readonly s
   } catch (error) {
     // A server needs some seconds to store a change of very many files: people should not wait for that.
     if (error instanceof BusyError) return [];
+    // A server that still fetches older versions refuses the question. Its text would read as if the command had failed.
+    if (error instanceof RingError && error.kind === "failed" && !client.closed) return [];
     throw error;
   }
 }

@@ -1,7 +1,10 @@
 import { assertEquals } from "@std/assert";
+import { printLastLines } from "../../../lib/cli/files/last_lines.ts";
 import { previewUrls } from "../../../lib/cli/files/publish.ts";
+import { RingError } from "../../../lib/client/ring_error.ts";
 import type { SiteAddress } from "../../../lib/ring/request.ts";
 import { canUndo, commonName, urlOf } from "../../../lib/sync/places.ts";
+import { testAsOwner } from "../owner.ts";
 
 const names: [string[], string][] = [
   [["css/a.css"], "css/a.css"],
@@ -75,4 +78,14 @@ Deno.test("a site with a service worker is previewed at another origin, if its s
   assertEquals(rootOf("https://a.org/", { hasWorker: false }), "https://a.org/");
   assertEquals(rootOf("https://a.org/", { isCertified: false }), "https://a.org/");
   assertEquals(rootOf("https://10.0.0.1/"), "https://10.0.0.1/");
+});
+
+testAsOwner("a change ends without an error at a server that still fetches older versions", async (owner) => {
+  const context = owner.context();
+  context.beginCommand("delete a.txt");
+  const connect = context.connect.bind(context);
+  const refusal = new RingError("failed", "Cannot undo a command: this server is still getting the older versions");
+  context.connect = async () => Object.assign(await connect(), { findLost: () => Promise.reject(refusal) });
+  await printLastLines(context, { outcome: { json: {} }, names: ["a.txt"] });
+  assertEquals(context.output.split("\n")[0], `to take this back: ring undo ${context.commandId}`);
 });
