@@ -11,7 +11,7 @@ import type { Secret } from "../protocol/wire/secret.ts";
 import { portDefault } from "../ring/address.ts";
 import type { Progress, ProgressTotals, Report } from "../sync/report.ts";
 import { readCredentials, readSecret } from "./connection/credential_files.ts";
-import type { FoundRing } from "./connection/find_ring.ts";
+import { closedText, type FoundRing, otherServerAdvice } from "./connection/find_ring.ts";
 import type { ExitCode } from "./errors.ts";
 import { describeFailure } from "./failure.ts";
 import type { CommonSettings } from "./flags/common_flags.ts";
@@ -298,10 +298,8 @@ async function readConnectOptions(
 }
 
 /** The advice for the user if none of so many servers has answered. */
-function hintFor(
-  serverCount: number,
-  { joined, unnamed, isService, isServiceClosed, isDefault }: FoundRing,
-): string | undefined {
+function hintFor(serverCount: number, options: CommonSettings & FoundRing): string | undefined {
+  const { ip, joined, unnamed, closedFolder, isService, isServiceClosed, isDefault } = options;
   if (unnamed !== undefined) {
     const own = isServiceClosed ? "For the service of this machine, use sudo. " : "";
     return `nothing was stopped. ${own}To stop a server of the ring that you have joined, name it with --ip: ` +
@@ -318,6 +316,9 @@ function hintFor(
     const log = Deno.build.os === "linux" ? "`sudo journalctl -u ring`" : "its log";
     return `the service of this machine does not answer: ${log} says why`;
   }
+  if (closedFolder !== undefined) return closedText(closedFolder);
+  const other = ip === undefined ? otherServerAdvice(options) : undefined;
+  if (other !== undefined) return other;
   // The user has named a server. With only `--port`, there may be several default addresses.
   if (serverCount < 2 && !isDefault) return undefined;
   const start = isServiceClosed

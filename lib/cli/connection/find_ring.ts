@@ -52,6 +52,8 @@ export interface KnownRings {
   readonly settingsIn: (folder: string) => SavedSettings | undefined;
   /** The same with the secret of its `--secret-file`, if the user may read that. */
   readonly withSecretFileIn?: (folder: string) => SavedSettings | undefined;
+  /** Whether the folder of a server belongs to another user, as after `sudo ring server`. */
+  readonly isClosed?: (folder: string) => boolean;
   /** The rings that the user has joined, the last one first. */
   readonly joined: () => readonly JoinedRing[];
   /** The server that runs as a service, as {@linkcode readServiceSettings} finds it. */
@@ -73,6 +75,8 @@ export interface FoundRing {
   readonly isService?: true;
   /** Set if a server runs as a service on this machine, and the user may not read its address and secret. */
   readonly isServiceClosed?: true;
+  /** The folder of a server here that the command may mean, if the user may not read it. */
+  readonly closedFolder?: string;
   /** Set if the user has joined this ring, and the command may not choose just any of its servers. */
   readonly unnamed?: JoinedRing;
   /** Set if the addresses are the default ones: no flag, folder or service names a server. */
@@ -83,25 +87,45 @@ const nothing: KnownRings = { settingsIn: () => undefined, joined: () => [] };
 
 /** Looks in the current folder, and in the user's configuration. */
 export const thisMachine: KnownRings = {
-  settingsIn: (folder) => isServerFolder(folder) ? readSettings(folder) : undefined,
-  withSecretFileIn: (folder) => isServerFolder(folder) ? ignoring(unreadable, () => readWithSecret(folder)) : undefined,
+  settingsIn: (folder) => !isDenied(folder) && isServerFolder(folder) ? readSettings(folder) : undefined,
+  withSecretFileIn: (folder) => ignoring(unreadable, () => isServerFolder(folder) ? readWithSecret(folder) : undefined),
+  // `sudo -u` leaves a user in a working directory of somebody else. That is no sign of a server.
+  isClosed: (folder) => isDenied(folder) && !isDenied("."),
   joined: () => JoinedRings.ofUser().read(),
   service: readServiceSettings,
   successorIn: (folder, former) =>
     ignoring(unreadable, () => isReplaced(folder, former) ? readSettings(folder).secret : undefined),
 };
 
-/** Finds the ring to connect to. */
+function isDenied(folder: string): boolean {
+  try {
+    Deno.readDirSync(folder);
+    return false;
+  } catch (error) {
+    return error instanceof Deno.errors.PermissionDenied;
+  }
+}
+
+/**
+ * Finds the ring to connect to.
+ *
+ * @throws {LocalError} if the command is about the server in this folder, and the user may not read its settings.
+ */
 export function findRing(
   { ip, port, secretFile, secret: given, isForServer = false, stopsServer = false }: Target,
   known: KnownRings,
 ): FoundRing {
-  const { settingsIn, withSecretFileIn, joined, service: serviceOn }: KnownRings =
+  const { settingsIn, withSecretFileIn, isClosed, joined, service: serviceOn }: KnownRings =
     secretFile === undefined && given === undefined ? known : nothing;
   // With --ip, a command may mean another server than the one in this folder.
   const here = (ip === undefined ? withSecretFileIn?.(folderOf(port)) : undefined) ?? settingsIn(folderOf(port));
+  const closedFolder = ip === undefined && isClosed?.(folderOf(port)) ? folderOf(port) : undefined;
+  if (closedFolder !== undefined && (isForServer || stopsServer)) throw new LocalError(closedText(closedFolder));
+  const closed = optional("closedFolder", closedFolder);
   const [last] = ip === undefined && port === undefined && !(isForServer && here !== undefined) ? joined() : [];
-  if (last !== undefined && !stopsServer) return { addresses: last.addresses, secret: last.secret, joined: last };
+  if (last !== undefined && !stopsServer) {
+    return { addresses: last.addresses, secret: last.secret, joined: last, ...closed };
+  }
   const service = here === undefined ? serviceOn?.(ip === undefined ? port : undefined) : undefined;
   const own = service === "closed" ? undefined : service;
   const settings = here ?? (ip === undefined || ip === own?.ip ? own : undefined);
@@ -131,13 +155,44 @@ export function findRing(
     ...((settings?.secret ?? ofService[0] ?? successor) !== undefined && { isAtServer: true }),
     ...(own !== undefined && own === settings && { isService: true }),
     ...(service === "closed" && ip === undefined && { isServiceClosed: true }),
+    ...closed,
     ...optional("unnamed", last),
     ...((settings ?? ip ?? port) === undefined && { isDefault: true }),
   };
 }
 
-/** The warning for a command that changes a joined ring, if a server of another ring runs in the folder `root`. */
-export function otherRingWarning({ joined }: FoundRing, root = "."): string | undefined {
+/** The advice about the folder of a server that the user may not read. */
+export function closedText(folder: string): string {
+  return `"${folder}" belongs to another user: for the server in this folder, use sudo`;
+}
+
+/**
+ * The advice about a server that runs in this folder, at another address than those that were tried. A command never
+ * uses it unasked, as it may be of another ring.
+ */
+export function otherServerAdvice(
+  { addresses, secretFile, secret, isAtServer }: Target & FoundRing,
+): string | undefined {
+  // With a secret from the user, `findRing` does not read the server's address from its folder.
+  const needsIp = secretFile !== undefined || (secret !== undefined && !isAtServer);
+  return ignoring(unreadable, () => {
+    for (const port of portsWithData().filter((port) => isInUse(folderOf(port)))) {
+      const { ip } = readSettings(folderOf(port));
+      if (addresses.includes(formatAddress({ host: ip ?? ipDefaults[0], port }))) continue;
+      const flags = `${needsIp && ip !== undefined ? `--ip ${ip} ` : ""}--port ${port}`;
+      return `the server of ${folderOf(port)} is running: to use it, add ${flags}`;
+    }
+  });
+}
+
+/** The warning for a command that changes a ring, if the folder `root` may have a server of another ring. */
+export function otherRingWarning(
+  { joined, closedFolder, addresses: [first] }: FoundRing,
+  root = ".",
+): string | undefined {
+  if (closedFolder !== undefined) {
+    return `Using the ring of ${localAddressOf(first ?? "")}. ${closedText(closedFolder)}`;
+  }
   if (joined === undefined) return undefined;
   const addresses = joined.addresses.map(localAddressOf);
   const isOther = (port: number) => {

@@ -56,3 +56,24 @@ testOnMachine("a bare leave takes the only server of the joined ring that runs o
   assertMatch(declined.lines().join(), /Stop 10.0.0.1:4043, .*Nothing was stopped/);
   assertMatch(await reader.run("ring leave --yes"), /^10.0.0.1:4043 leaves the ring/);
 }, { ignore: (await needsOwnNetwork()).ignore || needsProgram("script").ignore });
+
+testOnMachine(
+  "commands work beside the folder of another user's server, and a write says where it goes",
+  async (machine) => {
+    await using reader = await Reader.open(machine);
+    await reader.startRing();
+    reader.save({ "a.txt": "a" });
+    // In a user namespace of its own, a command is not root.
+    const type = async (line: string, before = ":") =>
+      (await reader.type(`${before}; unshare --user ring ${line}`)).lines().join("\n");
+    await reader.run("mkdir -p ring-data/4043; chmod 0 ring-data/4043");
+    assertMatch(await type("put a.txt"), /^ring: Using the ring of 10\.0\.0\..* use sudo\nput a\.txt/);
+    assertEquals(await type("get a.txt"), "a");
+    for (const line of ["leave", "invite", "list --port 4043"]) {
+      assertMatch(await type(line), /^ring: .*"ring-data\/4043" belongs to another user: .* use sudo$/);
+    }
+    assertMatch(await type("delete a.txt", "cd ring-data/4043"), /^deleted a\.txt/);
+    await reader.run("rmdir ring-data/4043");
+  },
+  await needsOwnNetwork(),
+);
