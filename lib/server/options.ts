@@ -106,6 +106,8 @@ export interface ServerOptions {
   readonly onWeb?: (url: string) => void;
   /** Called with the URL of the ring's page, if that has a port of its own. */
   readonly onPage?: (url: string) => void;
+  /** Called with the URL of the ring's page, once this server knows that the page shares the port of the site. */
+  readonly onSharedPage?: (url: string) => void;
   /**
    * Decides at the start whether the ring's page gets an origin of its own from now on, at all servers. `isNewRing` is
    * true for the first start of a first server. If absent, the ring stays as it is. Only for rings with a secret.

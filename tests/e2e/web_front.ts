@@ -21,7 +21,7 @@ export function webOrigin(server: ServerProcess): string {
 }
 
 /**
- * The origin of a server's page, if the page has its own port.
+ * The origin of a server's page.
  *
  * @throws {Error} if the server has not printed it.
  */

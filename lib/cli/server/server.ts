@@ -6,7 +6,7 @@ import { type Credentials, dayOf } from "../../protocol/wire/credentials.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, parseAddress } from "../../ring/address.ts";
 import { configureLog, jsonLine, logger, logsJson, logsToJournal } from "../../runtime/log.ts";
-import { flagAdvice, isGranted, readVariable } from "../../runtime/permissions.ts";
+import { flagAdvice, isGranted, isPlainBuild, readVariable } from "../../runtime/permissions.ts";
 import { mayAsk } from "../../runtime/question.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../server/options.ts";
 import { startServer, stopTimeoutMs } from "../../server/server.ts";
@@ -73,8 +73,9 @@ Output
     listening 127.0.1.1:4043
     data /home/ada/ring-data/4043
     web http://127.0.1.1:8043/
+    page http://127.0.1.1:8043/_ring/
     ring 127.0.1.1:4043 -> 127.0.1.1:4044 -> (127.0.1.1:4043)
-  Open the web address in a browser to see the files, and /_ring/ there to see the ring.
+  Open the web address in a browser to see the files, and the page to see the ring.
   Logs go to stderr. Ctrl-C makes the server leave the ring and stop, after up to 30 s for
   running downloads; the second Ctrl-C stops it at once.
 
@@ -214,6 +215,7 @@ async function startWith(
         // `href` leaves out the default port.
         onWeb: (url) => output.print(`web ${new URL(url).href}`),
         onPage: (url) => output.printPage(url),
+        ...(!isPlainBuild && { onSharedPage: (url) => output.printPage(url) }),
         // A ring that gets its first secret has no logins to keep.
         separatesPage: (isNewRing) => isNewRing || made.length > 0,
         onSharedOrigin: () => hintAtSeparatePage(folder),

@@ -23,7 +23,7 @@ const log = logger("server");
 export const separatePageLine: ListedFile = { name: ownNames.separatePage, contentType: "application/octet-stream" };
 
 /** Dependencies of {@linkcode PageOrigin}. */
-export interface PageOriginOptions extends Pick<ServerOptions, "onPage" | "onSharedOrigin"> {
+export interface PageOriginOptions extends Pick<ServerOptions, "onPage" | "onSharedPage" | "onSharedOrigin"> {
   readonly front: WebFront;
   readonly driver: Pick<Driver, "isCurrent" | "read">;
   readonly activity: Activity;
@@ -40,8 +40,9 @@ export class PageOrigin implements Job {
   /** Whether this server has started the ring, and has not stored the file yet. */
   #isRequested = false;
   #isSeparate = false;
-  /** Whether the ring may be of an older release, and its owner was not told yet that there is a choice. */
+  /** Whether the ring may be of an older release, whose owner does not know that there is a choice. */
   #isHintDue = true;
+  #isSharedReported = false;
   #opening: Promise<void> | undefined;
   #url: string | undefined;
   #isFollowing = false;
@@ -92,7 +93,7 @@ export class PageOrigin implements Job {
   /** Looks whether the ring has changed its choice. Requests do that at once. */
   #follow(): void {
     if (!this.#isFollowing) return;
-    const { driver, activity, backend, onSharedOrigin } = this.#options;
+    const { driver, activity, backend, front, onSharedPage, onSharedOrigin } = this.#options;
     if (this.#version !== activity.ownFiles) {
       this.#version = activity.ownFiles;
       const record = driver.read((store) => store.look(ownNames.separatePage));
@@ -101,9 +102,10 @@ export class PageOrigin implements Job {
     }
     this.#isSeparate = this.#isChosen || this.#isRequested || backend.privacy.now.site !== undefined;
     if (this.#isSeparate) this.#opening ??= this.#open();
-    if (!this.#isHintDue || this.#isSeparate || !driver.isCurrent) return;
-    this.#isHintDue = false;
-    onSharedOrigin?.();
+    if (this.#isSharedReported || this.#isSeparate || !driver.isCurrent) return;
+    this.#isSharedReported = true;
+    onSharedPage?.(`${front.urls.ring}_ring/`);
+    if (this.#isHintDue) onSharedOrigin?.();
   }
 
   async #open(): Promise<void> {

@@ -21,6 +21,7 @@ testOnMachine("a single server prints its addresses, and a ring of one", async (
     `listening ${ip}:4043`,
     `data ${await Deno.realPath(machine.path("ring-data/4043"))}`,
     `web http://${ip}:8043/`,
+    `page http://${ip}:8043/_ring/`,
     `ring ${ip}:4043 -> (${ip}:4043)`,
   ]);
   assertEquals(server.stderr, "");

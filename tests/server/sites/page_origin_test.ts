@@ -8,6 +8,7 @@ import { makeLoginReference, startSession } from "../../../lib/protocol/wire/tok
 import type { ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { loginsPerUserMax } from "../../../lib/web/auth/logins.ts";
+import { eventually } from "../../support/eventually.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { ask, type HttpAnswer, type HttpRequest } from "../../web/exchange.ts";
 
@@ -303,4 +304,15 @@ testWithNet("a ring stores a bounded number of logins, and a full one still lets
   assertEquals((await full.page("GET /_ring/log.json", cookieOf(answer))).status, 200);
   await full.page("POST /_ring/logout", cookieOf(answer));
   assertEquals((await full.page("GET /_ring/log.json", cookieOf(answer))).status, 401);
+});
+
+testWithNet("a joining server reports the site's port for its page only if the ring shares that port", async () => {
+  for (const isSeparate of [true, false]) {
+    const urls: string[] = [];
+    const report = (url: string) => void urls.push(url);
+    await using first = await startWithFiles({ separatesPage: () => isSeparate });
+    await using second = await start({ previous: first.address, onPage: report, onSharedPage: report });
+    await eventually(() => urls.length > 0);
+    assertEquals(urls, [isSeparate ? `http://${second.address}/_ring/` : `${second.web}_ring/`]);
+  }
 });
