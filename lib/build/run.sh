@@ -34,7 +34,12 @@ run() {
   export DENO_DIR DENO_NO_UPDATE_CHECK=1
   deno=$1 start=$2/start.js
   shift 2
-  permissions=$("$deno" run @FLAGS@ "$start" --permissions "$@" </dev/null) || exit
+  permissions=$("$deno" run @FLAGS@ "$start" --permissions "$@" </dev/null) || {
+    code=$?
+    # The program itself answers this question with the exit code 0 or 2.
+    [ "$code" != 1 ] || echo "ring: @DAMAGED@" >&2
+    exit "$code"
+  }
   # The shell would take [2001:db8::1] for a pattern.
   set -f
   # shellcheck disable=SC2086

@@ -3,7 +3,7 @@
 #
 # The first start unpacks them into a private directory in the user's cache. Every start checks that
 # the files are complete and belong to the user, and then runs the program.
-# The cache may be deleted at any time. Made by lib/build/executable.ts.
+# The cache may be deleted while no server runs. Made by lib/build/executable.ts.
 
 content='@CONTENT@'         # SHA-256 of the unpacked files
 head_bytes='@HEAD_BYTES@'   # this script, with line breaks at its end

@@ -1,4 +1,5 @@
 /** Fills in the shell scripts that start the program with Deno and its permissions. */
+import { damagedText } from "../cli/start/start.ts";
 import { commonFlags, envNames, isolationFlags } from "./permissions.ts";
 
 /**
@@ -7,10 +8,11 @@ import { commonFlags, envNames, isolationFlags } from "./permissions.ts";
  */
 const runtimeEnvNames: readonly string[] = ["TERM", "LANG", "LC_ALL", "TZ", "TMPDIR", "PATH"];
 
-/** The values of `run.sh`: the flags of `deno run`, and a pattern for the variables that the program gets. */
+/** The values of `run.sh`: the flags of `deno run`, a pattern for the variables that the program gets, and an error. */
 const runValues: Readonly<Record<string, string>> = {
   FLAGS: [...commonFlags, ...isolationFlags, "--quiet"].map(quote).join(" "),
   ENVIRONMENT: [...envNames, ...runtimeEnvNames].join(" | "),
+  DAMAGED: damagedText("${start%/*}/"),
 };
 
 /** Reads a script in this folder, and replaces each `@NAME@` by its value. */

@@ -63,10 +63,24 @@ export async function start(url: string, { form, ...built }: BuiltReach & { form
   // `ring --version` and `ring --help` connect to nothing.
   if (!command?.startsWith("-")) seedRandomness();
   const bundle = new URL(bundleFor(Deno.args), url);
-  const program: Program = form === "module"
-    ? await import(bundle.href)
-    : runScript(bundle, codeCacheFor(Deno.args, Deno.env.get("DENO_DIR")));
+  const program: Program = form === "module" ? await import(bundle.href) : loadScript(bundle);
   await program.runProcess();
+}
+
+/** Loads a bundle. Ends the process if the file is damaged: the start script checks only its size. */
+function loadScript(bundle: URL): Program {
+  try {
+    return runScript(bundle, codeCacheFor(Deno.args, Deno.env.get("DENO_DIR")));
+  } catch (error) {
+    if (!(error instanceof SyntaxError || error instanceof ReferenceError)) throw error;
+    console.error(`ring: ${damagedText(decodeURIComponent(new URL(".", bundle).pathname))}`);
+    return Deno.exit(1);
+  }
+}
+
+/** The error for a folder whose program does not load. */
+export function damagedText(folder: string): string {
+  return `The program in ${folder} seems damaged. If that folder is in a cache, delete it; otherwise install ring again`;
 }
 
 /**

@@ -224,6 +224,18 @@ Deno.test("the self-extracting executable", needed, async (t) => {
     assert(kept.includes("args"));
     assertEquals(kept.filter((name) => name.includes("code_cache")), []);
   });
+  await t.step("names the folder to delete if an unpacked file is damaged", async () => {
+    const cache = join(directory, "cache/ring");
+    const folder = join(cache, ...namesIn(cache));
+    for (const path of [join(folder, "client.js"), join(folder, "start.js")]) {
+      const zeros = new Uint8Array(Deno.statSync(path).size);
+      Deno.removeSync(path);
+      Deno.writeFileSync(path, zeros, { mode: 0o500 });
+      const { code, stderr } = await run(output, ["args"]);
+      assertStringIncludes(stderr, `ring: The program in ${folder}/ seems damaged`);
+      assertEquals(code, 1);
+    }
+  });
 });
 
 Deno.test("a file of deno compile has the program and its flags, and is kept only if it works", needed, async () => {
