@@ -1,5 +1,7 @@
 /** `--http2` and `--access-log-format`, with curl and GoAccess. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { eventually } from "../../support/eventually.ts";
+import { ringCommand } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { needsProgram } from "../web_front.ts";
 import { startHttp2Site } from "./http2_site.ts";
@@ -51,3 +53,16 @@ testOnMachine("GoAccess reads the combined log of both protocols, and it has no 
   assertEquals(hitsIn(vhosts), { "a.test": 6, "b.test": 4, [machine.ip]: 1, "-": 2 });
   assertEquals(hitsIn(referring_sites), { "news.test": 10 });
 }, needsProgram("curl", "openssl", "goaccess"));
+
+// Without that flag, `Deno.serve` also aborts the signal of a request that has succeeded.
+testOnMachine("HTTP/2 works without no-legacy-abort, which a compiled file ignores", async (machine) => {
+  const program = ringCommand().filter((word) => word !== "--unstable-no-legacy-abort");
+  const { server, origin, put } = await startHttp2Site(machine, { program, flags: ["--verbose"] });
+  const text = "0123456789".repeat(2_000_000);
+  for (const name of ["whole", "cut"]) await put(name, text);
+  assert((await machine.run([`${origin}/whole`], curl)).stdout === `${text} 200 2`);
+  await machine.run(["--max-filesize", "1", `${origin}/cut`], curl);
+  await eventually(() => /GET "\/cut" .*broken off/.test(server.stderr));
+  assert(!/"\/whole" .*broken off/.test(server.stderr), server.stderr);
+  assertEquals(await server.stop("SIGTERM"), 0);
+}, needsProgram("curl", "openssl"));
