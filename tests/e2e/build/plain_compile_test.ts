@@ -14,7 +14,7 @@ import { needsProgram } from "../web_front.ts";
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const source = [`--config=${root}deno.json`, `${root}main.ts`];
 const ip = "127.0.1.1";
-const plainFlags = [`--allow-net=${ip}`, "--allow-read", "--allow-write"];
+const plainFlags = ["--no-code-cache", `--allow-net=${ip}`, "--allow-read", "--allow-write"];
 const fullBuild = "build it with `deno task compile`";
 
 /** The packages that the program imports. */

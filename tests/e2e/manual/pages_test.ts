@@ -4,7 +4,9 @@
  * `deno test -A tests/e2e/manual/ -- --write` writes the real output into the pages instead. Where a page leaves out
  * lines with `…` and one of the others has changed, it gets the whole output: shorten that again.
  */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { posix } from "node:path";
+import { fileURLToPath } from "node:url";
 import { eventually } from "../../support/eventually.ts";
 import { manualPages, readPage, root } from "../../support/manual_pages.ts";
 import { needsOwnNetwork } from "../../support/own_network.ts";
@@ -37,6 +39,18 @@ function ringWith(files: Readonly<Record<string, string>>, ...commands: readonly
 }
 
 const scenes: Readonly<Record<string, Scene>> = {
+  "../README.md": {
+    start: (reader) => reader.run(`cp -r '${fileURLToPath(root)}'{test_files,LICENSE} .; ln -s ../bin/ring .`),
+    before: [
+      [/put/, (reader) => reader.until("ring status", /on both servers/)],
+      [/--get/, async (reader) => {
+        await reader.stop(/ring server$/, "SIGKILL");
+        const { child, lines } = await reader.type("./ring client --get index.html");
+        assertMatch(lines().join(), /; the server of ring-data\/4044 is running: to use it, add --port 4044$/);
+        assertEquals((await child.status).code, 5);
+      }],
+    ],
+  },
   "tutorials/one-machine.md": {
     before: [
       [/^echo Hello/, (reader) => reader.until("ring status", /on all 3 servers/)],
@@ -55,6 +69,12 @@ const scenes: Readonly<Record<string, Scene>> = {
       "rm site/old.html; echo '<h1>News</h1>' > site/index.html",
     ),
     before: [[/--preview/, (reader) => reader.save({ "site/index.html": "<h1>More news</h1>" })]],
+  },
+  "guides/move-site.md": {
+    start: ringWith({
+      "public/index.html": "<h1>Hello</h1>",
+      "public/_redirects": "/api/* https://example.org/:splat 200",
+    }),
   },
   "guides/password.md": {
     start: ringWith(
@@ -153,7 +173,7 @@ const isWriting = Deno.args.includes("--write");
 const ignore = (await needsOwnNetwork()).ignore || needsProgram("curl").ignore;
 
 for (const [name, scene] of Object.entries(scenes)) {
-  const page = `docs/${name}`;
+  const page = posix.join("docs", name);
   testOnMachine(`the commands of ${page} print what it shows`, async (machine) => {
     await using reader = await Reader.open(machine);
     const markdown = readPage(page);
@@ -186,7 +206,7 @@ async function typeExamples(examples: readonly Example[], { reader, scene }: { r
     if (steps[0]?.[0].test(command)) await steps.shift()?.[1](reader);
     const typed = await reader.type(tokens.fillIn(command));
     // A server may print more lines after it is ready.
-    const withinMs = command.startsWith("ring server") ? 10_000 : 0;
+    const withinMs = /^(\.\/)?ring server/.test(command) ? 10_000 : 0;
     const printed = await eventually(() => findPrinted(shown, typed.lines()), { withinMs }).catch(() => {
       if (!isWriting) assertEquals(typed.lines(), shown, `$ ${command}`);
     });
