@@ -29,19 +29,27 @@ class PublicFiles {
     return !this.#rules.byPassword(name, this.#site).has("stranger");
   }
 
-  /** The files that everybody reads, although no `_headers` says `! Basic-Auth` for them. */
-  get undeclared(): (readonly [string, Content])[] {
-    const opened = [...this.#all].flatMap(([name, { content }]) => {
-      const folder = this.#rules.hasPasswords(name) && !name.startsWith(mountedFolder) ? openedBy(content) : undefined;
-      return folder === undefined ? [] : { top: parentOf(name), folder: parentOf(name) + folder };
+  /** Whether the password of a file is one that a folder outside the site has set itself. */
+  hasOwnPassword(name: string): boolean {
+    const top = this.#rules.hasPasswords(name) ? parentOf(name) : this.#rules.nearestPassword(name, this.#site)?.site;
+    return Boolean(top) && !top?.startsWith(this.#site);
+  }
+
+  /** The files that everybody reads. */
+  get open(): (readonly [string, Content])[] {
+    return [...this.files].filter(([name]) => !this.hasPassword(name)).map(([name, { content }]) => [name, content]);
+  }
+
+  /** Whether a `_headers` says `! Basic-Auth` for a file. A folder's own password ends by none outside the file's. */
+  hasConsent(name: string, { wasOwn }: { wasOwn: boolean }): boolean {
+    return this.#all.entries().some(([headers, { content }]) => {
+      const [top, folder] = [parentOf(headers), openedBy(content)];
+      if (folder === undefined || !this.#rules.hasPasswords(headers) || top.startsWith(mountedFolder)) return false;
+      const isOutside = top === "" || !isWithin(name, top);
+      if (wasOwn && isOutside && !name.startsWith(mountedFolder)) return false;
+      const address = top === this.#site && isOutside ? top + name : name;
+      return isWithin(address, top) && isWithin(`${address}/`, top + folder);
     });
-    const isDeclared = (name: string) =>
-      opened.some(({ top, folder }) => {
-        const address = top === this.#site && !isWithin(name, top) ? top + name : name;
-        return isWithin(address, top) && isWithin(`${address}/`, folder);
-      });
-    return [...this.files].filter(([name]) => !this.hasPassword(name) && !isDeclared(name))
-      .map(([name, { content }]) => [name, content]);
   }
 }
 
@@ -61,7 +69,7 @@ export class KeptPasswords {
   /** Each as `NAME CONTENT`. */
   readonly #werePublic = new Set<string>();
   readonly #hadPassword = new Set<string>();
-  /** The versions of the site's folder that have ended with a password, each as `NAME STAMP`. */
+  /** The public versions that have ended with a password, each as `NAME STAMP`. */
   readonly #endedWithPassword = new Set<string>();
 
   /**
@@ -80,7 +88,7 @@ export class KeptPasswords {
       else files.set(name, { content });
     }
     const [before, after] = [new PublicFiles(model.files, model), new PublicFiles(files, model)];
-    const open = [...after.files.keys()].filter((name) => !after.hasPassword(name));
+    const open = after.open.map(([name]) => name);
     // The consent has to be for the folder of the password.
     const isConsent = ({ name, content = "" }: Write) =>
       openedBy(content) !== undefined && openedBy(content) === passwordIn(model.files.get(name)?.content ?? "")?.folder;
@@ -89,7 +97,15 @@ export class KeptPasswords {
     const hadPassword = ({ source }: Write) =>
       source !== undefined &&
       (before.hasPassword(source.name) || this.#hadPassword.has(`${source.name} ${source.content}`));
-    return after.undeclared.some(([name]) => writes.some((write) => write.name === name && hadPassword(write)));
+    // The `_headers` of an older version may be gone, and the ring refuses in doubt.
+    const mayBeOwn = ({ source }: Write) =>
+      source !== undefined &&
+      (model.files.get(source.name)?.stamp === source.stamp
+        ? before.hasOwnPassword(source.name)
+        : !isWithin(source.name, model.privacy.site ?? ""));
+    return writes.some((write) =>
+      open.includes(write.name) && hadPassword(write) && !after.hasConsent(write.name, { wasOwn: mayBeOwn(write) })
+    );
   }
 
   /** Follows a step. Returns the files that it has opened without consent. */
@@ -108,10 +124,14 @@ export class KeptPasswords {
     return found;
   }
 
-  #noteEnds({ files, rules, privacy: { site } }: Earlier, after: Files): void {
-    for (const { name, stamp } of files.values()) {
-      const hasEnded = site !== undefined && isWithin(name, site) && after.get(name)?.stamp !== stamp;
-      if (hasEnded && !rules.byPassword(name, site).has("stranger")) this.#endedWithPassword.add(`${name} ${stamp}`);
+  #noteEnds(earlier: Earlier, after: Files): void {
+    const { site } = earlier.privacy;
+    if (site === undefined) return;
+    const before = new PublicFiles(earlier.files, earlier);
+    for (const { name, stamp } of earlier.files.values()) {
+      if (!before.files.has(name) || after.get(name)?.stamp === stamp) continue;
+      const counts = isWithin(name, site) ? before.hasPassword(name) : before.hasOwnPassword(name);
+      if (counts) this.#endedWithPassword.add(`${name} ${stamp}`);
     }
   }
 
@@ -123,7 +143,7 @@ export class KeptPasswords {
         leafOf(name) !== "_headers" && !before.hasPassword(name) && after.hasPassword(name)
       );
     // A bucket keeps no versions.
-    for (const [name, content] of after.undeclared.filter(([name]) => !name.startsWith(mountedFolder))) {
+    for (const [name, content] of after.open.filter(([name]) => !name.startsWith(mountedFolder))) {
       const wasPublic = this.#werePublic.has(`${name} ${content}`);
       const mayOpen = leafOf(name) === "_headers" || addsPassword || (kind === "undo" && wasPublic);
       // A folder from a bucket replaces another one in steps: the first one deletes that with its `_headers`.
@@ -132,16 +152,22 @@ export class KeptPasswords {
       const isRaced = kind === "race" && !earlier.files.has(name) &&
         writes.some((write) => write.name === name && write.source === undefined);
       const isLater = isRaced || (file?.isFromBucket && file !== earlier.files.get(name));
-      if (before.hasPassword(name) && !isLater && !mayOpen) yield `${name} has lost its password`;
+      const isLost = before.hasPassword(name) && !after.hasConsent(name, { wasOwn: before.hasOwnPassword(name) });
+      if (isLost && !isLater && !mayOpen) yield `${name} has lost its password`;
       if (before.files.get(name)?.content === content) continue;
       const { source, isUploaded } = writes.findLast((write) => write.name === name && write.content === content) ?? {};
       if (source === undefined || isUploaded) continue;
       const isSource = ({ name, stamp }: { name: string; stamp: string }) =>
         name === source.name && stamp === source.stamp;
-      const hadPassword = earlier.files.values().some(isSource)
+      const isCurrent = earlier.files.values().some(isSource);
+      const hadPassword = isCurrent
         ? before.files.has(source.name) && before.hasPassword(source.name)
-        : view.stored.some(isSource) && this.#endedWithPassword.has(`${source.name} ${source.stamp}`);
-      if (hadPassword) yield `everybody reads ${content} at ${name}, which had a password at ${source.name}`;
+        : !earlier.privacy.hides(source.name) && view.stored.some(isSource) &&
+          this.#endedWithPassword.has(`${source.name} ${source.stamp}`);
+      const wasOwn = isCurrent ? before.hasOwnPassword(source.name) : !isWithin(source.name, model.privacy.site ?? "");
+      if (hadPassword && !after.hasConsent(name, { wasOwn })) {
+        yield `everybody reads ${content} at ${name}, which had a password at ${source.name}`;
+      }
     }
   }
 }

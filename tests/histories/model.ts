@@ -25,7 +25,17 @@ import type { Computer } from "./computers.ts";
 import { applies, type Exception, type ReaderException } from "./exceptions.ts";
 import { FolderMarks } from "./folder_marks.ts";
 import { type Author, authorAmong } from "./guest_files.ts";
-import { type Content, isFolder, isWithin, leafOf, type Member, mountedFolder, parentOf, passwordIn } from "./names.ts";
+import {
+  type Content,
+  exemptedBy,
+  isFolder,
+  isWithin,
+  leafOf,
+  type Member,
+  mountedFolder,
+  parentOf,
+  passwordIn,
+} from "./names.ts";
 import { everybody, isBeforeLink, isReaderOf, isWriterOf, type Person, type Visitor } from "./people.ts";
 import { type Deployed, type PutBy, putByAfter } from "./spared_files.ts";
 import type { Setup } from "./script.ts";
@@ -191,7 +201,7 @@ export class PlaceRules {
   /** All private folders: the ring also closes some itself (`folder_marks.ts`). */
   readonly closedByRing: ReadonlySet<string>;
   readonly #files: ReadonlyMap<string, RuleFile>;
-  readonly #passwords: readonly { site: string; folder: string; member: Member }[];
+  readonly #passwords: readonly { site: string; folder: string; member: Member; exempt: string | undefined }[];
 
   constructor(
     files: ReadonlyMap<string, RuleFile>,
@@ -204,7 +214,7 @@ export class PlaceRules {
       const counts = this.hasPasswords(name) && !name.startsWith(mountedFolder);
       const password = counts ? passwordIn(content) : undefined;
       const site = parentOf(name);
-      return password ? { ...password, site, folder: site + password.folder } : [];
+      return password ? { ...password, site, folder: site + password.folder, exempt: exemptedBy(content) } : [];
     });
   }
 
@@ -239,15 +249,22 @@ export class PlaceRules {
   byPassword(name: string, site: string): Readers {
     // No server reads a `_headers` in a bucket, so it may have passwords.
     if (this.hasPasswords(name) || (name.startsWith(mountedFolder) && leafOf(name) === "_headers")) return nobody;
+    const nearest = this.nearestPassword(name, site);
+    return nearest === undefined ? everybody : new Set([nearest.member]);
+  }
+
+  /** The password that decides about a file, and the folder of its `_headers`. */
+  nearestPassword(name: string, site: string): { site: string; member: Member } | undefined {
     const own = this.#passwordsAt(name).toSorted((a, b) => b.site.length - a.site.length);
     const atSite = isWithin(name, site) ? [] : this.#passwordsAt(site + name).filter((one) => one.site === site);
-    const [nearest] = [...own, ...atSite];
-    return nearest === undefined ? everybody : new Set([nearest.member]);
+    return own[0] ?? atSite[0];
   }
 
   #passwordsAt(name: string) {
     // A rule for `/a/*` also applies to `/a`, unless its `_headers` is in `a/`.
-    return this.#passwords.filter(({ site, folder }) => isWithin(name, site) && isWithin(`${name}/`, folder));
+    return this.#passwords.filter(({ site, folder, exempt }) =>
+      isWithin(name, site) && isWithin(`${name}/`, folder) && !(exempt && isWithin(`${name}/`, site + exempt))
+    );
   }
 }
 

@@ -104,6 +104,11 @@ export function openedBy(content: Content): string | undefined {
   return content.split(":")[3];
 }
 
+/** That folder, if it is exempted from a password for everything. */
+export function exemptedBy(content: Content): string | undefined {
+  return passwordIn(content)?.folder === "" ? openedBy(content) : undefined;
+}
+
 /** How many numbers a large file has, each on a line. */
 const largeLines = 11_667;
 

@@ -27,7 +27,7 @@ import { decodeRules, ruleBytesMax } from "../site/path_table.ts";
 import { likeHeaders, SiteHeaders } from "../site/site_headers.ts";
 import { listAll, unlisted } from "./newest_records.ts";
 import { isCovered, rulesAfter } from "./readers.ts";
-import type { Guard, SiteRules } from "./site_rules.ts";
+import type { SiteRules } from "./site_rules.ts";
 import type { Write } from "./write_intent.ts";
 
 /** The write of one file. A single small upload has its `body`. */
@@ -90,9 +90,8 @@ async function findOpenedAddress(write: PlannedWrite, headers: Line): Promise<Re
       if (guard === undefined && isSingle && !restores && await after.passwordOf(file.name)) return undefined;
       // A `_headers` that cannot be read protects nothing here: otherwise nobody could replace it.
       if (guard === undefined || "detail" in guard.protection) continue;
-      if (refusal !== undefined || !await isOpened(after, { name: file.name, within: guard.place, lost: guard })) {
-        continue;
-      }
+      const by = consentingFolder(backend, { name: file.name, setIn: [guard.site ?? ""] });
+      if (refusal !== undefined || !await isOpened(after, { name: file.name, within: guard.place, by })) continue;
       if (undone !== undefined && wasThere(backend, { file, stamp: undone })) continue;
       const keep = `keep the rule for ${guard.protection.path} in ${guard.site}${headersName}`;
       // Programs delete a folder file by file, in their own order. They go on with the others after this refusal.
@@ -107,18 +106,19 @@ async function findOpenedAddress(write: PlannedWrite, headers: Line): Promise<Re
 
 /** Cases 2 and 3. */
 async function findOpenedFile(write: PlannedWrite): Promise<Refused | undefined> {
-  const { backend, stored, before, after, turns } = write;
+  const { backend, stored, after, turns } = write;
   for (const line of stored) {
     if (turns.isOver) await turns.share();
-    const { name, readers, sources: [source] } = line;
-    const lost = source && await before.passwordOf(source.name);
+    const { name, readers } = line;
+    const setIn = await findFormerPasswords(write, line);
+    const by = consentingFolder(backend, { name, setIn });
     const isUncovered = readers !== undefined && !isCovered(readers, await after.passwordOf(name));
-    if (isUncovered || (await hadPassword(write, line) && await isOpened(after, { name, within: "", lost }))) {
+    if (isUncovered || (setIn.length > 0 && await isOpened(after, { name, within: "", by }))) {
       if (!folderOf(backend, name).hasRecords) {
-        const top = backend.privacy.now.site + headersName;
+        const top = (by || backend.privacy.now.site) + headersName;
         return refuse(name, `a ${headersName} in a bucket has no effect, so write the rule into ${top}`);
       }
-      const addPath = `first add its path to ${headersName}, with passwords, or with ${consent} to open it`;
+      const addPath = `first add its path to ${by}${headersName}, with passwords, or with ${consent} to open it`;
       return refuse(name, isUncovered ? `bring its ${headersName} along` : addPath);
     }
     if (await isMisnamed(backend, line) && await after.passwordOf(name) === undefined) {
@@ -130,25 +130,40 @@ async function findOpenedFile(write: PlannedWrite): Promise<Refused | undefined>
   return undefined;
 }
 
-/** Whether everybody reads a file, although no `_headers` says so for a place `within` this one. */
-async function isOpened(
-  rules: SiteRules,
-  { name, within, lost }: { name: string; within: string; lost: Guard | undefined },
-): Promise<boolean> {
-  if (await rules.passwordOf(name) !== undefined) return false;
-  return !(await rules.findDeclaredOpen(name, lost?.site))?.startsWith(within);
+/**
+ * The folder in which a `_headers` can consent to open a file; empty for any. The site says `! Basic-Auth` to exempt
+ * another public folder from its own password. So a password that was `setIn` such a folder needs the consent of the
+ * file's top folder, unless that is a bucket, where no `_headers` counts.
+ */
+function consentingFolder(backend: Backend, { name, setIn }: { name: string; setIn: readonly string[] }): string {
+  const { site = "" } = backend.privacy.now;
+  if (setIn.every((folder) => folder === "" || folder.startsWith(site))) return "";
+  const top = name.slice(0, name.indexOf("/") + 1);
+  return folderOf(backend, top + headersName).hasRecords ? top : "";
 }
 
-/** Whether the source of a line has a password, or the version that it brings back has ended with one. */
-async function hadPassword({ backend, before }: PlannedWrite, line: Line): Promise<boolean> {
+/** Whether everybody reads a file, although no `_headers` in the folder `by` says so for a place `within` this one. */
+async function isOpened(
+  rules: SiteRules,
+  { name, within, by }: { name: string; within: string; by: string },
+): Promise<boolean> {
+  if (await rules.passwordOf(name) !== undefined) return false;
+  const declared = await rules.findDeclaredOpen(name);
+  return !(declared?.place.startsWith(within) && declared.site?.startsWith(by));
+}
+
+/** The folders whose `_headers` protect the source of a line, or have protected the version that it brings back. */
+async function findFormerPasswords({ backend, before }: PlannedWrite, line: Line): Promise<readonly string[]> {
   const [source] = line.sources;
   const { name, stamp } = source ?? { name: line.name, ...factOf(line, "restores") };
-  if ((source ?? stamp) === undefined || line.size === 0 || !isPublished(backend.privacy.now, name)) return false;
-  if (source !== undefined && await before.passwordOf(name) !== undefined) return true;
+  if ((source ?? stamp) === undefined || line.size === 0 || !isPublished(backend.privacy.now, name)) return [];
+  const now = source && (await before.passwordOf(name))?.site;
   // A mirror can name a source that is deleted already.
   const versions = backend.past.versions(name);
   const end = versions.findLast((record, age) => stamp ? record.stamp > stamp : age === 0 && record.deleted);
-  return end !== undefined && factOf(end, "was")?.password === true;
+  // If that `_headers` is gone, it may have been in the file's own folder.
+  const then = end && factOf(end, "was")?.password ? before.passwordUntil(end)?.site ?? folderAbove(name) : undefined;
+  return [now, then].filter((folder) => folder !== undefined);
 }
 
 /** Whether a file has passwords, and nearly the name `_headers`. One from a backup keeps the readers that it had. */

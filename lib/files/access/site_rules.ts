@@ -161,23 +161,12 @@ export class SiteRules {
     );
   }
 
-  /**
-   * The file or folder for which a `_headers` says `! Basic-Auth`, if that includes this file. A site with a password
-   * for all its files needs that line to exempt another public folder. So there it does not count for a password that
-   * the other folder has set itself, in the `_headers` of `setIn`. That also holds when the site has ended its password,
-   * as the line is easily forgotten then.
-   */
-  async findDeclaredOpen(name: string, setIn = ""): Promise<string | undefined> {
-    const { site = "" } = this.#backend.privacy.now;
-    const index = `${site}index.html`;
-    const isExempt = setIn !== "" && !setIn.startsWith(site) && !name.startsWith(site) &&
-      ((await this.passwordOf(index))?.place ?? await this.findDeclaredOpen(index)) === site;
-    const find = async ({ folder, path }: Place) => {
-      if (isExempt && folder === site) return undefined;
+  /** The nearest rule that says `! Basic-Auth` for a file. */
+  findDeclaredOpen(name: string): FoundGuard {
+    return this.#searchPublished(name, async ({ folder, path }) => {
       const headers = await this.#newestHeaders(folder);
       return headers instanceof SiteHeaders ? headers.exceptionFor(path) : undefined;
-    };
-    return (await this.#searchPublished(name, find))?.place;
+    });
   }
 
   /**
@@ -244,9 +233,7 @@ export class SiteRules {
     if (isPrivate) return closed;
     // The passwords at the end of each version that had some; `undefined` if their `_headers` is gone.
     const ends = versions.flatMap((end, index) =>
-      factOf(end, "was")?.password && index + 1 < versions.length
-        ? [this.#passwordAmong(name, ({ stamp }) => stamp < end.stamp)]
-        : []
+      factOf(end, "was")?.password && index + 1 < versions.length ? [this.passwordUntil(end)] : []
     );
     const found = search(name, (place) => this.#findInPast(place)) ?? this.guardOf(name);
     return andThen(found, (guard) => {
@@ -280,9 +267,9 @@ export class SiteRules {
     }
   }
 
-  /** Whether this server still has a `_headers` that protected a version at its end. */
-  hadPassword({ record: { name }, end }: Version): boolean {
-    return this.#passwordAmong(name, ({ stamp }) => stamp < end.stamp) !== undefined;
+  /** The passwords that a file had until this record replaced or deleted it, if this server still has their `_headers`. */
+  passwordUntil(end: FileRecord): Guard | undefined {
+    return this.#passwordAmong(end.name, ({ stamp }) => stamp < end.stamp);
   }
 
   /** Finds the passwords of a file in the newest version of each `_headers` that passes a test. */
@@ -445,7 +432,7 @@ export interface Guard {
   readonly protection: Protection | Problem;
   /** The file itself, or the folder that is protected, with a slash at its end; empty for all files. */
   readonly place: string;
-  /** The folder of the `_headers` that has the passwords. */
+  /** The folder of the `_headers` that has the rule; empty if that is the site's, and the file is outside the site. */
   readonly site?: string;
   /** The private file or folder, if there is one; also if passwords open it. */
   readonly closed?: string;

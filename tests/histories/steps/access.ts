@@ -6,6 +6,7 @@ import { replaceMethod } from "../../server/double.ts";
 import { hurry } from "../clock.ts";
 import { cookiesIn } from "../http_connection.ts";
 import {
+  buckets,
   type Content,
   encodePath,
   foldersOf,
@@ -89,7 +90,7 @@ export function choosePassword(dice: Dice, folder: string): Content {
 
 /**
  * Uploads a `_headers` with a password: at the top of the ring, beside the folder, or in it. Or one that ends a
- * password.
+ * password, or that exempts another public folder from the site's.
  */
 export const password: StepKind<{ readonly name: string; readonly content: Content }> = {
   weight: 8,
@@ -99,6 +100,11 @@ export const password: StepKind<{ readonly name: string; readonly content: Conte
     if (set !== undefined && dice.chance(0.4)) {
       // Opens the folder that has the password. The new password is for a folder without files.
       return { name: set.name, content: `${choosePassword(dice, "none/")}:${passwordIn(set.content)?.folder}` };
+    }
+    const others = buckets.filter((folder) => privacy.site && folder !== privacy.site && !privacy.hides(folder));
+    if (others.length > 0 && dice.chance(0.4)) {
+      const rule = choosePassword(dice, dice.pick(["", "", "none/"]));
+      return { name: `${privacy.site}_headers`, content: `${rule}:${dice.pick(others)}` };
     }
     const folder = dice.folder();
     const above = dice.pick(["", "", parentOf(folder), folder]);

@@ -174,7 +174,7 @@ export class CarriedReaders {
       found.push({ users: isOpened ? users : [], place: closed, isPrivate: true });
     }
     if (password !== undefined) found.push({ users, place: password.place });
-    else if (was.password && !this.#rules.hadPassword(version)) found.push({ users, place: name });
+    else if (was.password && !this.#rules.passwordUntil(version.end)) found.push({ users, place: name });
     else if (closed === undefined) found.push(...this.#ofDeclaredFolder(record));
     return found;
   }
