@@ -1,16 +1,20 @@
 /** Decides whether a command asks its user. Only a terminal gets questions: a script cannot answer them. */
+import { AsyncLocalStorage } from "node:async_hooks";
 
 /** The facts about a command that prevent questions. */
 interface Asking {
   readonly yes?: boolean | undefined;
   readonly dryRun?: boolean;
-  readonly json?: boolean;
   /** Whether it runs until it is stopped. It may then be in the background, unless it prints to a terminal. */
   readonly isLasting?: boolean;
 }
 
-export function mayAsk({ yes, dryRun, json, isLasting }: Asking = {}): boolean {
-  return !yes && !dryRun && !json && Deno.stdin.isTerminal() && (!isLasting || Deno.stdout.isTerminal());
+/** Whether the running command has `--json`. It then asks nothing: a question would go to stdout, into the JSON. */
+export const printsJson = new AsyncLocalStorage<boolean>();
+
+export function mayAsk({ yes, dryRun, isLasting }: Asking = {}): boolean {
+  return !yes && !dryRun && !printsJson.getStore() && Deno.stdin.isTerminal() &&
+    (!isLasting || Deno.stdout.isTerminal());
 }
 
 /** Whether the user is asked, and says yes. */

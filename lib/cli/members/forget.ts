@@ -22,7 +22,7 @@ export const forgetCommand: Command = {
 `,
   flags: [yesFlag],
   async run(context, given) {
-    if (mayAsk({ yes: given.has("yes"), json: context.json })) await confirmOwn(context, given.argument.text);
+    if (mayAsk({ yes: given.has("yes") })) await confirmOwn(context, given.argument.text);
     return await forget(context, given.argument.text, { yes: given.has("yes") });
   },
 };
@@ -59,7 +59,7 @@ async function forget(context: CommandContext, name: string, { yes }: { yes: boo
   const computers = first === undefined ? [] : [first];
   for (const other of first?.sameMachine ?? []) {
     const own = other === context.computerName ? " That is this computer." : "";
-    const isWanted = agrees(`Forget ${other} on that machine, too?${own}`, { yes, json: context.json });
+    const isWanted = agrees(`Forget ${other} on that machine, too?${own}`, { yes });
     const forgotten = isWanted ? await forgetComputer(context, other) : undefined;
     if (forgotten !== undefined) computers.push(forgotten);
   }

@@ -284,7 +284,7 @@ async function prepareRing(
   }
   const isKnown = before !== undefined && !flags.dryRun;
   const assertState = isKnown ? guardState(path, { state, place: before }) : () => {};
-  const canAsk = mayAsk({ json: context.json, isLasting: true });
+  const canAsk = mayAsk({ isLasting: true });
   let answer: boolean | undefined;
   const askOnce = (prefix: string) => answer ??= askPrivate(prefix);
   let isConfirmed = before !== undefined || flags.dryRun || flags.yes;

@@ -97,7 +97,7 @@ Exit codes
     configureLog({ verbose, format, quiet: context.isQuiet, isJournal: writesToJournal() });
     for (const warning of warningsAboutMinutes(command.lastingFlags)) log.warn(warning);
     try {
-      const canAsk = mayAsk({ json: context.json, isLasting: true });
+      const canAsk = mayAsk({ isLasting: true });
       await serve(context, withSavedFlags(canAsk ? askForFormerFlags(command) : command));
       return { json: {} };
     } catch (error) {

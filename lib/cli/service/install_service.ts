@@ -46,7 +46,7 @@ export async function installServer(
 ): Promise<void> {
   assertSystemd();
   const before: Files = new Map([settingsFile, unitFile, dropInFile].map((path) => [path, readPrivateFile(path)]));
-  const { settings, warning } = chooseSettings(before.get(settingsFile) ?? "", { args, json: context.json });
+  const { settings, warning } = chooseSettings(before.get(settingsFile) ?? "", args);
   const variables = parseSettings(settings);
   const command = parseServerCommand([], (name) => variables.get(name));
   assertNoFlagLost(before.get(unitFile) ?? "", variables);
@@ -98,7 +98,7 @@ export async function installServer(
 }
 
 /** Merges the flags into the saved settings, with the former domains that the user wants to keep. */
-function chooseSettings(saved: string, { args, json }: { args: readonly string[]; json: boolean }) {
+function chooseSettings(saved: string, args: readonly string[]) {
   const place = { folder: Deno.cwd(), variables: readVariable };
   const merged = mergeSettings(saved, { ...place, args });
   const variables = parseSettings(merged);
@@ -107,7 +107,7 @@ function chooseSettings(saved: string, { args, json }: { args: readonly string[]
   // The server may have run by hand, or from a printed unit. If no domain is left, `endFlags` names these.
   const noted = data === undefined || given.length === 0 ? [] : findNotedTexts(data, "domain");
   const former = [...noted, ...domainsIn(saved)];
-  const { domains, warning } = chooseDomains(given, { former, canAsk: mayAsk({ json }) });
+  const { domains, warning } = chooseDomains(given, { former, canAsk: mayAsk() });
   const flags = domains.map((text) => `--domain=${text}`);
   return { settings: mergeSettings(merged, { ...place, args: flags, variables: () => undefined }), warning };
 }
