@@ -54,8 +54,9 @@ export function formPage(error = "", { stays = false } = {}): Content {
     "Log in to the ring",
     `<form method="post"${error && ' action="login"'}>
 <h1>Log in to the ring</h1>
+<p>Type <code>ring login</code> where you use the ring, and open the link that it prints.</p>
 <p>Has somebody sent you a link? Open it again: you need nothing else.</p>
-<p><label for="secret">The ring's secret, or the password of a key</label></p>
+<p><label for="secret">Or enter the password of a key</label></p>
 <p><input type="text" autocomplete="username" value="ring" hidden>
 <input id="secret" name="secret" type="password" autocomplete="current-password" required autofocus></p>
 ${stayField(stays)}
@@ -63,9 +64,8 @@ ${stayField(stays)}
 <p><button class="primary">Log in</button></p>
 <details>
 <summary>Where is the secret?</summary>
-<p>The secret is in the file <code>secret</code> of each server's data folder, for example
-<code>ring-data/4043/secret</code>. Or type <code>ring login</code> where you use the ring: it prints a link that
-logs you in. The password of a key works here, too.</p>
+<p>It works here, too, but if this device is stolen, you then have to change it. It is in the file <code>secret</code>
+of each server's data folder, for example <code>ring-data/4043/secret</code>.</p>
 </details>
 </form>
 `,
