@@ -1,7 +1,9 @@
 /**
- * The sentences about links that a write has moved, ended or brought back. Commands, mirrors and the page show them.
+ * The sentences about links that a write has moved, ended or brought back, and about keys that it has left behind.
+ * Commands, mirrors and the page show them.
  */
-import { quoteText } from "../protocol/records/name.ts";
+import { foldersAbove, quoteText } from "../protocol/records/name.ts";
+import type { ReachingKey } from "../ring/request.ts";
 
 /** The most sentences about one write, besides the one that counts the other links. */
 const sentencesMax = 5;
@@ -30,4 +32,15 @@ function describe(change: LinkChange, count: number): string {
   }
   const reason = change.isMoved ? ": links follow only a whole folder, to a name that is unused and not public" : "";
   return `${subject} ${has} ended${reason}`;
+}
+
+/** One sentence for each key that has a place in these moved folders, without a full stop. */
+export function describeLeftKeys(keys: readonly ReachingKey[], moved: ReadonlySet<string>): readonly string[] {
+  const all = keys.filter(({ isLink }) => !isLink).flatMap(({ name, places }) => {
+    const left = places.find((place) => foldersAbove(place.normalize()).some((folder) => moved.has(folder)));
+    const advice = "keys do not follow a folder. To give it the new name, make it again with `ring key add`";
+    return left === undefined ? [] : `The key ${quoteText(name)} stays at ${quoteText(left)}: ${advice}`;
+  });
+  const rest = all.length > sentencesMax ? ["Other keys stay behind, too: `ring key list` shows all"] : [];
+  return [...new Set(all.slice(0, sentencesMax)), ...rest];
 }

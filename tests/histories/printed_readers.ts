@@ -33,7 +33,20 @@ export function* wrongSentences(evidence: Evidence): Generator<string> {
   }
   yield* wrongGuests(evidence);
   if (reporting.has(command)) yield* wrongChanges(evidence);
+  if (command === "move") yield* wrongLeftKeys(evidence);
   if (command === "sync") yield* wrongDomains(evidence);
+}
+
+/** A key whose folder the owner has moved without a word, or that is named without a reason. */
+function* wrongLeftKeys({ result, intent, person, model, before }: Evidence): Generator<string> {
+  const { place: from = "" } = intent.route ?? {};
+  if (!result.isOk || !from.endsWith("/") || !before.files.keys().some((name) => isWithin(name, from))) return;
+  const isOwner = !model.guests.values().some(({ name }) => name === person.name);
+  for (const { name, grant, shared } of model.guests.values()) {
+    const isDue = !shared && grant !== undefined && isWithin(grant.place, from) && (isOwner || name === person.name);
+    if (isDue === result.text.includes(`The key "${name}" stays`)) continue;
+    yield `it ${isDue ? "does not say" : "says"} that ${name} stays behind`;
+  }
 }
 
 /** A domain that a deploy from outside its folder has locked without a word, or that it names without a reason. */

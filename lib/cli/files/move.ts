@@ -13,6 +13,7 @@ import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { countText } from "../../runtime/counts.ts";
+import { describeLeftKeys } from "../../status/link_changes.ts";
 import { askReaders, reportReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { areInBucket } from "../../sync/places.ts";
@@ -151,6 +152,10 @@ export async function moveFiles(
     await context.ask((client) => moveMarked(client, marked, route));
   }
   context.print(`${countText(tally.doneCount, "file")} moved, ${sizeText(bytes)}`);
+  // The server names the keys of other moves. With a bucket, it sees only single copies and deletions.
+  if (tally.doneCount > 0 && areInBucket([{ name: from }, { name: to }], status.mounts)) {
+    for (const line of describeLeftKeys(before.keys ?? [], new Set([from.normalize()]))) context.warn(line);
+  }
   const formerNames = new Map(steps.map(({ name, from }) => [name.normalize(), from.name.normalize()]));
   const places = [...formerNames.keys()];
   const readers = await reportReaders(context, { before, places, ruled, formerNames, gains: verdict.gains });

@@ -46,6 +46,7 @@ import type { Driver } from "../driver.ts";
 import type { Job } from "../jobs.ts";
 import { KnownLinks, type Link, linkAt } from "./known_links.ts";
 import { isLateUpload, moveLateUploads } from "./late_uploads.ts";
+import { findLeftKeys } from "./left_keys.ts";
 
 /** How often all links are checked, in milliseconds. */
 const sweepMs = 60_000;
@@ -55,6 +56,8 @@ const pausesMax = 100;
 
 /** How many files are read at a time. */
 const pageRecords = 1000;
+
+type Send<Line> = (lines: readonly Line[]) => Promise<FileAnswer>;
 
 /** A write that the ring has made. */
 interface Write {
@@ -116,14 +119,14 @@ export class LinkEnds implements Job {
     if (await known.note(linkAt(link, { place, ...state }), state) === undefined) throw failure;
   }
 
-  /**
-   * Makes a write with `send`, and then ends, moves or resumes the links whose files it has deleted, moved or brought
-   * back. The answer says which.
-   */
-  async handleWrite<Line extends ListedFile>(
-    lines: readonly Line[],
-    send: (lines: readonly Line[]) => Promise<FileAnswer>,
-  ): Promise<FileAnswer> {
+  /** Makes a write with `send`. The answer says what has become of links and keys. */
+  async handleWrite<Line extends ListedFile>(lines: readonly Line[], send: Send<Line>): Promise<FileAnswer> {
+    const answer = await this.#followWrite(lines, send);
+    return answer.status < 300 ? withNews(answer, await findLeftKeys(lines, this.#backend)) : answer;
+  }
+
+  /** Makes a write, and then ends, moves or resumes the links whose files it has deleted, moved or brought back. */
+  async #followWrite<Line extends ListedFile>(lines: readonly Line[], send: Send<Line>): Promise<FileAnswer> {
     const known = this.#links;
     if (known.all.length === 0) return await send(lines);
     const { links, undoes, isRemoved, isLastMove, findBack } = this.#findConcerned(lines);
@@ -163,7 +166,7 @@ export class LinkEnds implements Job {
       const [from, to] = [link.place, known.currentOf(link).place];
       if (to !== from) await moveLateUploads(this.#backend, { files: await this.#filesAt(from) ?? [], from, to });
     }
-    return withNews(answer, changes);
+    return withNews(answer, describeLinkChanges(changes));
   }
 
   /**
@@ -390,15 +393,12 @@ export class LinkEnds implements Job {
   }
 }
 
-/**
- * Tells the client what has become of links: in the answer, and over HTTP in the reply. Guests learn nothing of others.
- */
-function withNews(answer: FileAnswer, changes: readonly LinkChange[]): FileAnswer {
+/** Adds sentences to the answer, and over HTTP to the reply. Guests learn nothing of others. */
+function withNews(answer: FileAnswer, news: readonly string[]): FileAnswer {
   const client = currentRequester();
-  if (changes.length === 0 || client?.isGuest) return answer;
-  const linkNews = describeLinkChanges(changes);
-  client?.linkNews?.push(...linkNews);
-  return { ...answer, linkNews };
+  if (news.length === 0 || client?.isGuest) return answer;
+  client?.linkNews?.push(...news);
+  return { ...answer, linkNews: [...answer.linkNews ?? [], ...news] };
 }
 
 /** Whether a write deletes a file or a folder, or brings one back. */
