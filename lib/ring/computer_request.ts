@@ -23,7 +23,12 @@ export type ComputerRequest = { readonly type: "COMPUTER" } & ComputerAct;
 export type ComputerAct =
   | { readonly act: "list" }
   /** Lists what has access, without the first `skip` rows. Only for servers with `listsAccess`. */
-  | { readonly act: "access"; readonly skip: number }
+  | {
+    readonly act: "access";
+    readonly skip: number;
+    /** Absent for older clients, which reject a list with that kind of row. */
+    readonly withPreviews?: true;
+  }
   | { readonly act: "forget"; readonly name: string }
   /** Notes that the client has run a command that no undo takes back. */
   | { readonly act: "done"; readonly what: string }
@@ -77,12 +82,12 @@ export interface SecretNotes {
 }
 
 /** The kinds of things that have access. `secret` is a client that uses the secret itself. */
-export const accessKinds = ["server", "computer", "login", "key", "link", "invitation", "secret"] as const;
+export const accessKinds = ["server", "computer", "login", "key", "link", "preview", "invitation", "secret"] as const;
 
-/** One thing that can get into the ring. It has no password and no address of a link. */
+/** One thing that can get into the ring. It has no password and no address of a link or a preview. */
 export interface AccessRow {
   readonly kind: typeof accessKinds[number];
-  /** The name that `end` takes; the IP address of a client with the secret; the end of an invitation. */
+  /** The name that `end` takes; the IP address of a client with the secret; an invitation's end; a preview's folder. */
   readonly name: string;
   /** For people: the address, the browser, the program, or the rights. */
   readonly detail: string;
@@ -91,7 +96,9 @@ export interface AccessRow {
   readonly madeAt?: number;
   /** A time on the day of its last use. */
   readonly usedAt?: number;
-  /** The command that ends it. */
+  /** When a login or a preview ends by itself. */
+  readonly endsAt?: number;
+  /** The command that ends it. A preview has none, so this is empty. */
   readonly end: string;
   /** Present, and true, for the computer and the login of the client that asks. */
   readonly isOwn?: true;

@@ -4,9 +4,9 @@ import { formatDay } from "./units.ts";
 
 export type { AccessRow };
 
-/** The name of a row with its detail, and the facts about its origin and its use that are known. */
+/** The name of a row with its detail, and the facts about its origin, its use and its end that are known. */
 export function describeAccess(row: AccessRow): { readonly title: string; readonly facts: readonly string[] } {
-  const { kind, name, detail, madeBy, madeAt, usedAt, isOwn } = row;
+  const { kind, name, detail, madeBy, madeAt, usedAt, endsAt, isOwn } = row;
   const title = kind === "secret"
     ? `${detail} at ${name}`
     : kind === "login"
@@ -20,6 +20,7 @@ export function describeAccess(row: AccessRow): { readonly title: string; readon
     facts: [
       ...made.length > 0 ? [`${kind === "computer" ? "added" : "made"} ${made.join(" ")}`] : [],
       ...usedAt === undefined ? [] : [`last used on ${formatDay(usedAt)}`],
+      ...endsAt === undefined ? [] : [`ends on ${formatDay(endsAt)}`],
     ],
   };
 }

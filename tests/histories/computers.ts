@@ -68,7 +68,7 @@ export function* wrongComputers(visits: readonly ComputerVisit[]): Generator<str
 }
 
 /** The findings of the rule `access` about a list, as JSON. */
-export function* wrongAccess(json: string, { computers, browsers, guests }: Model): Generator<string> {
+export function* wrongAccess(json: string, { computers, browsers, guests, previews }: Model): Generator<string> {
   const { access, rows = access }: Partial<Record<"access" | "rows", AccessRow[]>> = JSON.parse(json);
   // A link whose folder is gone may come back, so either is right.
   const all = [
@@ -84,6 +84,7 @@ export function* wrongAccess(json: string, { computers, browsers, guests }: Mode
     const password = login?.password ?? link?.slice(-16);
     if (password !== undefined && json.includes(password)) yield `the list has the password of ${name}`;
   }
+  for (const { hash } of previews.values()) if (json.includes(hash)) yield "the list has the address of a preview";
 }
 
 async function succeeds(request: Promise<unknown>): Promise<boolean> {

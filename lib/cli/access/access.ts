@@ -14,8 +14,8 @@ export const accessCommand: Command = {
   usage: `\
   ring access
 
-Lists the servers, computers, logins, keys, links and invitations, and the programs that
-use the ring's secret itself. Each has the command that ends it. No password is shown.
+Lists the servers, computers, logins, keys, links, previews and invitations, and the
+programs that use the ring's secret itself. It says how each ends. No password is shown.
 `,
   ring: "reads",
   run: showAccess,
@@ -28,7 +28,8 @@ async function showAccess(context: CommandContext): Promise<Outcome> {
   for (const row of rows) {
     const { title, facts } = describeAccess(row);
     context.print(`${row.kind.padEnd("invitation".length)} ${title}`);
-    context.print(`${"".padEnd("invitation".length)}   ${[...facts, `to end it: ${row.end}`].join("; ")}`);
+    const all = row.end === "" ? facts : [...facts, `to end it: ${row.end}`];
+    context.print(`${"".padEnd("invitation".length)}   ${all.join("; ")}`);
   }
   for (const line of ["", "This list cannot show:", ...limits.map((limit) => `  ${limit}`)]) context.print(line);
   return { json: { access: rows, limits } };
@@ -47,6 +48,7 @@ async function readAccess(client: RingClient): Promise<AccessList> {
     const { access: { rows: part = [], limits = [] } = {} } = await client.askComputers({
       act: "access",
       skip: rows.length,
+      withPreviews: true,
     });
     rows = rows.concat(part);
     if (part.length < accessRowsMax) return { rows, limits };

@@ -3,7 +3,7 @@
  * command reports its result, and not its request.
  */
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
-import { isOwnFile, isWithin } from "../../protocol/records/name.ts";
+import { isHeadersFile, isOwnFile, isWithin } from "../../protocol/records/name.ts";
 import { hasStateName, repositoryOf } from "../../protocol/records/program_files.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { ListedReaders, ReachingKey, Visitors } from "../../ring/request.ts";
@@ -99,6 +99,17 @@ export async function findExposed(backend: Backend): Promise<readonly string[]> 
     }
   }
   return [...exposed].sort();
+}
+
+/** Finds the files `_headers` that may give passwords to public folders. Searches all names. */
+export async function findPasswordFiles(backend: Backend): Promise<readonly string[]> {
+  const rules = new SiteRules(backend);
+  const found: string[] = [];
+  for await (const name of namesWith(backend, "_headers")) {
+    if (!isHeadersFile(name) || !isPublished(backend.privacy.now, name)) continue;
+    if ((await rules.passwordRulesIn(backend.look(name)))?.size !== 0) found.push(name);
+  }
+  return found;
 }
 
 /** The names that contain a text. A store that cannot search now gives all names. */

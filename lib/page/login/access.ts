@@ -11,6 +11,7 @@ const headings: Readonly<Record<AccessRow["kind"], string>> = {
   login: "Logins",
   key: "Keys",
   link: "Links",
+  preview: "Previews",
   invitation: "Invitations",
   server: "Servers",
 };
@@ -23,7 +24,7 @@ interface Ending {
   readonly effect: string;
 }
 
-/** The other kinds end with a command. */
+/** The other kinds end with a command, or by themselves. */
 const endings: Readonly<Partial<Record<AccessRow["kind"], Ending>>> = {
   computer: {
     verb: "Forget",
@@ -105,7 +106,7 @@ function itemOf(row: AccessRow, onEnd: (row: AccessRow, ending: Ending) => void)
   const [{ title, facts }, ending] = [describeAccess(row), endings[row.kind]];
   const text = element("span", {}, element("b", {}, title), element("span", { class: "small soft" }, facts.join("; ")));
   if (ending === undefined) {
-    text.append(element("span", { class: "small soft" }, "To end it: ", element("code", {}, row.end)));
+    if (row.end) text.append(element("span", { class: "small soft" }, "To end it: ", element("code", {}, row.end)));
     return element("li", {}, text);
   }
   const button = element("button", { type: "button", "aria-label": `${ending.verb} ${nameOf(row)}` }, ending.verb);

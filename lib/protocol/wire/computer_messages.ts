@@ -59,12 +59,12 @@ export const readSecretNotes = objectOf({
 
 const readAccessRow = objectOf(
   { kind: oneOf(accessKinds), name: readError, detail: readError, end: readError },
-  { madeBy: readError, madeAt: readDate, usedAt: readDate, isOwn: readTrue },
+  { madeBy: readError, madeAt: readDate, usedAt: readDate, endsAt: readDate, isOwn: readTrue },
 );
 
 const actReaders: Readonly<Record<ComputerAct["act"], Reader<ComputerAct>>> = {
   list: objectOf({ act: oneOf(["list"]) }),
-  access: objectOf({ act: oneOf(["access"]), skip: readCount }),
+  access: objectOf({ act: oneOf(["access"]), skip: readCount }, { withPreviews: readTrue }),
   forget: objectOf({ act: oneOf(["forget"]), name: textUpTo(nameBytesMax) }),
   done: objectOf({ act: oneOf(["done"]), what: textUpTo(whatBytesMax) }),
   invite: objectOf({ act: oneOf(["invite"]), validMs: readCount }),

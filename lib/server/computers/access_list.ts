@@ -1,8 +1,8 @@
 /** The list of `ring access`: makes a row of everything that can get into the ring. */
-import type { Share } from "../../protocol/http_replies.ts";
+import type { ListedPreview, Share } from "../../protocol/http_replies.ts";
 import { type Computer, isActive } from "../../protocol/own_files/computer.ts";
 import type { StoredLogin } from "../../protocol/own_files/login_files.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { printable, quoteText } from "../../protocol/records/name.ts";
 import { localAddressOf, parseAddress } from "../../ring/address.ts";
 import type { AccessList, AccessRow } from "../../ring/computer_request.ts";
 import { isLive } from "../../ring/membership/member.ts";
@@ -34,7 +34,7 @@ export interface Asker {
   readonly login?: string | undefined;
 }
 
-export function listAccess(facts: AccessFacts, asker: Asker): AccessList {
+export function listAccess(facts: AccessFacts & { previews: readonly ListedPreview[] }, asker: Asker): AccessList {
   const { witnesses, computers, logins, keys, uses, gaps, now } = facts;
   const nameOf = (id: string | undefined) => computers.find((one) => one.id === id)?.name;
   const rows: readonly AccessRow[] = [
@@ -48,15 +48,24 @@ export function listAccess(facts: AccessFacts, asker: Asker): AccessList {
       end: forgetLine(name),
       ...(id === asker.computer && { isOwn: true }),
     })),
-    ...logins.map(({ id, browser, client, user, computer, since }): AccessRow => ({
+    ...logins.map(({ id, browser, client, user, computer, since, until }): AccessRow => ({
       kind: "login",
       name: id,
       detail: `${browser} at ${client}`,
       ...made(user === undefined ? nameOf(computer) ?? "the secret" : `the key ${user}`, since),
+      endsAt: until,
       end: `ring login end ${id}`,
       ...(id === asker.login && { isOwn: true }),
     })),
     ...keys.toSorted((a, b) => Number(a.isLink ?? 0) - Number(b.isLink ?? 0)).map(rowOfKey),
+    ...facts.previews.map((preview): AccessRow => ({
+      kind: "preview",
+      name: `/${printable(preview.folder)}`,
+      detail: "open to everybody who has its address",
+      ...made(preview.by, preview.made),
+      endsAt: preview.until,
+      end: "",
+    })),
     ...rowsOfInvitations(facts),
     ...uses.map(({ client, program, at }): AccessRow => ({
       kind: "secret",
@@ -71,6 +80,7 @@ export function listAccess(facts: AccessFacts, asker: Asker): AccessList {
     "Invitations that were made with the secret, until a computer joins with one.",
     "When a login, a key or a link was last used.",
     "Logins of the last hour that the ring could not store.",
+    "Previews that were made while this server was away.",
     "Visitors of public folders, also those with a password: `ring private` lists these folders.",
     ...gaps.map((gap) => `Further clients with the secret: ${gap}`),
   ];
@@ -80,13 +90,16 @@ export function listAccess(facts: AccessFacts, asker: Asker): AccessList {
 function rowOfServer(member: ListedMember, { now, isAlone }: { now: number; isAlone: boolean }): AccessRow {
   const address = localAddressOf(member.address);
   const { host, port } = parseAddress(address) ?? {};
+  const id = member.id.slice(0, 8);
+  // The ring does not know which secret an absent server has.
+  const state = isLive(member) ? member.status : `${member.status} (after a new secret, ring forget ${id} removes it)`;
   return {
     kind: "server",
     name: member.name ?? address,
-    detail: member.name === undefined ? member.status : `${address}, ${member.status}`,
+    detail: member.name === undefined ? state : `${address}, ${state}`,
     ...(isLive(member) && { usedAt: now }),
     // A server that is only forgotten still has the secret. Its name may be that of another one, too.
-    end: isAlone ? `ring leave --ip ${host} --port ${port}` : `${changeLine} --without ${member.id.slice(0, 8)}`,
+    end: isAlone ? `ring leave --ip ${host} --port ${port}` : `${changeLine} --without ${id}`,
   };
 }
 

@@ -8,6 +8,7 @@
 import { randomBytes } from "node:crypto";
 import { Computers } from "../../files/access/computers.ts";
 import { listKeys } from "../../files/access/links.ts";
+import { findPasswordFiles } from "../../files/access/listed_readers.ts";
 import { unlisted } from "../../files/access/newest_records.ts";
 import { ResourceError } from "../../files/backend.ts";
 import { OwnFiles } from "../../files/own_files.ts";
@@ -241,12 +242,13 @@ export class ComputerKeeper implements Job {
     log.info(`The computer ${name} is forgotten`);
     await this.#removeLogins(own);
     await this.#backend.mirrors.dropForgotten();
-    return judgeForgotten(name, { ...await this.#readFacts(), grants: await this.#listGrants() });
+    const passwordFiles = await findPasswordFiles(this.#backend);
+    return judgeForgotten(name, { ...await this.#readFacts(), grants: await this.#listGrants(), passwordFiles });
   }
 
   /** Lists everything that can get into the ring. */
   async listAccess(asker: Asker): Promise<AccessList> {
-    return listAccess(await this.#readFacts(), asker);
+    return listAccess({ ...await this.#readFacts(), previews: await this.#backend.listPreviews() }, asker);
   }
 
   async #readFacts(): Promise<AccessFacts> {
@@ -333,7 +335,8 @@ export class ComputerKeeper implements Job {
       }
       case "access": {
         const { rows, limits } = await this.listAccess({ computer: computer?.id });
-        return { access: { rows: rows.slice(request.skip, request.skip + accessRowsMax), limits } };
+        const known = rows.filter(({ kind }) => kind !== "preview" || request.withPreviews);
+        return { access: { rows: known.slice(request.skip, request.skip + accessRowsMax), limits } };
       }
       case "forget": {
         const forgotten = await this.forget(request.name);

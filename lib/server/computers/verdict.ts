@@ -37,6 +37,8 @@ export interface Grant {
 /** The facts that the verdict depends on, after the end of the forgotten computer. */
 export interface Evidence extends AccessFacts {
   readonly grants: readonly Grant[];
+  /** The files `_headers` that give passwords to public folders. */
+  readonly passwordFiles: readonly string[];
 }
 
 /** The keys that the computer of this name has had: a thief must not escape by joining again under another name. */
@@ -53,7 +55,7 @@ export function stemOf(wanted: string): string {
 
 /** Works out the verdict about the computer of this name. */
 export function judgeForgotten(name: string, evidence: Evidence): Forgotten {
-  const { computers, grants, keys, logins, notedSince } = evidence;
+  const { computers, grants, keys, logins, notedSince, passwordFiles } = evidence;
   const own = keysOf(name, computers);
   // The computers that a thief may have joined.
   const suspects = closureOf(own, {
@@ -87,7 +89,7 @@ export function judgeForgotten(name: string, evidence: Evidence): Forgotten {
   const otherLogins = logins.filter((login) => !hasAddressOf(login, { own, computers })).flatMap((login) =>
     computers.filter(({ id }) => id === login.computer).map((maker) => describeLogin(login, `made by ${maker.name}`))
   );
-  const rest = made.length + sameMachine.length + otherLogins.length + keyNames.length > 0
+  const rest = [made, sameMachine, otherLogins, keyNames, passwordFiles].some(({ length }) => length > 0)
     ? ", apart from what is listed below"
     : "";
   const lines = [
@@ -104,6 +106,11 @@ export function judgeForgotten(name: string, evidence: Evidence): Forgotten {
       sameMachine.map((one) => `${one}: ${forgetLine(one)}`),
     ),
     ...section(`These logins go on. End each whose browser is on ${name}:`, otherLogins),
+    ...section(
+      `A computer that deploys the site has its passwords. If ${name} did, change them in your copy of these files, ` +
+        "and deploy again:",
+      passwordFiles.map((file) => printable(file)),
+    ),
     ...keyNames.length === 0
       ? []
       : [`These keys go on: ${listOf(keyNames)}. If a program on ${name} had one, type \`ring key remove NAME\`.`],
@@ -125,13 +132,13 @@ function findDisclosed(suspects: readonly Computer[], { witnesses, computers }: 
 
 /** The access that may be on the same machine, each with the command that ends it. The ring cannot know where it is. */
 function findPossible(own: readonly Computer[], { computers, logins, uses, former }: Evidence): readonly string[] {
-  // A new installation of a machine gets the name of the old one with a number.
+  // A new installation of a machine, or its second user, gets the same name with a number.
   const isNumbered = (name: string, wanted: string) =>
     name.startsWith(stemOf(wanted)) && /^\d+$/.test(name.slice(stemOf(wanted).length));
   const isOf = (wanted: string) => ({ name }: Computer) => name === wanted || isNumbered(name, wanted);
   const namesakes = namesOf(computers).filter((wanted) => own.some(isOf(wanted)))
     .flatMap((wanted) => computers.filter(isOf(wanted)).flatMap(({ name }) => keysOf(name, computers)))
-    .filter((one) => isActive(one) && !own.some(({ machine }) => machine === one.machine));
+    .filter(isActive);
   return [
     ...former.filter((member) => own.some((one) => mayRunOn(member, one))).map((member) =>
       `the secret of the former server ${describeServer(member)}, which had its name or address: ${changeLine}`

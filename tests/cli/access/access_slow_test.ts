@@ -5,9 +5,10 @@ import { connect } from "../../../lib/library/library.ts";
 import { type AccessRow, accessRowsMax } from "../../../lib/ring/computer_request.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ask, encodeRequest } from "../../web/exchange.ts";
-import { CollectingContext, type Owner, testWithoutSite } from "../owner.ts";
+import { askPage } from "../bin/household.ts";
+import { CollectingContext, type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 import { parseRun } from "../parse.ts";
-import { portOf, put } from "./household.ts";
+import { addServer, portOf, put, untilAway } from "./household.ts";
 import { Browser, invitationOf, Laptop } from "./laptop.ts";
 
 async function rowsOf(owner: Owner): Promise<readonly AccessRow[]> {
@@ -35,6 +36,7 @@ testWithoutSite("access lists every kind with its maker, and the command that en
   ]);
   const [text, page] = [await laptop.type("access"), (await browser.send("GET _ring/access.json")).text];
   assertMatch(text, /^computer +laptop: .*\(this computer\)\n.*last used on .*; to end it: ring forget laptop$/m);
+  assertMatch(text, /^login .*\n.*; ends on \d{4}-\d\d-\d\d; to end it/m);
   assertMatch(text, /^secret +restic at 127\.0\.0\.1\n +last used on .*This list cannot show:\n/ms);
   assertEquals(JSON.parse(page).rows.flatMap((row: AccessRow) => row.isOwn ? row.kind : []), ["computer", "login"]);
   const passwords = [password, link, invitation, browser.cookie, owner.secret?.reveal(), laptop.joined.secret.reveal()];
@@ -44,6 +46,30 @@ testWithoutSite("access lists every kind with its maker, and the command that en
     await owner.run(rows.find((row) => row.kind === kind)?.end.slice("ring ".length) ?? "");
   }
   assertEquals((await rowsOf(owner)).map(({ kind }) => kind), ["server", "invitation", "secret"]);
+});
+
+testAsOwner("access lists an open preview with its end, and without its address", async (owner) => {
+  owner.save({ "site/index.html": "home" });
+  await owner.run("sync ~/site/ --preview --json");
+  const [{ id, until }] = JSON.parse((await askPage(owner, "GET previews.json")).text).previews;
+  const [{ output }, { text }] = [await owner.run("access"), await askPage(owner, "GET access.json")];
+  const endsOf = (rows: readonly AccessRow[]) => rows.flatMap(({ kind, endsAt }) => kind === "preview" ? endsAt : []);
+  assertMatch(output, /^preview +\/www\/: .*\n +made on .*; ends on [\d-]+$/m);
+  assertEquals(endsOf(JSON.parse(text).rows), [Date.parse(until)]);
+  assert(!(output + text).includes(id.slice(0, 8)));
+
+  const older = await owner.context().ask((client) => client.askComputers({ act: "access", skip: 0 }));
+  assertEquals(older.access?.rows.map(({ kind }) => kind), ["server", "secret"]);
+  await owner.run(`publish ${id} --yes`);
+  assertEquals(endsOf(await rowsOf(owner)), []);
+});
+
+testWithoutSite("the row of a server that is gone has the command that removes it", async (owner) => {
+  const attic = await addServer(owner);
+  await attic.stop();
+  await untilAway(owner, attic);
+  await owner.run(/ring (forget \w+) removes it/.exec((await owner.run("access")).output)?.[1] ?? "");
+  assertEquals((await rowsOf(owner)).map(({ kind }) => kind), ["server"]);
 });
 
 testWithoutSite("only the owner gets the list of access", async (owner) => {
@@ -151,4 +177,8 @@ testWithoutSite("invite beside a service that is closed to the user names sudo",
   const call = await parseRun(["invite"]);
   const settings = { ...call.settings, addresses: [owner.ring.server().address], isServiceClosed: true } as const;
   await assertRejects(() => perform(call, new CollectingContext(settings)), Error, "sudo ring invite");
+});
+
+testWithoutSite("the login form offers ring login before its field, and the secret only after it", async (owner) => {
+  assertMatch((await ask(portOf(owner), "/_ring/login")).text, /ring login.*type="password".*Where is the secret/s);
 });

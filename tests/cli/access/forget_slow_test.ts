@@ -9,7 +9,7 @@ import { ip, untilAlive } from "../../server/ring.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";
 import { s3Client } from "../../web/s3/s3_client.ts";
-import { type Owner, testWithoutSite } from "../owner.ts";
+import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
 import { addServer, backdate, crash, forget, portOf, redeem, untilAway } from "./household.ts";
 import { Browser, invitationOf, Laptop } from "./laptop.ts";
@@ -57,6 +57,17 @@ const histories: Readonly<Record<string, History>> = {
     says: /^ {2}root: ring forget root$/,
     async play(owner) {
       for (const name of ["laptop", "root"]) await backdate(await Laptop.join(owner, name), "shared");
+    },
+  },
+  "a second user of the machine with the same name": {
+    verdict: "unknown",
+    says: /the computer laptop-2, .*: ring forget laptop-2$/,
+    isMended: true,
+    async play(owner) {
+      for (const user of [new Laptop(owner, "ada"), new Laptop(owner, "root")]) {
+        await user.type(`join ${invitationOf(owner)} --name laptop`);
+        await backdate(user, "shared");
+      }
     },
   },
   "a server that was off": {
@@ -301,4 +312,18 @@ testWithoutSite("a terminal asks before a computer forgets itself, also under an
   ]);
   await laptop.type("forget old --yes");
   await assertRejects(() => laptop.type("list"), Error, "ring join");
+});
+
+testAsOwner("forget names the files with the site's passwords, and no other _headers", async (owner) => {
+  await join(owner);
+  const locked = "/*\n  Basic-Auth: ada:lovelace\n";
+  owner.save({ "site/index.html": "home", "site/_headers": "/*\n  X-Robots-Tag: none\n", "draft/_headers": locked });
+  await owner.run("sync ~/site/");
+  await owner.run("put ~/draft/ --to draft/");
+  assert(!(await judge(owner)).lines.join().includes("passwords"));
+  owner.save({ "site/club/index.html": "club", "site/club/_headers": locked });
+  await owner.run("sync ~/site/");
+  const { output } = await owner.run("forget laptop");
+  assertMatch(output, /enough, apart from.*deploys the site has its passwords.*:\n {2}www\/club\/_headers\n\S/s);
+  assert(!output.includes("lovelace"));
 });

@@ -34,7 +34,16 @@ const cases: readonly (readonly [string, string, Partial<Evidence>])[] = [
 
 for (const [verdict, name, facts] of cases) {
   Deno.test(`the verdict about a computer is ${verdict} with ${name}`, () => {
-    const nothing = { witnesses: [], uses: [], former: [], gaps: [], logins: [], keys: [], grants: [] };
+    const nothing = {
+      witnesses: [],
+      uses: [],
+      former: [],
+      gaps: [],
+      logins: [],
+      keys: [],
+      grants: [],
+      passwordFiles: [],
+    };
     const evidence = { ...nothing, settled: new Set<string>(), invitations: new Map(), notedSince: 0, now: 30 };
     assertEquals(judgeForgotten("laptop", { ...evidence, computers: [laptop], ...facts }).verdict, verdict);
   });
