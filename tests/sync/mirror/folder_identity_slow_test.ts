@@ -54,6 +54,21 @@ testWithoutSite("a mirror says that a moved folder is open to a link", async (ow
   assertMatch(mirrors.a.output, /link "Oma" can now read \d files?: .*"album\/tax\/1"/);
 });
 
+for (const edits of ["save album/tax/1", "save album/tax/1; save album/tax/2"]) {
+  testWithoutSite(`a mirror names all files of a folder that guests gain, after: ${edits}`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    type(owner, "save album/1; save tax/1; save tax/2");
+    await mirrors.pass(1000);
+    await share(owner, "album/");
+    type(owner, `mv tax album/tax; ${edits}`);
+    await mirrors.pass(15_000);
+    type(owner, "save album/tax/1; save album/tax/later");
+    await mirrors.pass(15_000);
+    const named = mirrors.a.output.match(/(?<=can now read.*)album\/tax\/\w+/g);
+    assertEquals(named?.toSorted(), ["album/tax/1", "album/tax/2"], mirrors.a.output);
+  });
+}
+
 testWithoutSite("a link stays if its folder is swapped for one with the same file names", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save album/1; save export/1; save export/2");

@@ -1,7 +1,7 @@
 /** Finds out which changes of a mirror publish or share files, or lock a domain, and tells the user. */
 import { ReaderMap } from "../../../client/reader_map.ts";
 import { isPublished } from "../../../protocol/own_files/privacy.ts";
-import { folderAbove, isHeadersFile, parentOf } from "../../../protocol/records/name.ts";
+import { folderAbove, foldersOf, isHeadersFile, parentOf } from "../../../protocol/records/name.ts";
 import { emptySha256 } from "../../../ring/file_record.ts";
 import {
   askBeforeRules,
@@ -84,9 +84,10 @@ export function isAddition(step: RingStep): step is Put {
  */
 export async function tellNewReaders(steps: readonly RingStep[], parts: MirrorParts): Promise<string | undefined> {
   const { remote, ring, place, notes } = parts;
+  const edited = findEditedMoves(steps, parts);
   // A list names each file once, but a file may have several copies. Its folder decides about its readers.
   const moves = steps.filter((step) => step.type === "put").flatMap(
-    ({ name, oldName = name, from = oldName }, index) => {
+    ({ name, oldName = edited.get(name) ?? name, from = oldName }, index) => {
       if (parentOf(from) === parentOf(name)) return [];
       const source = `${folderAbove(ring.nameInRing(from))}source-${index}`;
       const rules = isHeadersFile(name) ? ring.find(from) : undefined;
@@ -106,6 +107,17 @@ export async function tellNewReaders(steps: readonly RingStep[], parts: MirrorPa
   if (!notes.isRecent(text)) notes.noteEvent({ type: "exposure", name: names[0] ?? "", count });
   notes.warn(text);
   return text;
+}
+
+/** The old names of the files that have moved with their folder, and are uploaded as they were edited, too. */
+function findEditedMoves(steps: readonly RingStep[], parts: MirrorParts): ReadonlyMap<string, string> {
+  const names = steps.filter(isAddition).map(({ name }) => name).filter((name) => !parts.ring.find(name));
+  const renamings = Map.groupBy(new FolderIdentities(parts).findRenamings(names), ({ to }) => to);
+  return new Map(names.flatMap((name) =>
+    foldersOf(name).flatMap((folder) => renamings.get(folder) ?? [])
+      .map(({ from, to }) => [name, newName(name, { from: to, to: from })] as const)
+      .filter(([, oldName]) => parts.ring.find(oldName))
+  ));
 }
 
 /** A move for a verdict. The gains of links and keys need only the names. */
