@@ -114,3 +114,17 @@ testWithNet("a link follows its folder back to a former name, and stays if only 
   await home.do(`POST _ring/undo?id=${first.id}`);
   assertEquals(await home.placeOf(guest), "d/");
 });
+
+testWithNet("a revert to a version from before a link ends it only if that is of another folder", async () => {
+  for (const isOther of [false, true]) {
+    await using home = await Home.start(isOther ? ["b/1", "a/1"] : ["b/1"]);
+    const stamp = home.stores[0]?.look("b/1")?.stamp;
+    await home.do("PUT b/1");
+    for (const line of isOther ? ["MOVE b/ c/", "MOVE c/ b/", "DELETE b/"] : ["MOVE b/ a/"]) await home.do(line);
+    const guest = await home.share("folder=a/&kind=read&private");
+    await home.do("MOVE a/ b/");
+    assertEquals(await home.placeOf(guest), "b/");
+    await home.do(`POST _ring/restore?name=b/1&stamp=${stamp}`);
+    assertEquals(await home.placeOf(guest), isOther ? undefined : "b/");
+  }
+});

@@ -24,12 +24,16 @@ export interface Stay {
   readonly versions: readonly FileRecord[];
 }
 
-/** The stays of a file under earlier names, the nearest first. */
-function findStays(past: Pick<History, "versions">, name: string): readonly Stay[] {
+/** The stays of a file under earlier names, the nearest first. The search begins at the records `starts` of its name. */
+export function findStays(
+  past: Pick<History, "versions">,
+  name: string,
+  { starts = past.versions(name) } = {},
+): readonly Stay[] {
   const stays: Stay[] = [];
   const read = (name: string) => past.versions(name);
   const keyOf = ({ stamp, name }: FileRecord) => stamp + name;
-  const records = new Map(past.versions(name).map((record) => [keyOf(record), record]));
+  const records = new Map(starts.map((record) => [keyOf(record), record]));
   // The loop also visits the records that it adds.
   for (const arrival of records.values()) {
     const from = movedFrom(arrival);

@@ -25,6 +25,7 @@ import { type ClientFile, StatusError } from "../../files/backend.ts";
 import type { FileChange } from "../../files/change.ts";
 import { searchedForms } from "../../files/file_request.ts";
 import { folderOf } from "../../files/folder.ts";
+import { findStays } from "../../files/moves/earlier_names.ts";
 import { effectOf, findEnd, hasOldFile, isSaveByMoves } from "../../files/place_end.ts";
 import { type Contents, Moves } from "../../files/place_move.ts";
 import type { Backend, LinkState } from "../../files/server_backend.ts";
@@ -295,7 +296,14 @@ export class LinkEnds implements Job {
     const { pauses = [] } = this.#links.noteOf(link) ?? {};
     return pauses.length > 0 && lines.some((line) => {
       const stamp = line.sha256 !== undefined && !isOwnFile(line.name) && restoredAt(link, line) || "";
-      return isAt(link, line.name) && pauses.some(([ended, resumed]) => ended <= stamp && stamp < resumed);
+      if (!isAt(link, line.name) || !pauses.some(([ended, resumed]) => ended <= stamp && stamp < resumed)) return false;
+      if (stamp > link.record.stamp) return true;
+      // The folder may have had this name before it was shared. The past of the files that came with it is its own.
+      const { past } = this.#backend;
+      const starts = past.versions(line.name).filter((one) => pauses.some(([, resumed]) => one.stamp === resumed));
+      return !findStays(past, line.name, { starts }).some(({ versions }) =>
+        versions.some((one) => one.stamp === stamp)
+      );
     });
   }
 
