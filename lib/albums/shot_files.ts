@@ -19,16 +19,18 @@ export function groupByShot<File extends Named>(files: readonly File[]): File[][
 }
 
 /**
- * The chosen files of a group, and those that go along. A file stays while another photo needs it, except in a copy.
+ * The chosen files of a group, and those that go along. A file stays while another photo needs it.
  *
  * @param group from {@linkcode groupByShot}
+ * @param options `tiled` are the files that share a chosen tile. Another film follows only if it and its photo both
+ *   record their time: a site's video has the name of its poster, too
  */
 export function withFollowers(
   group: readonly Named[],
-  { chosen, facts, isCopy = false }: {
+  { chosen, tiled, facts }: {
     chosen: ReadonlySet<string>;
+    tiled: ReadonlySet<string>;
     facts: ReadonlyMap<string, PhotoFacts>;
-    isCopy?: boolean;
   },
 ): string[] {
   const [shots, times] = [group.filter(isShot), timesOf(facts)];
@@ -40,8 +42,9 @@ export function withFollowers(
         ? isFilm(file) && isMainPhoto(shot) && isCompanion(file, { main: shot, facts, times })
         : [stemOf(shot), shot.name.toLowerCase()].includes(stemOf(file))
     );
-    const { length } = owners.filter((owner) => going.has(owner));
-    if (length > 0 && (isCopy || length === owners.length)) going.add(file);
+    const isSure = ({ name }: Named) =>
+      !isFilm(file) || tiled.has(file.name) || (times.has(file.name) && times.has(name));
+    if (owners.some(isSure) && owners.every((owner) => going.has(owner))) going.add(file);
   }
   return [...going].map(({ name }) => name);
 }

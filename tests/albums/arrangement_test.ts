@@ -89,24 +89,28 @@ Deno.test("a folder has covers if most of its entries are albums, but not at the
 Deno.test("a film and edits follow their photo, unless another photo still needs them", () => {
   const facts = new Map<string, PhotoFacts>([
     ["a.jpg", { taken: "2024-07-14T10:00:00" }],
-    ["A.MOV", { seconds: 2 }],
+    ["A.MOV", { seconds: 2, taken: "2024-07-14T09:59:59" }],
+    ["a.webm", { seconds: 2 }],
     ["a.mp4", { seconds: 60 }],
     ["a.mov", { seconds: 2, taken: "2023-01-01T10:00:00Z" }],
   ]);
-  const cases: [chosen: string, others: string, along: string, isCopy?: boolean][] = [
+  const cases: [chosen: string, others: string, along: string, tiled?: string][] = [
     ["a.jpg", "a.AAE A.JPG.xmp a.txt aa.xmp y/a.xmp", "a.AAE A.JPG.xmp"],
     ["a.jpg", "a.mov.XMP a.xmp A.MOV", "A.MOV a.mov.XMP a.xmp"],
     ["a.jpg", "a.nef a.xmp a.jpg.xmp a.nef.xmp", "a.jpg.xmp"],
     ["a.jpg a.nef", "a.xmp a.nef.xmp", "a.xmp a.nef.xmp"],
     ["a.jpg", "a.heic A.MOV a.aae", ""],
-    ["a.jpg", "a.heic A.MOV a.aae", "A.MOV a.aae", true],
+    ["a.jpg a.heic", "A.MOV", "A.MOV"],
+    ["a.png", "A.MOV", ""],
+    ["a.jpg", "a.webm", ""],
+    ["a.png", "a.webm", "a.webm", "a.webm"],
     ["a.jpg", "a.mp4 a.mov", ""],
     ["A.MOV", "a.jpg a.xmp", ""],
     ["a.xmp", "a.jpg A.MOV", ""],
   ];
-  for (const [chosen, others, along, isCopy = false] of cases) {
+  for (const [chosen, others, along, tiled = ""] of cases) {
     const files = `${chosen} ${others}`.split(" ").map((name) => ({ name, contentType: contentTypeOf(name) }));
-    const options = { chosen: new Set(chosen.split(" ")), facts, isCopy };
+    const options = { chosen: new Set(chosen.split(" ")), tiled: new Set([tiled]), facts };
     const going = groupByShot(files).flatMap((group) => withFollowers(group, options));
     assertEquals(going.join(" "), `${chosen} ${along}`.trim(), others);
   }

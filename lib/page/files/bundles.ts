@@ -36,8 +36,13 @@ export async function findBundles(
   { files, isCopy = false }: { files: ChosenIn; isCopy?: boolean },
 ): Promise<Bundles | { error: string }> {
   const joined = names.flatMap((name) => files.companions.get(name) ?? []);
-  const picked = new Set(names);
-  for (const { name } of joined) picked.delete(name);
+  const tiled = new Set(joined.map(({ name }) => name));
+  const picked = new Set(names.filter((name) => !tiled.has(name)));
+  // A copy separates no files, so it takes only the chosen rows and tiles.
+  if (isCopy) {
+    const filesOf = (tile: string) => [tile, ...files.companions.get(tile)?.map(({ name }) => name) ?? []];
+    return { bundles: [...picked].map(filesOf), along: [...tiled], left: [] };
+  }
   // A raw file goes along only if it shares the tile: in rows, people delete one of the two on purpose.
   const chosen = new Set([...picked, ...joined.filter((file) => !isFilm(file)).map(({ name }) => name)]);
   const groups = await readGroups([...picked].filter((name) => mayBeShot(name, files)));
@@ -50,9 +55,9 @@ export async function findBundles(
       const mayBeLive = group.some(isMainPhoto) && group.some((file) => isFilm(file) && !chosen.has(file.name));
       const facts = await readFacts(mayBeLive ? group.filter(isShot) : []);
       if (facts === undefined) return void (isKnown = false);
-      const bundle = withFollowers(group, { chosen, facts, isCopy });
+      const bundle = withFollowers(group, { chosen, tiled, facts });
       bundles.push(bundle.sort((a, b) => Number(picked.has(b)) - Number(picked.has(a))));
-      if (!isCopy) left.push(...group.map(({ name }) => name).filter((name) => !bundle.includes(name)));
+      left.push(...group.map(({ name }) => name).filter((name) => !bundle.includes(name)));
     },
   });
   if (!isKnown) return notListed;

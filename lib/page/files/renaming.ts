@@ -23,10 +23,7 @@ import { readNames } from "./folder_names.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 
-/**
- * The result as a sentence, the ID of the command, and the old and new names. Only the sentence if nothing had to be
- * moved.
- */
+/** The result as a sentence. If anything was moved, also the ID of the command, and the old and new names. */
 type Moved = { text: string; command?: string; names?: string[] };
 
 /** The most sentences about who can read the folders. */
@@ -119,7 +116,7 @@ export async function moveTo(
   if ("error" in found) return { text: `Not ${past}: ${found.error}` };
   const bundles = found.bundles.map((bundle) => movesOf(bundle, (name) => folder + name));
   const moves = bundles.flat();
-  // A copy leaves its source complete, and may find a shared `.xmp` from an earlier copy.
+  // A copy leaves its source complete.
   const taken = await readTaken(folder, isCopy ? [] : bundles);
   if (taken === undefined) return { text: `Not ${past}: ${notListed.error}` };
   const prepared = await prepareMoves(moves, { ...context, along: found.along, headers, verb });
@@ -145,14 +142,11 @@ export async function moveTo(
   if (first !== undefined) await carryOut(first);
   await forEachAtOnce(others, { atOnce: parallelMax, act: carryOut });
   const done = moved.size;
-  const [error] = errors;
-  const results = [
-    ...(done === 0 ? [] : [`${countText(done, "file")} ${past} to ${place}`]),
-    ...(error === undefined ? [] : [`${countText(moves.length - done, "file")} not ${past}: ${error}`]),
-  ];
+  const failure = errors.length === 0 ? "" : `${countText(moves.length - done, "file")} not ${past}: ${errors[0]}`;
+  if (done === 0) return { text: failure };
   const followers = describeBundles({ ...found, along: found.along.filter((name) => moved.has(name)) });
-  const note = done === 0 ? "" : [...notes.filter(Boolean).slice(0, notesMax), followers].join(" ").trim();
-  const text = [...results, note].filter(Boolean).join(". ");
+  const note = [...notes.filter(Boolean).slice(0, notesMax), followers].join(" ").trim();
+  const text = [`${countText(done, "file")} ${past} to ${place}`, failure, note].filter(Boolean).join(". ");
   return { text, command: id, names: moves.flatMap(({ from, to }) => [from, to]) };
 }
 

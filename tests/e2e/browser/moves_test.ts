@@ -48,6 +48,27 @@ Deno.test({
       await owner.transfer("rows/a.jpg", { target: "taken" });
       await said("4 files not moved");
       assertEquals(await namesIn("rows/"), live);
+      assertEquals(await page.isVisible("#toast-action"), false);
+    });
+
+    await step("but a copy takes only the chosen row", async () => {
+      await owner.transfer("rows/a.jpg", { target: "copies", isCopy: true });
+      await said("copied to copies/");
+      assertEquals(await namesIn("copies/"), ["a.jpg"]);
+    });
+
+    await step("a picture without a date takes a film along only in a tile", async () => {
+      await put("posters/", ["a.png", "a.MOV", "b.png", "b.MOV"]);
+      await owner.go("posters/");
+      await watched.waitForText("a[title='a.png'] .badge", "Live");
+      await owner.transfer("posters/a.png", { target: "copies", isCopy: true });
+      await said("2 files copied");
+      await page.press("a[title='a.png']", "Delete");
+      await said("2 files deleted");
+      await page.press("table:not(.tiles) a[title='b.png']", "Delete");
+      await said("b.MOV");
+      assertEquals(await namesIn("posters/"), ["b.MOV"]);
+      await said("b.MOV stayed.");
     });
 
     await step("when it is deleted in the results of a search, and restored", async () => {
