@@ -39,18 +39,26 @@ interface Alphabet {
 /** Made at the first search. */
 let alphabet: Alphabet | undefined;
 
-/** The filter for a query. A query without any word, such as `#`, has to be a piece of the name. */
-export function filterByWords(query: string): NameFilter {
+/**
+ * The filter for a query. A query without any word, such as `#`, has to be a piece of the name.
+ *
+ * @param prefix of all names. If its folder has every word, one of them has to be below that folder, too
+ */
+export function filterByWords(query: string, prefix = ""): NameFilter {
+  const folders = prefix.split("/").slice(0, -1);
+  const below = (name: string) => name.split("/").slice(folders.length).join("/");
   const words = fold(query).match(new RegExp(`(?:[^${separators}]|${numberGap.source})+`, "g"));
-  if (words === null) return (lines) => lines.split("\n").filter((name) => name.includes(query.trim()));
+  if (words === null) return (lines) => lines.split("\n").filter((name) => below(name).includes(query.trim()));
   const { forms, expand } = alphabet ??= makeAlphabet();
   // The longest word comes first, as it probably excludes the most names.
   const patterns = words.sort((a, b) => b.length - a.length).slice(0, wordsMax).map((word) => patternOf(word, forms));
   const matches = (text = "") => patterns.every((pattern) => pattern.test(text));
+  const matchesBelow = (name: string) => patterns.some((pattern) => pattern.test(below(name)));
+  const isWanted = matches(expand(folders.join("/"))) ? matchesBelow : matches;
   return (lines) => {
     const expanded = expand(lines);
     if (!matches(expanded)) return [];
-    const isFound = expanded.split("\n").map(matches);
+    const isFound = expanded.split("\n").map(isWanted);
     return lines.split("\n").filter((_, index) => isFound[index]);
   };
 }

@@ -169,15 +169,15 @@ export class Control {
     if (limit === undefined) {
       return { status: 400, detail: `The limit must be a whole number from 1 to ${filesMax}` };
     }
-    const options = { prefix: query.get("prefix") ?? "", after: query.get("after") ?? "" };
+    const [prefix, after] = [query.get("prefix") ?? "", query.get("after") ?? ""];
     const [words, piece] = [query.get("words"), query.get("search")];
-    const condition = words !== null ? byWords(words) : piece !== null ? byPiece(piece, options.prefix) : undefined;
+    const condition = words !== null ? byWords(words, prefix) : piece !== null ? byPiece(piece, prefix) : undefined;
     if (condition !== undefined) {
       const sources = { backend: this.#backend, searchHere: this.#searchHere };
-      const found = await searchFiles(condition, { ...sources, ...options, limit });
+      const found = await searchFiles(condition, { ...sources, prefix, after, limit });
       return found === undefined ? incompleteList : filesReply(found.files, found.next);
     }
-    const found = await this.#backend.list({ ...options, limit: limit + 1 });
+    const found = await this.#backend.list({ prefix, after, limit: limit + 1 });
     if (found === undefined) return incompleteList;
     const files = found.slice(0, limit);
     return filesReply(files, found.length > limit ? files.at(-1)?.name : undefined);

@@ -25,9 +25,9 @@ interface Condition {
   select(files: readonly ClientFile[]): readonly ClientFile[];
 }
 
-/** Selects the files that have all words of a text in their paths. */
-export function byWords(text: string): Condition {
-  const filter = filterByWords(text);
+/** Selects the files that have all words of a text in their paths, and one of them below the folder of the prefix. */
+export function byWords(text: string, prefix: string): Condition {
+  const filter = filterByWords(text, prefix);
   return {
     forStore: { text: "", filter },
     select(files) {

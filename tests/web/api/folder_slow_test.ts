@@ -84,6 +84,24 @@ Deno.test({
 });
 
 Deno.test({
+  name: "/_ring/files.json?words needs one word below the folder of its prefix",
+  ...needs("net"),
+  fn: async () => {
+    const folder = "Große Documents #1/2025/";
+    const names = ["02/20/tax.pdf", "a.doc", "b #2.txt"];
+    await using site = await openSite({}, Object.fromEntries(names.map((name) => [folder + name, ""])));
+    const find = async (words: string, prefix = folder) => {
+      const { text } = await site.ask(`/_ring/files.json?${new URLSearchParams({ words, prefix })}`);
+      return JSON.parse(text).files.map(({ name }: { name: string }) => name.slice(folder.length));
+    };
+    for (const words of [".doc", "2025 doc"]) assertEquals(await find(words), ["a.doc"], words);
+    for (const words of ["tax 2025", "2025-02-20"]) assertEquals(await find(words), ["02/20/tax.pdf"], words);
+    assertEquals([await find("grosse"), await find("#"), await find("")], [[], ["b #2.txt"], names]);
+    assertEquals(await find("doc", "Große Doc"), names);
+  },
+});
+
+Deno.test({
   name: "a quick search finds no files that the client may not see",
   ...needs("net"),
   fn: async () => {
