@@ -48,7 +48,7 @@ export function undoCommand(
   id: string,
   { isDryRun = false }: { isDryRun?: boolean } = {},
 ): Promise<{ id: string; done: Undone } | { error: string }> {
-  return changeBack("undo", { id, ...(isDryRun ? { "dry-run": "" } : {}) }, `undo ${id}`);
+  return changeBack("undo", { id, ...(isDryRun ? { "dry-run": "" } : {}) }, { what: `undo ${id}` });
 }
 
 /**
@@ -62,7 +62,7 @@ export function restoreAll(
   { folder, isDryRun }: { folder: string; isDryRun: boolean },
 ): Promise<{ id: string; done: Undone } | { error: string }> {
   const query = { at: new Date(at).toISOString(), ...(folder === "" ? {} : { folder }) };
-  return changeBack("restore", { ...query, ...(isDryRun ? { "dry-run": "" } : {}) }, `restore ${folder || "/"}`);
+  return changeBack("restore", { ...query, ...(isDryRun && { "dry-run": "" }) }, { what: `restore ${folder || "/"}` });
 }
 
 /**
@@ -73,16 +73,14 @@ export function restoreAll(
 export async function changeBack(
   action: "undo" | "restore" | "undelete",
   requests: Record<string, string> | Record<string, string>[],
-  what: string,
+  { what, body = null }: { what: string; body?: string | null },
 ): Promise<{ id: string; done: Undone } | { error: string }> {
   const { id, headers } = beginCommand(what);
   const done: Undone = { restored: 0, deleted: 0, kept: 0, names: [] };
   for (const parameters of [requests].flat()) {
     let after: string | undefined = "";
     while (after !== undefined) {
-      const answer = await call(action as "undo", { ...parameters, ...(after && { after }) }, {
-        headers,
-      });
+      const answer = await call(action as "undo", { ...parameters, ...(after && { after }) }, { headers, body });
       if ("error" in answer) return answer;
       const part: Replies["undo"] = answer.json;
       if (part.refusal !== undefined && ("dry-run" in parameters || part.restored + part.deleted === 0)) {

@@ -216,7 +216,7 @@ export class RingRoutes {
     if (this.#backend.isStopping) return stopping;
     // An action shows no version, and the stand-in keeps its permission. But it knows nothing of the limits of a key.
     return this.#guardPast(call, { mayUseStandIn: key === undefined }, (files) => {
-      const context = { ...options, ...files, query: new URLSearchParams(queryOf(request.url)) };
+      const context = { ...options, ...files, request, query: new URLSearchParams(queryOf(request.url)) };
       return writeFor(authorization.requesterOf(request), () => action(context));
     });
   }

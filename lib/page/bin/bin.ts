@@ -65,7 +65,7 @@ class BinDialog {
     [this.#page, this.#folder] = [page, page.files.folder];
     const onRestore = (place: string, files?: readonly Deleted[]) => this.#work(() => this.#restore(place, files));
     this.#list = new BinList({ ring: page.ring, folder: this.#folder, onRestore });
-    this.#restoreAll.addEventListener("click", () => onRestore(this.#folder));
+    this.#restoreAll.addEventListener("click", () => onRestore(this.#folder, this.#files));
     this.#empty.addEventListener("click", () => this.#work(() => this.#purge()));
     this.#empty.hidden = page.ring.status?.rights !== undefined;
     this.#close.addEventListener("click", () => this.#dialog.close());
@@ -124,14 +124,14 @@ class BinDialog {
 
   /**
    * Asks first for all files, and if files become public or return to a shared folder: they may have been deleted to hide
-   * them. `chosen` limits a folder to the time in which these files were deleted; the newest is the first.
+   * them. `rows` limits a folder to these files.
    */
-  async #restore(name: string, chosen?: readonly Deleted[]): Promise<string> {
-    const what = `restore ${name || "/"} --deleted`;
+  async #restore(name: string, rows?: readonly Deleted[]): Promise<string> {
     this.#state.textContent = "Checking who could read the files…";
-    const span = chosen && { "at": chosen[chosen.length - 1]?.deleted ?? "", "up-to": chosen[0]?.deletion ?? "" };
+    const { body = null, ...span } = rows === undefined ? {} : this.#limitTo(name, rows);
+    const options = { what: `restore ${name || "/"} --deleted`, body };
     const requests = this.#withCompanions(name).map((name) => ({ name, ...span }));
-    const plan = await changeBack("undelete", requests.map((request) => ({ ...request, "dry-run": "" })), what);
+    const plan = await changeBack("undelete", requests.map((request) => ({ ...request, "dry-run": "" })), options);
     if ("error" in plan) return `Not restored: ${plan.error}`;
     const [count, { opened, gains }] = [countText(plan.done.restored, "file"), plan.done];
     const text = [
@@ -141,7 +141,7 @@ class BinDialog {
     ].join(" ");
     if (text && await ask({ title: `Restore ${count}?`, text, confirm: "Restore" }) === undefined) return "";
     this.#state.textContent = `Restoring ${count}…`;
-    const result = await changeBack("undelete", requests, what);
+    const result = await changeBack("undelete", requests, options);
     if ("error" in result) return `Not restored: ${result.error}`;
     const { restored, kept } = result.done;
     const done = `${countText(restored, "file")} restored${kept ? `, ${kept} could not come back` : ""}`;
@@ -150,6 +150,16 @@ class BinDialog {
     const error = await this.#load(restored > 1 ? this.#folder : name);
     if (restored > 0 && this.#files.length === 0 && error === "") this.#dialog.close();
     return error || done;
+  }
+
+  /** The time in which these rows were deleted, and a body with the folder's other files of that time. */
+  #limitTo(folder: string, rows: readonly Deleted[]): Record<string, string> {
+    const [at = ""] = rows.map(({ deleted }) => deleted).sort();
+    const [upTo, chosen] = [lastDeletion(rows), new Set(rows)];
+    const others = this.#files.filter((file) =>
+      !chosen.has(file) && !file.isOther && isWithin(file.name, folder) && file.deleted >= at && file.deletion <= upTo
+    );
+    return { at, "up-to": upTo, except: "", body: others.map(({ name }) => name).join("\n") };
   }
 
   /** Adds the film, the raw file and the edits of a photo, if the same command has deleted them. */
@@ -169,7 +179,7 @@ class BinDialog {
     const text = "Their older versions go, too. This cannot be undone. Files that are not deleted stay.";
     if (await ask({ title, text, confirm: "Delete for good" }) === undefined) return "";
     const { headers } = beginCommand(`purge ${name || "/"} --deleted`);
-    const upTo = this.#files.map(({ deletion }) => deletion).sort().at(-1) ?? "";
+    const upTo = lastDeletion(this.#files);
     let [count, error] = [0, ""];
     for (let after: string | undefined = ""; after !== undefined;) {
       this.#state.textContent = `${countText(count, "file")} deleted for good…`;
@@ -181,4 +191,8 @@ class BinDialog {
     const rest = count < this.#files.length ? ". The others stay, as their names have the past of another file" : "";
     return await this.#load(name) || error || `${countText(count, "file")} deleted for good${rest}`;
   }
+}
+
+function lastDeletion(files: readonly Deleted[]): string {
+  return files.map(({ deletion }) => deletion).sort().at(-1) ?? "";
 }

@@ -11,7 +11,7 @@ export async function bringBack(
   version: Pick<Version, "written" | "stamp" | "name">,
 ): Promise<Done | undefined> {
   const query = { name, stamp: version.stamp, ...(version.name && { earlier: version.name }) };
-  const plan = await changeBack("restore", { ...query, "dry-run": "" }, `restore ${name}`);
+  const plan = await changeBack("restore", { ...query, "dry-run": "" }, { what: `restore ${name}` });
   if ("error" in plan) return { text: `Not brought back: ${plan.error}` };
   if (plan.done.opened || plan.done.gains?.length) {
     const text = `${

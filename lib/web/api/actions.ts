@@ -22,6 +22,7 @@ import { isStamp, stampMillis } from "../../ring/stamp.ts";
 import { readLogCursor } from "../../storage/versions/version_rules.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
+import type { WebRequest } from "../http/request.ts";
 import type { WebOptions } from "../web_options.ts";
 import { lacksVersions, type PastFiles, readTime } from "./past.ts";
 import { countsOf } from "./verdicts.ts";
@@ -41,6 +42,7 @@ type ActionOptions = Pick<WebOptions, "secret" | "takesInvitations" | "isAppendO
 /** The parameters of an action, and what it needs. */
 export interface ActionContext extends PastFiles, ActionOptions {
   readonly query: URLSearchParams;
+  readonly request: WebRequest;
 }
 
 /** Answers a POST to the path of an action (`lib/web/routes.ts`). */

@@ -13,11 +13,15 @@ import type { PlanAnswer } from "../../ring/request.ts";
 import { isStamp, stampLast, stampMillis } from "../../ring/stamp.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
+import { readText } from "../http/request.ts";
 import { type Action, carryOut, onFiles } from "./actions.ts";
 import { lacksVersions, type PastFiles, readTime } from "./past.ts";
 
 /** About how many files one reply lists. */
 const listedMax = 1000;
+
+/** The longest list of names that a restore leaves out, in bytes. */
+const exceptBytesMax = 8 * 1024 * 1024;
 
 /** Lists deleted files, by name. */
 export async function replyWithDeleted(files: PastFiles, query: URLSearchParams): Promise<Reply> {
@@ -56,13 +60,14 @@ function deletedJson({ record: { name, size, sha256, contentType, stamp }, delet
   return { name, size, sha256, contentType, stamp, ...dates, id, ...origin, ...place, withFolder };
 }
 
-/** Brings deleted files back; with `at`, those that were deleted since; with `up-to`, up to that stamp. */
+/** Brings back the files that were deleted from `at` to the stamp `up-to`, `except` for the names in the body. */
 export const undelete: Action = (context) =>
-  onFiles(context, (files, query) => {
+  onFiles(context, async (files, query) => {
     const [place, upTo] = [readPlace(query), query.has("up-to") ? readUpTo(query) : stampLast];
+    const except = new Set(query.has("except") ? (await readText(context.request, exceptBytesMax)).split("\n") : []);
     const ask = async (after: string): Promise<PlanAnswer> => {
       const { files: all, next } = await readPage(files, { query, after });
-      const deleted = all.filter(({ deletion }) => deletion.stamp <= upTo);
+      const deleted = all.filter(({ record, deletion }) => deletion.stamp <= upTo && !except.has(record.name));
       return { type: "PLAN", status: 200, steps: planUndelete(deleted, place).steps, ...(next && { next }) };
     };
     return carryOut(files, query, { ask, what: `restore ${place || "/"} --deleted`, isFromBin: true });

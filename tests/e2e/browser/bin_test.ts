@@ -1,8 +1,10 @@
 /** "Deleted files" on the page, and the versions of a moved file. */
 import { assert, assertEquals } from "@std/assert";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
-import { needsBrowser } from "./browser.ts";
+import { startAlbum } from "./album.ts";
+import { needsBrowser, openBrowser } from "./browser.ts";
 import { takePhoto } from "./camera.ts";
+import { openAsOwner } from "./owner_page.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
 
 Deno.test({
@@ -109,4 +111,33 @@ Deno.test({
       await watched.waitForText("#files-empty", "These files were in album/ then");
       watched.assertNoComplaint();
     }),
+});
+
+Deno.test({
+  name: "a button restores only its rows, whatever was deleted between them or later",
+  ...needsBrowser(),
+  async fn() {
+    await using album = await startAlbum(["--site", "www/"]);
+    const send = async (method: string, names: string) => {
+      for (const name of names.split(" ")) await album.ask(`${method} docs/${name}`);
+    };
+    const namesLeft = async () => (await album.filesIn("docs/")).map(({ name }) => name.slice(5)).join(" ");
+    await send("PUT", "a b c");
+    await send("DELETE", "a");
+    await album.ask("DELETE docs/");
+    await send("PUT", "d e inner/f");
+    await send("DELETE", "inner/f d");
+    await using owner = await openAsOwner(await openBrowser(), album);
+    const { page, watched } = owner;
+    await page.click("#bin-open");
+    await page.click("[aria-label='Restore these docs/']");
+    await watched.waitForText(".bin [role=status]", "files restored");
+    assertEquals(await namesLeft(), "a d e");
+
+    await send("DELETE", "e");
+    await page.click(".bin button:text-is('Restore all')");
+    await page.click("#question-confirm");
+    await watched.waitForText(".bin [role=status]", "3 files restored");
+    assertEquals(await namesLeft(), "a b c d inner/f");
+  },
 });
