@@ -110,7 +110,7 @@ let uploads: Uploads | undefined;
 let history: HistoryParts | undefined;
 let serverParts: ServerParts | undefined;
 const panel = new Panel();
-const filePanel = new FilePanel(panel, ring, {
+const filePanel = new FilePanel(panel, { ring, files }, {
   onRename: rename,
   onShare: ({ name, isPrivate = false }) => share({ name, isPrivate }),
   onDelete: remove,
@@ -463,7 +463,7 @@ async function remove(chosen: readonly string[]): Promise<void> {
   if (done === undefined) return;
   selection.clear();
   const { part, rest } = readRoute();
-  if (part === "files" && names.includes(rest)) location.replace(fileRoute(parentOf(rest)));
+  if (part === "files" && names.includes(rest)) location.replace(fileRoute(files.folder));
   showDone(done);
   // Reloads the history now: an empty list needs it to show the time of the deletion, and Undo.
   history?.load();

@@ -7,7 +7,7 @@ import { describeKind } from "../../albums/file_kind.ts";
 import { type Entry, ReadError, readFiles } from "./folder.ts";
 import { icon } from "../controls/icon.ts";
 import { loadOnDemand } from "../load_on_demand.ts";
-import { lastPart, parentOf } from "./names.ts";
+import { lastPart } from "./names.ts";
 import type { Panel } from "../controls/panel.ts";
 import { contentQuery, type Source } from "../photos/pictures.ts";
 import { mayChange } from "../login/rights.ts";
@@ -20,6 +20,7 @@ import { readVersions, versionList, versionUrl } from "../history/versions.ts";
 export class FilePanel {
   #panel;
   #ring;
+  #files;
   #actions;
   #name = "";
   /** The current file; absent if it was deleted. */
@@ -33,7 +34,7 @@ export class FilePanel {
 
   constructor(
     panel: Panel,
-    ring: Ring,
+    { ring, files }: { ring: Ring; files: { readonly folder: string } },
     actions: {
       onRename: (name: string) => void;
       onShare: (file: Entry) => void;
@@ -43,6 +44,7 @@ export class FilePanel {
   ) {
     this.#panel = panel;
     this.#ring = ring;
+    this.#files = files;
     this.#actions = actions;
   }
 
@@ -76,7 +78,7 @@ export class FilePanel {
     const title = lastPart(name);
     this.#panel.open({
       title,
-      closeTo: fileRoute(parentOf(name)),
+      closeTo: fileRoute(this.#files.folder),
       content: [
         ...(this.#seen === undefined ? this.#present() : this.#past(this.#seen)),
         ...(this.#file === undefined ? [] : [copyLine(publicUrl(name, status))]),

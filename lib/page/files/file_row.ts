@@ -54,21 +54,13 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
   const target = at === undefined || isFolder(entry)
     ? { href: fileRoute(name) }
     : { href: url, target: "_blank", rel: "noopener" };
+  const meta = [what, links === "" && sizeText, links === "" && age, access].filter(Boolean).join(" · ");
   const link = element(
     "a",
     { ...target, title: text },
     isFolder(entry) ? icon("folder", "folder") : fileIcon(isPicture(entry) ? "image/" : contentType),
     ...(thumbnail === undefined ? [] : [thumbnail]),
-    element(
-      "span",
-      { class: "both" },
-      words(text),
-      element(
-        "span",
-        { class: "meta" },
-        [count, links === "" && sizeText, links === "" && age, isFolder(entry) && access].filter(Boolean).join(" · "),
-      ),
-    ),
+    element("span", { class: "both" }, words(text), element("span", { class: "meta" }, meta)),
     ...(place === "" ? [] : [element("span", { class: "path" }, place)]),
     ...(links === "" ? [] : [element("span", { class: "shared" }, icon("share"), links)]),
     ...(isTile && (badge !== "" || isFilm(entry))
