@@ -163,7 +163,7 @@ export class Circle {
     return [...this.#marks.values()].filter(({ isLive }) => isLive);
   }
 
-  /** A line from each live server to the next. */
+  /** An arrow from each live server to the next. Small discs leave no room for its head. */
   #drawArcs(): void {
     const radius = this.#radius;
     const live = this.#live;
@@ -173,9 +173,11 @@ export class Circle {
       const way = live.length === 1 ? turn * 0.999 : clockwise(mark.angle, next.angle);
       if (way - 2 * gap < 0.02) return [];
       const isAlone = live.length === 1 && this.#marks.size > 1;
-      return [
-        shape("path", { class: isAlone ? "arc alone" : "arc", d: arcPath(radius, mark.angle + gap, way - 2 * gap) }),
-      ];
+      const d = arcPath(radius, mark.angle + gap, way - 2 * gap);
+      const line = shape("path", { class: isAlone ? "arc alone" : "arc", d });
+      if (isAlone || this.#options.isSmall || mark.size < 7) return [line];
+      const transform = `rotate(${round((next.angle - gap) / turn * 360)}) translate(0 ${round(-radius)})`;
+      return [line, shape("path", { class: "arc arrow", d: "M-7-4.5 0 0-6.6 5", transform })];
     });
     this.#arcs.replaceChildren(...paths);
   }

@@ -1,5 +1,5 @@
 /** The legend of the picture of the ring. */
-import { element, find } from "../shared/element.ts";
+import { element, find, shape } from "../shared/element.ts";
 import { keyOf } from "./circle.ts";
 
 export function showLegend(): void {
@@ -12,8 +12,15 @@ export function showLegend(): void {
     ["left", "has left the ring on request"],
   ] as const;
   find("legend", HTMLElement).replaceChildren(
+    messageItem("CHECK: each server asks the next one whether it is alive", { isFile: false }),
+    messageItem("FORWARD: a file follows the arrows to every server", { isFile: true }),
     ...rows.map(([state, text]) =>
       element("li", {}, keyOf({ state, isOwn: false, equality: "equal", share: 0.6 }), element("span", {}, text))
     ),
   );
+}
+
+function messageItem(text: string, { isFile }: { isFile: boolean }): HTMLLIElement {
+  const dot = shape("circle", { class: "dot", cx: 11, cy: 11, r: isFile ? 6.5 : 3.6 });
+  return element("li", {}, shape("svg", { class: isFile && "file", "aria-hidden": "true" }, dot), text);
 }

@@ -52,6 +52,9 @@ Deno.test({
       await page.click("#tabs a:text('Servers')");
       await watched.waitForText("#servers-list li:first-child", "4050silent since");
       await watched.waitForText("#servers-picture .centre", "11 of 12");
+      assertEquals(await page.locator("#servers-picture .arrow").count(), 11);
+      await page.click(".what summary");
+      for (const message of ["CHECK", "FORWARD"]) await watched.waitForText("#legend", message);
       for (const [width, height] of [[1440, 900], [390, 844]] as const) {
         await page.setViewportSize({ width, height });
         await watched.assertAccessible();
