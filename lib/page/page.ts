@@ -244,13 +244,14 @@ async function download(names: readonly string[]): Promise<void> {
 
 /** Opens the dialog that shares a folder or a file. */
 async function share(
-  { name, isPrivate = files.isPrivate }: { name: string; isPrivate?: boolean | undefined },
+  { name, isPrivate = files.access === "private" }: { name: string; isPrivate?: boolean | undefined },
 ): Promise<void> {
   const { openSharing } = await loadOwnerParts();
   // The status has the public folders, which decide about the addresses of files.
   const onAccess = () => ring.loadStatus().then(() => files.load());
   await openSharing(name, {
     isPrivate,
+    hasPassword: name === files.folder && files.access === "password",
     site: ring.status?.site,
     onAccess,
     onLinks: handleShare,

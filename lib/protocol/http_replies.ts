@@ -34,7 +34,7 @@ export interface Replies {
   /** Also that of `at/TIME/FOLDER/`, which has the `earlier` name of a renamed folder. */
   "folder.json": Part<
     & { folder: string; entries: readonly FolderEntry[] }
-    & Maybe<{ isPrivate: boolean; missing: string; earlier: string }>
+    & Maybe<{ isPrivate: boolean; hasPassword: boolean; missing: string; earlier: string }>
   >;
   "forget-computer": Forgotten;
   "health.json": Health;
@@ -86,6 +86,8 @@ export interface FolderEntry extends Maybe<Content>, Partial<Omit<FolderContent,
   etag?: string | undefined;
   /** Whether only people with a login or a link can read it. */
   isPrivate?: boolean;
+  /** Of a folder that is not private: whether visitors need a password from a `_headers`. */
+  hasPassword?: boolean;
   stamp?: string | undefined;
   /** In a list of the past: whether the file was changed or deleted later. */
   since?: "changed" | "deleted" | undefined;

@@ -106,7 +106,11 @@ export const routes: readonly Route[] = [
     handle: (routes, call) => routes.health(call),
   },
   { path: "_ring/files.json", ...forReaders, handle: report((control, request) => control.files(request)) },
-  { path: "_ring/folder.json", ...forReaders, handle: report((control, request) => control.folder(request)) },
+  {
+    path: "_ring/folder.json",
+    ...forReaders,
+    handle: (routes, call) => routes.controlFor(call).folder(call.request, routes.parts.rules),
+  },
   { path: "_ring/locks.json", ...forReaders, handle: report((control) => control.listLocks()) },
   { path: "_ring/events", ...forReaders, takesTicket: true, handle: (routes, call) => routes.listen(call) },
   { path: "_ring/metrics", ...forReaders, forKeys: readsAll, handle: (routes, call) => routes.metrics(call) },

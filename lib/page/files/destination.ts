@@ -58,12 +58,12 @@ export async function prepareFolders(
   },
 ): Promise<Prepared> {
   if (!ring.hasSecret || (asks === undefined && !knowsReaders(ring))) return { note: "" };
-  const [closed, open]: [string[], string[]] = [[], []];
+  const [closed, locked, open]: [string[], string[], string[]] = [[], [], []];
   let question = asks;
   for (const folder of folders) {
     const found = await call("folder.json", { name: folder, quick: "" });
     if ("error" in found) return found;
-    const { isPrivate, missing } = found.json;
+    const { isPrivate, hasPassword, missing } = found.json;
     if (isPrivate) continue;
     const answer = missing !== undefined && mayClose(missing, ring) && closes(missing)
       ? await close(missing, headers)
@@ -75,7 +75,8 @@ export async function prepareFolders(
     // A key cannot make a folder private, and neither can a ring with an older server.
     if (answer?.status === 403 || answer?.status === 409) question ??= cannotClose;
     else if (answer !== undefined) return answer;
-    open.push(folder);
+    // A question stays: the password may have exceptions.
+    (hasPassword && question === undefined ? locked : open).push(folder);
   }
   if (question !== undefined && open.length > 0) {
     await whenFree();
@@ -83,6 +84,7 @@ export async function prepareFolders(
   }
   const notes = [
     closed.length > 0 && `${describe(closed, "private")}.`,
+    locked.length > 0 && `${describe(locked, "behind a password")}.`,
     open.length > 0 && `${describe(open, "public")}.`,
   ];
   return { note: notes.filter(Boolean).join(" "), isPublic: open.length > 0 };
@@ -236,7 +238,7 @@ function isStartPage(name: string): boolean {
 }
 
 /** For example `a/ and b/ are private`. */
-function describe(folders: readonly string[], access: "private" | "public"): string {
+function describe(folders: readonly string[], access: "private" | "behind a password" | "public"): string {
   const names = folders.map((name) => ({ name: name || "“All files”" }));
   return `${names.length === 1 ? `${names[0]?.name} is` : `${nameAll(names)} are`} ${access}`;
 }

@@ -11,7 +11,7 @@ import { describeEmpty, forAdders, forVisitors } from "./empty_list.ts";
 import { isFolder, isOfSystem } from "../../albums/file_kind.ts";
 import type { RowActions } from "./file_row.ts";
 import type { FirstList } from "./first_list.ts";
-import { entriesMax, type Entry, Folder } from "./folder.ts";
+import { type Access, entriesMax, type Entry, Folder } from "./folder.ts";
 import type { Deed } from "../history/history.ts";
 import { LinkCounts } from "./link_counts.ts";
 import { type Shared, showGuestHead } from "./guest_head.ts";
@@ -132,9 +132,9 @@ export class FileList {
     return search === "" && entries.size !== 1 ? [name] : [...entries.keys()];
   }
 
-  /** Whether only people with a login or a link can read the folder that is shown. */
-  get isPrivate(): boolean {
-    return this.#folder.isPrivate;
+  /** The readers of the folder that is shown. */
+  get access(): Access {
+    return this.#folder.access;
   }
 
   /** The past time and the folder that the list shows; `undefined` if it shows the present. */

@@ -16,6 +16,13 @@ export interface Entry extends Omit<FolderEntry, "type" | "modified"> {
   modified: number;
 }
 
+/** The word for who can read a file or a folder. A private one needs a login or a link. */
+export type Access = "private" | "password" | "public";
+
+export function accessOf({ isPrivate, hasPassword }: Partial<Replies["folder.json"]>): Access {
+  return isPrivate ? "private" : hasPassword ? "password" : "public";
+}
+
 type Change = FileChange["record"];
 
 /** The most entries that are kept. */
@@ -45,6 +52,7 @@ const shownFields = [
   "isMore",
   "isAlbum",
   "isPrivate",
+  "hasPassword",
   "stamp",
   "since",
 ] as const;
@@ -59,8 +67,7 @@ export class Folder {
   isLoaded = false;
   /** Why the folder cannot be read now, if its files are in a bucket and the bucket's server does not answer. */
   problem: string | undefined;
-  /** Whether only people with a login or a link can read it. */
-  isPrivate = false;
+  access: Access = "public";
   /** Whether it has more than {@linkcode entriesMax} entries. */
   isPartial = false;
   /** The past time that is shown, in milliseconds since 1970; absent for the present. */
@@ -136,7 +143,7 @@ export class Folder {
         const asked = name === this.name ? answer : undefined;
         const first = await readStart(this.name, asked ?? fetchFirstEntries(this.name, signal));
         signal.throwIfAborted();
-        this.isPrivate = first.isPrivate;
+        this.access = first.access;
         this.#show(first.entries);
         // Shows the first entries before the rest is read, which keeps the browser and the server busy.
         await nextFrame();
@@ -146,7 +153,7 @@ export class Folder {
       const entries = this.search === ""
         ? readFolder(this, {
           signal,
-          onAccess: (isPrivate) => this.isPrivate = isPrivate,
+          onAccess: (access) => this.access = access,
           onEarlier: (name) => this.earlier = name,
         })
         : readFiles({ words: this.search, prefix: this.name }, signal);
@@ -200,7 +207,7 @@ export class Folder {
     } else if (this.entries.size < entriesMax) {
       const { size, contentType, sha256, stamp, modified = stampMillis(stamp) } = record;
       // The event does not say who can read the file: new files are as private as their folder.
-      const { isPrivate } = this.entries.get(name) ?? this;
+      const { isPrivate } = this.entries.get(name) ?? { isPrivate: this.access === "private" };
       this.entries.set(name, { name, size, contentType, sha256, modified, ...(isPrivate && { isPrivate }) });
     }
     this.#onChange();
@@ -245,13 +252,13 @@ export function fetchFirstEntries(name: string, signal?: AbortSignal): Promise<R
 async function readStart(
   name: string,
   asked: Promise<Response>,
-): Promise<{ entries: Map<string, Entry>; isPrivate: boolean }> {
-  const { entries, isPrivate = false } = await readAnswer<"folder.json">(asked);
+): Promise<{ entries: Map<string, Entry>; access: Access }> {
+  const { entries, ...readers } = await readAnswer<"folder.json">(asked);
   const files = entries.map(({ type: _, modified, ...entry }) => {
     const file = { ...entry, name: name + entry.name, modified: Date.parse(modified) };
     return [file.name, file] as const;
   });
-  return { entries: new Map(files), isPrivate };
+  return { entries: new Map(files), access: accessOf(readers) };
 }
 
 /**
@@ -263,7 +270,7 @@ async function* readFolder(
   { name: folder, at }: { name: string; at?: number | undefined },
   { signal, onAccess, onEarlier }: {
     signal: AbortSignal;
-    onAccess: (isPrivate: boolean) => void;
+    onAccess: (access: Access) => void;
     onEarlier: (name: string | undefined) => void;
   },
 ): AsyncGenerator<Entry | "pause"> {
@@ -271,10 +278,10 @@ async function* readFolder(
   const place = at === undefined ? { name: folder } : {};
   let after: string | undefined = "";
   while (after !== undefined) {
-    const { entries, next, earlier, isPrivate = false }: Replies["folder.json"] = await readAnswer<"folder.json">(
+    const { entries, next, earlier, ...readers }: Replies["folder.json"] = await readAnswer<"folder.json">(
       request(path, { ...place, after }, signal),
     );
-    if (at === undefined) onAccess(isPrivate);
+    if (at === undefined) onAccess(accessOf(readers));
     onEarlier(earlier);
     for (const { type: _, name, modified, bytes, ...entry } of entries) {
       const size = bytes === undefined || entry.isMore ? {} : { size: bytes };

@@ -1,9 +1,10 @@
 /** The rows or tiles that are in the document: only those near the screen, and each made again only after a change. */
+import { isFolder } from "../../albums/file_kind.ts";
 import { formatAge } from "../../status/units.ts";
 import { link } from "../login/link.ts";
 import { element, find, setAttributes } from "../shared/element.ts";
 import { fileRow, replaceRows, type RowActions } from "./file_row.ts";
-import type { Entry, Folder } from "./folder.ts";
+import { accessOf, type Entry, type Folder } from "./folder.ts";
 import type { LinkCounts } from "./link_counts.ts";
 import { ListFocus } from "./list_focus.ts";
 import { type ListGallery, type ListView, plainView } from "./list_gallery.ts";
@@ -111,12 +112,11 @@ export class ListRows {
   }
 
   /** Marks the entries whose readers are not those of their folder. Guests, searches and the past have no such word. */
-  #accessOf({ isPrivate = false }: Entry): string {
-    const { folder } = this.#parts;
-    if (link !== undefined || folder.at !== undefined || folder.search !== "" || isPrivate === folder.isPrivate) {
-      return "";
-    }
-    return isPrivate ? "private" : "public";
+  #accessOf(entry: Entry): string {
+    const { at, search, access } = this.#parts.folder;
+    // The server looks up only the passwords of folders.
+    const own = accessOf({ hasPassword: access === "password" && !isFolder(entry), ...entry });
+    return link !== undefined || at !== undefined || search !== "" || own === access ? "" : own;
   }
 
   /**

@@ -15,7 +15,7 @@ import { readJson } from "../read_json.ts";
 import { formatMoment, formatSize } from "../../status/units.ts";
 
 /** The facts about the shared place, with the size of a folder. */
-type Facts = Partial<SharedPlace> & { isPrivate: boolean; bytes?: number | undefined };
+type Facts = Partial<SharedPlace> & { isPrivate: boolean; hasPassword?: boolean; bytes?: number | undefined };
 
 /** The kinds of shares, with what people can do then. */
 const kinds = [
@@ -48,6 +48,8 @@ const closingEffects = {
 };
 const publicEffect = "It stays public: everybody can read it without the link, also what is added, and also after End.";
 
+const passwordText = "It has a password in _headers, which visitors of your site need.";
+
 /** The stored name of the user. */
 const ownNameKey = "ring-own-name";
 
@@ -68,8 +70,9 @@ const sizes = [10e9, 1e9, 100e9, 1e12, 10e12].map((
  */
 export async function openSharing(
   place: string,
-  { isPrivate, site, onAccess, onLinks }: {
+  { isPrivate, hasPassword, site, onAccess, onLinks }: {
     isPrivate: boolean;
+    hasPassword: boolean;
     site: string | undefined;
     onAccess: () => void;
     onLinks: () => void;
@@ -169,7 +172,7 @@ export async function openSharing(
   async function load(): Promise<void> {
     const { shares = [], ended = [], expired = [], place: found = facts, bytes } =
       await readJson("shares.json", placeQuery) ?? {};
-    facts = { ...found, bytes };
+    facts = { ...found, hasPassword, bytes };
     access.show(facts);
     show(facts);
     const isOther = (share: Share) => Number(placeOf(share) !== place.normalize());
@@ -410,13 +413,15 @@ function shareItem(
 function fixedAccessLine(place: string, site: string) {
   const line = element("p", { class: "soft" });
   const top = topOf(place);
-  const show = ({ isPrivate }: Facts) =>
+  const show = ({ isPrivate, hasPassword }: Facts) =>
     setText(
       line,
       place === ""
         ? `Visitors read only ${site} and the folders that you publish, but a link from here opens all files.`
         : isPrivate
         ? "It is private: only people with a link or a login can read it."
+        : hasPassword
+        ? passwordText
         : place === site
         ? "This is your site: everybody can read it without a link, also what is added."
         : `It is in the public folder ${top}: everybody can read it without a link.`,
@@ -430,12 +435,14 @@ function accessLine(place: string, onChange: () => Promise<void>) {
   const input = element("input", { type: "checkbox", role: "switch" });
   const problem = element("small", { class: "bad", role: "alert" });
   let isChanging = false;
-  const show = ({ isPrivate }: Facts) => {
+  const show = ({ isPrivate, hasPassword }: Facts) => {
     if (!isChanging) input.checked = isPrivate;
     setText(
       said,
       isPrivate
         ? "It is private: only people with a link or a login can read it."
+        : hasPassword
+        ? passwordText
         : "It is public now: everybody who knows the address of a file can read it.",
     );
   };

@@ -1,6 +1,6 @@
 /** Rights of this user: people with a link or a key see only the controls that they can use. */
 import type { OwnStatus } from "../../protocol/http_replies.ts";
-import { home, ringUrl } from "../addresses.ts";
+import { home, publicUrl, ringUrl } from "../addresses.ts";
 import { find, setText } from "../shared/element.ts";
 import { parentOf } from "../files/names.ts";
 import { readJson } from "../read_json.ts";
@@ -75,7 +75,7 @@ export function mayChange({ rights }: OwnStatus | undefined = link?.status ?? {}
 /** Shows the controls for a folder that this user can use. */
 export function showRights(
   { status = link?.status, hasSecret, hasLostLogin }: Ring,
-  { folder, isPrivate, isEmpty }: { folder: string; isPrivate: boolean; isEmpty: boolean },
+  { folder, access, isEmpty }: { folder: string; access: string; isEmpty: boolean },
 ): void {
   const { rights, needsLogin, site } = status ?? {};
   const { classList, dataset } = document.body;
@@ -93,8 +93,14 @@ export function showRights(
   classList.toggle("adds", rights?.add.some((own) => folder.startsWith(own)) ?? false);
   classList.toggle("adding", isAdder(status));
   classList.toggle("owner", hasSecret === true && needsLogin !== true && rights === undefined);
-  setText(find("access", HTMLElement), isPrivate ? "private" : "public");
+  setText(find("access", HTMLElement), access);
   const hint = find("site-hint", HTMLElement);
   hint.hidden = site === undefined || folder !== "" || isGuest(status);
   setText(hint, `Your site is in ${site}. What you add outside the public folders is private.`);
+  const siteUrl = publicUrl(site ?? "", status);
+  for (const anchor of document.querySelectorAll<HTMLAnchorElement>(".site-link a")) {
+    anchor.href = siteUrl;
+    setText(anchor, siteUrl);
+  }
+  find("folder-site", HTMLElement).hidden = folder !== site || isGuest(status);
 }

@@ -4,6 +4,7 @@ import { type ClientFile, ResourceError } from "../../files/backend.ts";
 import type { Requester } from "../../files/client_changes.ts";
 import { ownerText } from "../../files/lock_file.ts";
 import type { ReplyFields } from "../../files/problem.ts";
+import type { SiteRules } from "../../files/access/site_rules.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import type { Lock } from "../../protocol/http_replies.ts";
 import type { Admission } from "../../status/traffic/admission.ts";
@@ -183,10 +184,10 @@ export class Control {
     return filesReply(files, found.length > limit ? files.at(-1)?.name : undefined);
   }
 
-  async folder({ url }: WebRequest): Promise<Reply> {
+  async folder({ url }: WebRequest, rules: SiteRules): Promise<Reply> {
     const query = new URLSearchParams(queryOf(url));
     const [name, after] = [query.get("name") ?? "", query.get("after") ?? ""];
-    return await replyWithFolder(this.#backend, { name, after, isQuick: query.has("quick") });
+    return await replyWithFolder(this.#backend, { name, after, isQuick: query.has("quick"), rules });
   }
 
   /** The first locks, sorted by the names of their files. */

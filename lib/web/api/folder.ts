@@ -1,5 +1,6 @@
 /** The folders of the ring as its page shows them: one at a time, with the number of files in each subfolder. */
 import { PrivateFolders } from "../../files/access/private_folders.ts";
+import type { SiteRules } from "../../files/access/site_rules.ts";
 import { isOnDisk } from "../../files/folder.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import type { FolderContent, FolderEntry } from "../../protocol/http_replies.ts";
@@ -36,23 +37,24 @@ export interface FolderQuery {
    * folder does not exist, the reply has the outermost folder of its name that is `missing`.
    */
   readonly isQuick?: boolean;
+  readonly rules: SiteRules;
 }
 
 /** The reply to a request for a part of a folder. */
-export async function replyWithFolder(backend: Backend, { name, after, isQuick = false }: FolderQuery): Promise<Reply> {
+export async function replyWithFolder(backend: Backend, { name, after, isQuick, rules }: FolderQuery): Promise<Reply> {
   if (name !== "" && !name.endsWith("/")) {
     return { status: 400, detail: "The name of a folder must end with a slash" };
   }
   const listing = await listFolder(backend, { prefix: name, after });
   if (listing === undefined) return incompleteList;
-  const access = accessIn(backend, name);
+  const access = await accessIn(backend, { folder: name, rules });
+  const contents = isQuick ? undefined : await countFolders(backend, { name, entries: listing.entries });
+  const describe = async (entry: Entry) => ({ ...entryJson(entry, contents?.get(entry)), ...await access.of(entry) });
+  const entries = await Promise.all((isQuick ? firstOf(listing.entries) : listing.entries).map(describe));
   if (isQuick) {
-    const entries = firstOf(listing.entries).map((entry) => ({ ...jsonOf(entry), ...access.of(entry) }));
     const missing = entries.length > 0 || access.here.isPrivate ? undefined : await findMissing(backend, name);
     return jsonReply<"folder.json">({ folder: name, ...access.here, entries, missing });
   }
-  const contents = await countFolders(backend, { name, entries: listing.entries });
-  const entries = listing.entries.map((entry) => ({ ...entryJson(entry, contents.get(entry)), ...access.of(entry) }));
   return jsonReply<"folder.json">({ folder: name, ...access.here, ...listing, entries });
 }
 
@@ -88,28 +90,33 @@ async function findMissing(backend: Backend, name: string): Promise<string | und
   return undefined;
 }
 
-/** Present, and true, if only clients with the ring's secret or a key can read a file or a folder. */
-interface Access {
-  readonly isPrivate?: true;
-}
+/** The readers of a file or a folder. A field is true, or absent. */
+type Access = Pick<FolderEntry, "isPrivate" | "hasPassword">;
 
-/** Says which entries of a folder are private, and whether the folder itself is. With a site folder, names decide. */
-function accessIn(backend: Backend, folder: string) {
+/** Says who can read a folder, and each of its entries. With a site folder, names decide what is private. */
+async function accessIn(backend: Backend, { folder, rules }: { folder: string; rules: SiteRules }) {
   const folders = new PrivateFolders(backend, (name) => backend.look(name));
   const privacy = backend.privacy.now;
-  const accessTo = (name: string): Access =>
-    isPublished(privacy, name) && folders.findHere(name) === undefined ? {} : { isPrivate: true };
-  const here = accessTo(folder);
+  const accessTo = async (name: string): Promise<Access> => {
+    if (!isPublished(privacy, name) || folders.findHere(name) !== undefined) return { isPrivate: true };
+    // A server that may lack files would have to ask another one for the `_headers` of each subfolder.
+    const readsInside = backend.isCurrent || name === folder || name === privacy.site;
+    // Asks for a file in the folder: a rule for `/members/` alone protects only its start page.
+    const guard = await rules.passwordOf(`${name}*`, readsInside ? {} : { outside: name });
+    return guard !== undefined && "users" in guard.protection ? { hasPassword: true } : {};
+  };
+  const here = await accessTo(folder);
   return {
     here,
-    of: (entry: Entry): Access => {
+    of: (entry: Entry): Access | Promise<Access> => {
       const acl = entry.type === "file" ? factOf(entry, "acl") : undefined;
       if (acl === "private") return { isPrivate: true };
       const name = folder + entry.name;
       if (acl !== undefined && (isPublished(privacy, name) || isPublishedAlone(privacy, name))) {
         return {};
       }
-      return entry.type === "file" ? here : accessTo(name);
+      if (entry.type !== "file") return accessTo(name);
+      return here.isPrivate ? here : {};
     },
   };
 }

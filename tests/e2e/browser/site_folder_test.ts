@@ -1,7 +1,7 @@
 /** The page of a ring with a site folder. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
-import { startAlbum } from "./album.ts";
+import { chosenFile, startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { drop } from "./drop.ts";
 import { openAsOwner } from "./owner_page.ts";
@@ -170,5 +170,44 @@ Deno.test({
     const [opened] = await Promise.all([page.waitForEvent("popup"), page.click("#previews a:text('Open')")]);
     await opened.waitForURL(`${album.site}/`);
     assertStringIncludes(await opened.textContent("body") ?? "", "next");
+  },
+});
+
+Deno.test({
+  name: "the page shows the site as visitors get it",
+  ...needsBrowser(),
+  async fn({ step }) {
+    await using album = await startAlbum(flags);
+    await album.ask("PUT www/_headers", "/*\n  Basic-Auth: ada:secret\n/press/*\n  ! Basic-Auth\n");
+    for (const name of ["www/index.html", "www/press/a.txt"]) await album.ask(`PUT ${name}`, name);
+    await using owner = await openAsOwner(await openBrowser(), album);
+    const { page, watched } = owner;
+
+    await step("a folder with a password is not called public", async () => {
+      await watched.waitForText("tr[data-name='www/'] .path", "3 files");
+      assertEquals(await page.textContent("tr[data-name='www/'] .path"), "3 files · password");
+      await owner.go("www/");
+      await watched.waitForText("tr[data-name='www/press/'] .path", "1 file");
+      assertEquals(await page.locator("#access, .path").allTextContents(), ["password", "1 file · public"]);
+      await page.setInputFiles("#choose-files-input", chosenFile("b.txt", "b"));
+      await watched.waitForText("#toast-text", "1 file added. www/ is behind a password.");
+      await page.click("#share");
+      await watched.waitForText("dialog[open]", "It has a password");
+      await page.keyboard.press("Escape");
+    });
+
+    await step("a password for its start page alone leaves a folder public", async () => {
+      await album.ask("PUT www/press/_headers", "/\n  Basic-Auth: ada:secret\n");
+      assertEquals(await album.isPublic("press/a.txt"), true);
+      assertEquals(JSON.parse(await album.ask("GET _ring/folder.json?name=www/press/")).hasPassword, undefined);
+    });
+
+    await step("the site's folder and Deploys link to the site", async () => {
+      await owner.go("www/");
+      assertEquals(await page.locator(`#files a[href='${album.site}/']:visible`).count(), 1);
+      await page.evaluate("location.hash = '#/deploys'");
+      await page.waitForSelector(`#deploys a[href='${album.site}/']`);
+      await watched.assertAccessible();
+    });
   },
 });
