@@ -10,6 +10,7 @@ import { Turns } from "../../../runtime/turn.ts";
 import type { Deletion, FileFields, Step, Upload } from "../../send/step.ts";
 import { FolderIdentities } from "../folders/folder_identity.ts";
 import type { Content, Contents, MirrorParts } from "../note/bookkeeping.ts";
+import { askEach } from "../observe/ring_versions.ts";
 import type { Put, RingStep } from "../plan.ts";
 import type { KeptContents } from "./kept_contents.ts";
 
@@ -27,7 +28,8 @@ export async function stepsToSend(
   const { ring, hasKey } = parts;
   const puts = steps.filter((step) => step.type === "put");
   const removals = new Map(steps.flatMap((step) => step.type === "remove" ? [[step.name, step]] : []));
-  const sources = await findSources(puts, parts);
+  const folders = new FolderIdentities(parts);
+  const sources = await findSources(puts, { ...parts, folders });
   const deletionFor = ({ name, replaces, series }: RingStep, more: string | undefined): Deletion => ({
     type: "delete",
     name: ring.nameInRing(name),
@@ -35,7 +37,6 @@ export async function stepsToSend(
     mirrored: { series },
     ...optional("more", more),
   });
-  const folders = new FolderIdentities(parts);
   const removed = new Set(removals.keys());
   const moves = new Map<Step, readonly RingStep[]>();
   const others = new Map<Step, readonly RingStep[]>();
@@ -110,19 +111,28 @@ export function uploadOf(
   };
 }
 
-/** Reads the records of the files whose contents get another name, or another executable bit. */
+/**
+ * Reads the records of the files whose contents get another name, or another executable bit. A renamed folder needs one
+ * list, and so does each other file.
+ */
 async function findSources(
   puts: readonly Put[],
-  { remote, ring }: Pick<MirrorParts, "remote" | "ring">,
-): Promise<ReadonlyMap<Put, FileRecord | undefined>> {
-  const act = async (client: RingClient, put: Put) => {
-    const name = ring.nameInRing(put.from ?? "");
-    const { value: record } = await client.list(name).next();
-    const isSame = record?.name.normalize() === name && record.sha256 === put.sha256;
-    return [put, isSame ? record : undefined] as const;
-  };
+  { remote, ring, folders }: Pick<MirrorParts, "remote" | "ring"> & { readonly folders: FolderIdentities },
+): Promise<ReadonlyMap<Put, FileRecord>> {
   const wanted = puts.filter(({ from }) => from !== undefined);
-  return new Map(await Array.fromAsync(remote.each(wanted, { act })));
+  const renamings = await folders.findRenamingsOf(wanted);
+  const lists = Map.groupBy(wanted, (put) => renamings.get(put)?.from.concat("/") ?? put.from ?? "");
+  const sources = new Map<Put, FileRecord>();
+  const read = async (client: RingClient, [place, puts]: [string, Put[]]) => {
+    const bySource = new Map(puts.map((put) => [put.from, put]));
+    for await (const record of client.list(ring.nameInRing(place))) {
+      const put = bySource.get(ring.localName(record));
+      if (put?.sha256 === record.sha256) sources.set(put, record);
+      if (!place.endsWith("/")) break;
+    }
+  };
+  if (lists.size > 0) await remote.ask((client) => Array.fromAsync(askEach([...lists], (list) => read(client, list))));
+  return sources;
 }
 
 /** The fields that a file takes from its `source`, and its executable bit; `undefined` if there are none. */
