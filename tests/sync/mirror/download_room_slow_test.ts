@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { testAsOwner } from "../../cli/owner.ts";
 import { useSmallDisk } from "../../histories/mirrors/small_disk.ts";
+import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
 testAsOwner("files wait for room with one line, while others go on", async (owner) => {
@@ -54,4 +55,47 @@ testAsOwner("a disk that does not tell its room gets all files", async (owner) =
   owner.save({ "a/note": "text" });
   await mirrors.pass(1000);
   mirrors.assertTexts({ "b/note": "text" });
+});
+
+const film = "film".repeat(100_000);
+
+const conflicts = {
+  "the ring's file": { older: "a/x/1", texts: { "a/x/1": film, "b/x/1": "mine" } },
+  "the local file": { older: "b/x/1", texts: { "a/x/1": "yours", "b/x/1": film } },
+  "a file in a renamed folder": { older: "a/x/1", texts: { "a/x/1": film, "b/y/1": "mine" } },
+  "a file with a folder's name": { older: "a/z", texts: { "a/z": film, "b/z/1": "mine" } },
+};
+
+for (const [loser, { older, texts }] of Object.entries(conflicts)) {
+  testAsOwner(`the conflict copy of ${loser} waits for room`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner, ["--to", "docs/", "--private"]);
+    const { b } = mirrors;
+    const copies = () => Object.entries(folderTexts(owner, "b")).filter(([name]) => name.includes("conflict"));
+    owner.save({ "b/x/1": "first", "b/x/2": "second" });
+    await mirrors.pass(1000);
+    await b.stop();
+    if ("b/y/1" in texts) Deno.renameSync(owner.path("b/x"), owner.path("b/y"));
+    owner.save(texts);
+    Deno.utimeSync(owner.path(older), 1e9, 1e9);
+    await mirrors.pass(1000);
+    {
+      using _ = useSmallDisk(b.folder.root, 100_000);
+      await b.start(0);
+      await mirrors.pass(12_000);
+      assertEquals(copies().length, 0);
+      assertMatch(b.output, /about 3\d0 kB are missing/);
+    }
+    await mirrors.pass(30_000);
+    assertEquals(copies().map(([, text]) => text === film), [true]);
+    assert(b.isCurrent, b.output);
+  });
+}
+
+testAsOwner("the missing room includes the reserve", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "b/.ringignore": "full", "b/full": "1".repeat(3_000_000) });
+  using _ = useSmallDisk(mirrors.b.folder.root, -20_000);
+  owner.save({ "a/note": "text" });
+  await mirrors.pass(3000);
+  assertMatch(mirrors.b.output, /about 24 kB are missing/);
 });

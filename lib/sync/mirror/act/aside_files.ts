@@ -78,10 +78,10 @@ export class AsideFiles {
     this.#roomOf = roomOf;
   }
 
-  /** The room for downloads; `Infinity` if it is unknown. */
+  /** The room for downloads: negative if the reserve is short, and `Infinity` if it is unknown. */
   get freeBytes(): number {
     const { total, free } = this.#roomOf(dirname(this.#path));
-    return total === 0 ? Infinity : Math.max(0, free - reserveOf(total));
+    return total === 0 ? Infinity : free - reserveOf(total);
   }
 
   /** Adds a copy of a name, and returns its path. `move` has to bring the file to that path. */

@@ -3,14 +3,21 @@ import { piecedBytesMin } from "../../../protocol/pieces.ts";
 import { ifFound } from "../../../storage/disk/data_directory.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import type { FolderStep } from "../plan.ts";
-import { batchBytesMax, groupSteps } from "./transfers.ts";
+import { batchBytesMax, type Group, groupSteps } from "./transfers.ts";
 
 /** A file takes a multiple of so many bytes on most disks. */
 const blockBytes = 4096;
 
-/** The steps that may go on. They hold their room until this is disposed of. */
-export interface Admitted extends Disposable {
-  readonly steps: readonly FolderStep[];
+/** The error of a file that does not fit. `stuck_files.ts` tells the user about all of them at once. */
+export class NoRoomError extends Error {
+  constructor(readonly file: string, readonly neededBytes: number) {
+    super(`No room for ${file}`);
+  }
+}
+
+/** The groups that do not fit. The others hold their room until this is disposed of. */
+interface Reservation extends Disposable {
+  readonly refused: readonly Group<FolderStep>[];
 }
 
 /** The room for the downloads of one mirror. */
@@ -26,9 +33,22 @@ export class DownloadRoom {
   }
 
   /** Postpones the downloads that do not fit. A log waits together with its database. */
-  async admit(planned: readonly FolderStep[]): Promise<Admitted> {
+  async admit(planned: readonly FolderStep[]): Promise<Disposable & { readonly steps: readonly FolderStep[] }> {
+    const room = await this.#reserve(groupSteps(planned, (step) => this.#bytesOf(step)));
+    const refused = new Set(room.refused.flatMap(({ steps }) => steps));
+    for (const step of refused) this.#books.postpone(step.name, new NoRoomError(step.name, this.#bytesOf(step)));
+    return { ...room, steps: planned.filter((step) => !refused.has(step)) };
+  }
+
+  /** Holds the room for the download of a conflict copy, or throws a {@linkcode NoRoomError}. */
+  async admitCopy(name: string, bytes: number): Promise<Disposable> {
+    const room = await this.#reserve([{ steps: [], bytes }]);
+    if (room.refused.length > 0) throw new NoRoomError(name, bytes);
+    return room;
+  }
+
+  async #reserve(groups: readonly Group<FolderStep>[]): Promise<Reservation> {
     const { aside } = this.#parts.writer;
-    const groups = groupSteps(planned, (step) => this.#bytesOf(step));
     const wanted = groups.reduce((sum, { bytes }) => sum + bytes, 0);
     const isLarge = groups.some(({ bytes }) => bytes > batchBytesMax);
     // Two batches may each fit, but not both. The free room tells only when the first has arrived. Small files never
@@ -39,31 +59,30 @@ export class DownloadRoom {
     };
     while (wanted > 0 && mustWait()) await Promise.race(this.#running.keys());
     if (wanted > 0) aside.makeRoom(wanted);
-    const { freeBytes } = aside;
-    const refused = new Set<FolderStep>();
+    const freeBytes = Math.max(0, aside.freeBytes);
+    const refused: Group<FolderStep>[] = [];
     let taken = 0;
     for (const { steps, bytes } of groups) {
       if (taken + bytes <= freeBytes) taken += bytes;
-      else for (const step of steps) refused.add(step);
+      else refused.push({ steps, bytes });
     }
-    for (const step of refused) this.#books.waitForRoom(step.name, this.#bytesOf(step));
     const { promise, resolve } = Promise.withResolvers<void>();
     if (taken > 0) this.#running.set(promise, { bytes: taken, isLarge });
     const end = () => {
       this.#running.delete(promise);
       resolve();
     };
-    return { steps: planned.filter((step) => !refused.has(step)), [Symbol.dispose]: end };
+    return { refused, [Symbol.dispose]: end };
   }
 
   /** The room that a step needs. The file that it replaces stays until the new one is complete. */
   #bytesOf(step: FolderStep): number {
-    const [{ writer, bodies }, { name, sha256, record }] = [this.#parts, step];
-    if (step.type === "erase" || step.from !== undefined || sha256 === record.sha256 || bodies.canShare(record)) {
-      return 0;
-    }
+    const [{ writer, bodies, tree }, { name, sha256, record }] = [this.#parts, step];
+    if (step.type === "erase" || sha256 === record.sha256) return 0;
+    const copyBytes = step.keep ? tree.findFacts(name)?.size ?? 0 : 0;
+    if (step.from !== undefined || bodies.canShare(record)) return copyBytes;
     // An interrupted download has left a part, which takes its room already.
     const part = record.size >= piecedBytesMin ? ifFound(() => Deno.statSync(writer.keptPathOf(name))) : undefined;
-    return Math.ceil(Math.max(0, record.size - (part?.size ?? 0)) / blockBytes) * blockBytes;
+    return copyBytes + Math.ceil(Math.max(0, record.size - (part?.size ?? 0)) / blockBytes) * blockBytes;
   }
 }

@@ -28,7 +28,6 @@ import { type FileFacts, type SyncedFile, unknownChangeTime } from "../note/stat
 import { type Erase, type FolderStep, type Get, isExecutable } from "../plan.ts";
 import { reportRepositories } from "../report/left_repositories.ts";
 import { ConflictCopies, writerOf } from "./conflict_copies.ts";
-import { DownloadRoom } from "./download_room.ts";
 import type { Leaving } from "./folder_writer.ts";
 import { findProven } from "./proofs.ts";
 import { uploadOf } from "./ring_steps.ts";
@@ -68,13 +67,11 @@ export class FolderChanges {
   readonly #books: Bookkeeping;
   readonly #copies: ConflictCopies;
   readonly #transfers: Transfers;
-  readonly #room: DownloadRoom;
 
   constructor(parts: MirrorParts, { books, transfers }: { books: Bookkeeping; transfers: Transfers }) {
     this.#parts = parts;
     this.#books = books;
     this.#transfers = transfers;
-    this.#room = new DownloadRoom(parts, books);
     this.databases = new DatabaseChanges(parts, books);
     this.#copies = new ConflictCopies(parts, books);
   }
@@ -121,7 +118,9 @@ export class FolderChanges {
     const run = async () => {
       const { losing = [], others = [] } = Object.groupBy(steps, ({ loses }) => loses ? "losing" : "others");
       await this.#carryOut(others, planned.contents);
-      for (const step of losing) await this.#keepFollower(step);
+      for (const step of losing) {
+        await this.#keepFollower(step).catch((error) => this.#books.postpone(step.name, error));
+      }
       // The old names rest again, so that the rename is one change with the files that have just arrived.
       const names = renamings.flatMap(({ from }) => this.#parts.state.names(from).toArray());
       await forEachInTurns(names, (name) => this.#books.planAgain(name));
@@ -143,7 +142,7 @@ export class FolderChanges {
   async #carryOut(planned: readonly FolderStep[], contents: Contents): Promise<void> {
     const { remote, report, path, tree } = this.#parts;
     if (planned.length === 0) return;
-    using admitted = await this.#room.admit(planned);
+    using admitted = await this.#books.room.admit(planned);
     const steps = await this.databases.prepare(admitted.steps, contents);
     const gets = steps.filter((step) => step.type === "get");
     const erasures = steps.filter((step) => step.type === "erase");

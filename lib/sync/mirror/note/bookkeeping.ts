@@ -11,6 +11,7 @@ import type { WatchFs } from "../../folder/folder_events.ts";
 import { localFailure } from "../../local_error.ts";
 import type { Report } from "../../report.ts";
 import { FileChangedError } from "../../send/put_file.ts";
+import { DownloadRoom, NoRoomError } from "../act/download_room.ts";
 import type { FolderWriter } from "../act/folder_writer.ts";
 import { KeptContents } from "../act/kept_contents.ts";
 import type { LocalBodies } from "../act/local_bodies.ts";
@@ -86,7 +87,7 @@ export type Progress =
   | { readonly type: "leftInRing"; readonly reason: string };
 
 /** Why a file waits: a sentence, or the room that it needs. */
-export type WaitReason = string | { readonly neededBytes: number };
+export type WaitReason = string | NoRoomError;
 
 /** The record of such a name. The optional fields outlast its states, until the name is settled. */
 export interface Pending {
@@ -113,6 +114,7 @@ const queued: Pending = { progress: { type: "queued" } };
 /** The names of one mirror that are not equal on both sides. */
 export class Bookkeeping {
   readonly contents = new KeptContents();
+  readonly room: DownloadRoom;
   /** The names that have become equal since the start, and the bytes of their files. */
   readonly done = { files: 0, bytes: 0 };
   readonly #parts: MirrorParts;
@@ -125,6 +127,7 @@ export class Bookkeeping {
 
   constructor(parts: MirrorParts) {
     this.#parts = parts;
+    this.room = new DownloadRoom(parts, this);
   }
 
   /** The names that have a record. Those that have only changed are in the changes of the folder or of the ring. */
@@ -312,6 +315,7 @@ export class Bookkeeping {
    */
   postpone(name: string, error: unknown): void {
     if (error instanceof FileChangedError) this.planAgain(name);
+    else if (error instanceof NoRoomError) this.#wait(name, error);
     else this.#wait(name, this.#parts.notes.explain(name, error), { error });
   }
 
@@ -329,11 +333,6 @@ export class Bookkeeping {
   noteObstacle(name: string, obstacle: Obstacle): void {
     const verb = this.#parts.ring.find(name)?.deleted ? "is deleted" : "stays";
     this.#wait(name, `${name} ${verb} only in the ring: ${obstacles[obstacle]}`);
-  }
-
-  /** Lets a file wait that does not fit on the disk. `stuck_files.ts` tells the user about all of them at once. */
-  waitForRoom(name: string, neededBytes: number): void {
-    this.#wait(name, { neededBytes });
   }
 
   #wait(name: string, reason: WaitReason, { error }: { readonly error?: unknown } = {}): void {

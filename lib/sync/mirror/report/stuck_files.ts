@@ -72,7 +72,7 @@ export class StuckFiles {
     for (const [name, reason] of this.#books.reasons()) {
       // The user was told these sentences when their files failed.
       if (typeof reason === "string") found.set(name, reason);
-      else needs.set(name, reason.neededBytes);
+      else needs.set(reason.file, reason.neededBytes);
     }
     const shortage = this.#tellShortage(needs);
     for (const name of needs.keys()) found.set(name, `Cannot get ${name}: ${shortage}`);
