@@ -159,8 +159,9 @@ export const renameEdited: MachineKind<{ readonly contents: readonly Content[]; 
       await act({ id, on, do: "save", name: `${from}deleted`, content: deleted }, scene);
       if (!(yield* comeToRest(scene)) || other.folder.typeOf(from) !== "folder") return;
       for (const off of [on, otherThan(on)]) await act({ id, on: off, do: "stop" }, scene);
-      actor.say(`touch ${other.name}/${from}.DS_Store`);
+      actor.say(`touch ${other.name}/${from}.DS_Store; chmod 600 ${other.name}/${from}edited`);
       Deno.writeTextFileSync(`${other.folder.root}/${from}.DS_Store`, "");
+      Deno.chmodSync(`${other.folder.root}/${from}edited`, 0o600);
       await act({ id, on, do: "rename", place: from, to }, scene);
       await act({ id, on, do: "save", name: `${to}edited`, content: edited }, scene);
       await act({ id, on, do: "unlink", place: `${to}deleted` }, scene);
@@ -181,6 +182,8 @@ export const renameEdited: MachineKind<{ readonly contents: readonly Content[]; 
         }
         if (hasHad(`${to}deleted`, deleted)) machines.noteUnequal(`${to} has had a deleted file`);
         if (!hasKey && other.folder.typeOf(from)) machines.noteUnequal(`${other.name} has not renamed ${from}`);
+        const mode = other.folder.typeOf(`${to}edited`) && Deno.statSync(`${other.folder.root}/${to}edited`).mode;
+        if (!hasKey && mode !== 0o100600) machines.noteUnequal(`${to}edited has lost its mode on ${other.name}`);
       }
       // Later steps know no files that stay behind.
       for (const folder of [from, to]) other.folder.remove(`${folder}.DS_Store`);

@@ -1,6 +1,10 @@
 /** A `.git` follows its folder, or the mirror says that it stays behind. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import { randomBytes } from "node:crypto";
+import { dirname } from "node:path";
+import { piecedBytesMin } from "../../../lib/protocol/pieces.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { useSmallDisk } from "../../histories/mirrors/small_disk.ts";
 import { folderTexts } from "./folder_texts.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 import { renameWhileOff, type } from "./renames.ts";
@@ -123,4 +127,53 @@ testAsOwner("an unsent file does not follow its folder to a name that a key read
   await play(mirrors, { commands: "mv code kids", isOff: true });
   mirrors.assertTexts({ "a/code/diary": "unsent", "a/kids/diary": undefined });
   assertMatch(mirrors.b.output, /code\/\.git stays behind/);
+});
+
+const replaced = [
+  ["mv code new; save new/1", "new/1"],
+  ["save code/1 | mv code new", "new/1"],
+  ["mv code x | save x/1 | mv x new", "new/1"],
+  ["mv code kids; save kids/1", "kids/1"],
+  ["mv code new; mv new/1 new/one", "new/one"],
+] as const;
+
+for (const [commands, name] of replaced) {
+  testAsOwner(`${name} keeps its mode, and nothing is set aside, after: ${commands}`, async (owner) => {
+    await owner.addKey({ name: "kid", read: ["docs/kids/"], write: [] });
+    await using mirrors = await mirrorProject(owner);
+    owner.save({ "a/code/1": "before" });
+    await mirrors.pass(1000);
+    Deno.chmodSync(owner.path("b/code/1"), 0o600);
+    await mirrors.pass(1000);
+    await play(mirrors, { commands, isOff: true });
+    assertRepositoryIn(mirrors, dirname(name));
+    assertEquals((Deno.statSync(owner.path(`b/${name}`)).mode ?? 0) & 0o777, 0o600);
+    assertEquals([...mirrors.b.folder.replaced], []);
+  });
+}
+
+testAsOwner("an edited file of a renamed folder stays until its changes arrive, also over a restart", async (owner) => {
+  await using mirrors = await mirrorProject(owner);
+  const { b } = mirrors;
+  const text = randomBytes(piecedBytesMin / 2).toString("hex");
+  const edited = `more${text.slice(4)}`;
+  owner.save({ "a/code/1": text });
+  await mirrors.pass(1000);
+  await b.stop();
+  owner.save({ "a/code/1": edited });
+  {
+    using _ = useSmallDisk(b.folder.root, 1000);
+    await play(mirrors, { commands: "mv code new", isOff: true });
+    assert(folderTexts(owner, "b")["new/1"] === text);
+    await b.stop();
+  }
+  let readBytes = 0;
+  b.handleAnswer = (request) => {
+    if (request.type === "READ") { for (const { start, end } of request.ranges) readBytes += end - start; }
+  };
+  await b.start(0);
+  await mirrors.pass(3000);
+  assert(folderTexts(owner, "b")["new/1"] === edited && !b.output.includes("Conflict"), b.output);
+  assert(readBytes > 100 && readBytes < text.length / 4, `${readBytes} bytes`);
+  assertEquals([...b.folder.replaced], []);
 });

@@ -9,6 +9,7 @@ import { PatchError } from "../../../protocol/pieces.ts";
 import type { ByteRange, Content } from "../../../ring/request.ts";
 import { blockBytes } from "../../../storage/bodies/block_checksums.ts";
 import type { Contents, MirrorParts } from "../note/bookkeeping.ts";
+import { findFormerVersions } from "../observe/former_names.ts";
 import { askEach, findVersion } from "../observe/ring_versions.ts";
 import type { FolderStep } from "../plan.ts";
 
@@ -18,8 +19,9 @@ const blocksMax = 64;
 /** The names of those steps whose contents the ring has now. Call this just before their files leave the folder. */
 export async function findProven(
   steps: readonly Pick<FolderStep, "name" | "follows">[],
-  { contents, parts: { remote, ring } }: { contents: Contents; parts: Pick<MirrorParts, "remote" | "ring"> },
+  { contents, parts }: { contents: Contents; parts: MirrorParts },
 ): Promise<ReadonlySet<string>> {
+  const { remote, ring } = parts;
   const files = steps.flatMap(({ name, follows = name }) => {
     const content = contents.get(name);
     return content ? [{ name, item: ring.nameInRing(follows), sha256: content.sha256, size: content.facts.size }] : [];
@@ -29,6 +31,8 @@ export async function findProven(
     const isListed = async ({ item, sha256, size }: Content) =>
       size === 0 || await findVersion(client, item, (one) => !one.deleted && one.sha256 === sha256) !== undefined;
     const [listed, canRead] = await Promise.all([select(files, isListed), client.knowsPieces()]);
+    const unlisted = [...new Set(files).difference(new Set(listed))];
+    for (const [file, item] of await findFormerVersions(unlisted, { client, parts })) listed.push({ ...file, item });
     // Servers of early releases cannot send a part of a content. Their list of versions has to do.
     const proven = canRead ? await select(listed, (file) => isReadable(client, file)) : listed;
     return new Set(proven.map(({ name }) => name));

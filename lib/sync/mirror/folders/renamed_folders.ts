@@ -8,7 +8,8 @@
  * | the file here | the new folder of the ring has | result                                                   |
  * | ------------- | ------------------------------ | -------------------------------------------------------- |
  * | any, or none  | the last common content        | it moves with its state; a save or a deletion follows    |
- * | unchanged     | another content, or none       | it is deleted, or moved elsewhere, before the rename     |
+ * | unchanged     | a later change                 | it moves with its state; that change follows             |
+ * | unchanged     | no record of it                | it is deleted, or moved elsewhere, before the rename     |
  * | changed       | another content, or none       | it moves without a state: it is a conflict or a new file |
  */
 import { effectOf } from "../../../files/place_end.ts";
@@ -43,6 +44,8 @@ export class RenamedFolders {
   readonly #planned: Planned;
   readonly #entries: ReadonlyMap<string, Entry>;
   readonly #steps: ReadonlyMap<string, FolderStep | RingStep>;
+  /** The files of the folder that the plan moves. */
+  readonly #sources: ReadonlySet<string>;
   readonly #turns = new Turns();
 
   constructor(planned: Planned, { parts, books }: { parts: MirrorParts; books: Bookkeeping }) {
@@ -51,6 +54,7 @@ export class RenamedFolders {
     const { plan, entries } = this.#planned = planned;
     this.#entries = new Map(entries.map((entry) => [entry.name, entry]));
     this.#steps = new Map([...plan.ring, ...plan.folder].map((step) => [step.name, step]));
+    this.#sources = new Set(plan.folder.flatMap((step) => step.type === "get" ? step.from ?? [] : []));
   }
 
   /** Yields the folders that can be renamed after the `first` steps; each when those before it have been renamed. */
@@ -111,9 +115,13 @@ export class RenamedFolders {
     if (names.some((name) => [name, newName(name, renaming)].some((one) => this.#books.is(one, "held")))) {
       return undefined;
     }
+    // A file that was renamed in the new folder has a tombstone there, which `due_names.ts` has dropped.
+    const renamed = names.filter((name) => this.#sources.has(name)).map((name) => newName(name, renaming))
+      .filter((name) => !ring.changed.has(name));
+    if (renamed.length > 0) await ring.refresh(renamed);
     const others: string[] = [];
     await forEachInTurns(names, (name) => {
-      if (!this.#findMoved(name, renaming) && tree.findFacts(name)) others.push(name);
+      if (!this.#findBase(name, renaming) && tree.findFacts(name)) others.push(name);
     });
     const typeOf = (name: string) => this.#steps.get(name)?.type;
     const canLeave = (name: string) =>
@@ -167,7 +175,7 @@ export class RenamedFolders {
   #moveState(name: string, renaming: Renaming): void {
     const { state, ring, folder, tree } = this.#parts;
     const [to, synced, deletion] = [newName(name, renaming), state.findFile(name), ring.find(name)];
-    const [record, changedAt] = [this.#findMoved(name, renaming), folder.changed.get(name)];
+    const [record, changedAt] = [this.#findBase(name, renaming), folder.changed.get(name)];
     if (synced === undefined || deletion === undefined) return;
     // On FAT, a saved file may have its old facts.
     const isSaved = folder.rewritten.has(name) || this.#steps.get(name)?.type === "put";
@@ -179,6 +187,14 @@ export class RenamedFolders {
     // The old name may have got a new file meanwhile.
     if (deletion.deleted) this.#books.noteEqual(name, deletion);
     else this.#books.forget(name);
+  }
+
+  /** The version that the state notes under the new name of a file; `undefined` if the file gets no state. */
+  #findBase(name: string, renaming: Renaming): Pick<FileRecord, "stamp"> | undefined {
+    const { state, ring } = this.#parts;
+    const [synced, record] = [state.findFile(name), ring.changed.get(newName(name, renaming))];
+    const isOutdated = this.#steps.get(name)?.type === "erase" && synced && record && record.stamp > synced.stamp;
+    return this.#findMoved(name, renaming) ?? (isOutdated ? synced : undefined);
   }
 
   /** The ring's record under the new name of a file, if that is the file of the state. */

@@ -15,16 +15,15 @@ import { forEachInTurns } from "../../../runtime/turn.ts";
 import { thinnedTo } from "../../../storage/versions/version_rules.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { type Entry, isOverlooked, seriesOf } from "../plan.ts";
+import { findFormerVersions } from "./former_names.ts";
 import { askEach, findPurge, listVersions } from "./ring_versions.ts";
 
 /** An entry whose local file differs from the ring's record. */
 type Contested = Entry & { readonly local: object; readonly remote: FileRecord };
 
 /** Adds to the entries what the versions tell, where the three trees do not suffice. */
-export async function withAncestry(
-  entries: readonly Entry[],
-  { remote, ring }: Pick<MirrorParts, "remote" | "ring">,
-): Promise<readonly Entry[]> {
+export async function withAncestry(entries: readonly Entry[], parts: MirrorParts): Promise<readonly Entry[]> {
+  const { remote, ring } = parts;
   const corrected = new Map<Entry, Entry>();
   const open: Contested[] = [];
   await forEachInTurns(entries.filter(isContested), (entry) => {
@@ -41,6 +40,9 @@ export async function withAncestry(
     await remote.ask(async (client) => {
       const found = askEach(open, (entry) => checkVersions(client, entry));
       for await (const [entry, checked] of found) corrected.set(entry, checked);
+      const unrelated = open.filter((entry) => corrected.get(entry)?.descent === "unrelated")
+        .map((entry) => ({ entry, name: entry.name, sha256: entry.local.sha256 }));
+      for (const [{ entry }] of await findFormerVersions(unrelated, { client, parts })) corrected.delete(entry);
     });
   }
   return entries.map((entry) => corrected.get(entry) ?? entry);

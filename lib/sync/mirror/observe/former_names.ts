@@ -1,13 +1,15 @@
-/** Keeps the rename of a folder from sending the files that were ignored or withheld under its old name. */
+/** Looks at the names that files had before their folders were renamed. */
+import type { RingClient } from "../../../client/client.ts";
 import { foldersOf } from "../../../protocol/records/name.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
 import { FolderIdentities } from "../folders/folder_identity.ts";
+import type { Renaming } from "../folders/renaming.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import type { Entry } from "../plan.ts";
 import { withPast } from "./doubted_files.ts";
-import { askEach } from "./ring_versions.ts";
+import { askEach, findVersion } from "./ring_versions.ts";
 
-/** Gives the new files in renamed folders the `past` of their former names. */
+/** Gives new files the `past` of their former names, so that a rename sends nothing that was ignored or withheld. */
 export async function withFormerNames(entries: readonly Entry[], parts: MirrorParts): Promise<readonly Entry[]> {
   const { state, selection, remote } = parts;
   const added = entries.filter(({ local, synced, remote }) => local && !synced?.sha256 && (!remote || remote.deleted));
@@ -15,14 +17,13 @@ export async function withFormerNames(entries: readonly Entry[], parts: MirrorPa
   const renamings = new FolderIdentities(parts).findRenamings(added.map(({ name }) => name))
     .filter(({ from }) => selection.reasonForFolder(from) !== "ignored");
   if (renamings.length === 0) return entries;
-  const byNewName = Map.groupBy(renamings, ({ to }) => to);
+  const formerNamesOf = indexFormerNames(renamings);
   const corrected = new Map<Entry, Entry>();
   const unknown: { entry: Entry; name: string }[] = [];
   const doubtedAt = Number(state.fact("doubted"));
   await forEachInTurns(added, (entry) => {
     const mayBeWithheld = (entry.local?.modified ?? 0) <= doubtedAt;
-    const above = foldersOf(entry.name).flatMap((folder) => byNewName.get(folder) ?? []);
-    for (const name of new Set(above.map(({ from, to }) => from + entry.name.slice(to.length)))) {
+    for (const name of formerNamesOf(entry.name)) {
       if (selection.reasonForFile(name) === "ignored") corrected.set(entry, { ...entry, past: "ignored" });
       else if (mayBeWithheld && state.find(name) === undefined) unknown.push({ entry, name });
     }
@@ -37,4 +38,31 @@ export async function withFormerNames(entries: readonly Entry[], parts: MirrorPa
     }
   });
   return entries.map((entry) => corrected.get(entry) ?? entry);
+}
+
+/**
+ * For each of these files, the former name in the ring that has the version of the state. A file that was edited before
+ * its folder was renamed has that version only there.
+ */
+export async function findFormerVersions<File extends { readonly name: string; readonly sha256: string }>(
+  files: readonly File[],
+  { client, parts }: { client: RingClient; parts: MirrorParts },
+): Promise<ReadonlyMap<File, string>> {
+  const formerNamesOf = indexFormerNames(new FolderIdentities(parts).findRenamings(files.map(({ name }) => name)));
+  const pairs = files.flatMap((file) => [...formerNamesOf(file.name)].map((old) => ({ file, old })));
+  const found = await Array.fromAsync(askEach(pairs, ({ file: { name, sha256 }, old }) => {
+    const stamp = parts.state.findFile(name)?.stamp;
+    return findVersion(
+      client,
+      parts.ring.nameInRing(old),
+      (one) => one.stamp === stamp && one.sha256 === sha256 && !one.deleted,
+    );
+  }));
+  return new Map(found.flatMap(([{ file }, version]) => version ? [[file, version.name]] : []));
+}
+
+function indexFormerNames(renamings: readonly Renaming[]): (name: string) => ReadonlySet<string> {
+  const byNewName = Map.groupBy(renamings, ({ to }) => to);
+  const above = (name: string) => foldersOf(name).flatMap((folder) => byNewName.get(folder) ?? []);
+  return (name) => new Set(above(name).map(({ from, to }) => from + name.slice(to.length)));
 }
