@@ -177,3 +177,24 @@ testAsOwner("an edited file of a renamed folder stays until its changes arrive, 
   assert(readBytes > 100 && readBytes < text.length / 4, `${readBytes} bytes`);
   assertEquals([...b.folder.replaced], []);
 });
+
+testAsOwner("a mirror names a .git that an undo leaves behind with an edited file", async (owner) => {
+  await using mirrors = await mirrorProject(owner);
+  await play(mirrors, { commands: "mv code new", isOff: false });
+  owner.save({ "b/new/1": "edited" });
+  await mirrors.pass(1000);
+  const { output } = await owner.run(`${/undo \w+/.exec(mirrors.a.output)} --yes`);
+  await mirrors.pass(3000);
+  assertRepositoryIn(mirrors, "new");
+  assertMatch(mirrors.b.output, /new\/\.git stays behind.* code\//, output + mirrors.b.output);
+});
+
+testAsOwner("a mirror names a .git that stays with an unsent edit in a renamed folder", async (owner) => {
+  await using mirrors = await mirrorProject(owner);
+  owner.save({ "b/code/in/.git/HEAD": "inner", "b/code/in/4": "four" });
+  await mirrors.pass(1000);
+  await mirrors.b.stop();
+  owner.save({ "b/code/in/3": "edited" });
+  await play(mirrors, { commands: "mv code new; rm new/in", isOff: true });
+  assertEquals(mirrors.b.output.match(/\S+ stays behind/g), ["new/in/.git stays behind"]);
+});

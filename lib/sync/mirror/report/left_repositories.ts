@@ -69,15 +69,18 @@ export async function reportRepositories(
       if (record && record.stamp > (deletions.get(folder)?.stamp ?? "")) deletions.set(folder, record);
     }
   });
-  const leaving = new Set(inside && files.map(({ name }) => name));
-  const leaves = (name: string) =>
-    inside ? leaving.has(name) && !ring.hasNew(newName(name, inside)) : ring.changed.get(name)?.deleted;
+  const leaves = (name: string) => ring.changed.get(name)?.deleted && !(inside && ring.hasNew(newName(name, inside)));
   await forEachInTurns(deletions, ([folder, deletion]) => {
     if (inside && !folder.startsWith(`${inside.from}/`)) return;
     const effect = effectOf(deletion, { place: ring.nameInRing(`${folder}/`) });
-    if ((inside || effect !== "ends") && !state.names(folder).every(leaves)) return;
     const [moved, rest] = [findNewName(deletion, parts), `/${ring.localName(deletion).slice(folder.length + 1)}`];
     const to = !inside && `/${moved}`.endsWith(rest) ? moved?.slice(0, 1 - rest.length) || "./" : undefined;
+    // An undo does not say whether it moves a whole folder, and leaves the files that were edited since.
+    const haveLeft = (names: IteratorObject<string>) =>
+      to !== undefined && effect === "endsIfLast"
+        ? names.reduce((lead, name) => lead + (leaves(name) ? 1 : -1), 0) >= 0
+        : names.every(leaves);
+    if ((inside || effect !== "ends") && !haveLeft(state.names(folder))) return;
     const repository = findRepository(folder, parts);
     if (repository === undefined) return;
     const isRefilled = () => ring.changed.keys().some((name) => name.startsWith(`${folder}/`) && ring.hasNew(name));
