@@ -167,3 +167,15 @@ testAsOwner("the printed undo takes back a rename together with its edits", asyn
   await mirrors.pass(30_000);
   assertEquals(folderTexts(owner, "b"), before, mirrors.a.output + mirrors.b.output);
 });
+
+testAsOwner("a shared album that is renamed with its parent leaves no empty folder", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner, ["--to", "docs/", "--private"]);
+  type(owner, "save all/1; save all/rome/2");
+  await mirrors.pass(1000);
+  const findPlace = await share(owner, "docs/all/rome/");
+  await renameWhileOff(mirrors, { commands: "mv all/rome all/italy; mv all new" });
+  assertEquals(await findPlace(), "docs/new/italy/");
+  for (const { folder, output } of [mirrors.a, mirrors.b]) {
+    assertEquals([folder.typeOf("new/rome"), folder.typeOf("all")], [undefined, undefined], output);
+  }
+});

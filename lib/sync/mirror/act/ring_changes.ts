@@ -384,6 +384,7 @@ export class RingChanges {
     if (step.successor !== undefined || tree.findFacts(name) === undefined) this.#books.planAgain(name);
     for (const one of step.successor ? [name, step.successor] : []) this.#books.note(one, { carriedBy: remote });
     if (from === undefined) this.#books.shareBlocks(name, content);
+    else if (step.successor) ring.lastCarrier = remote.commandId ?? "";
   }
 
   /** Prints an upload, unless the file is the mirror's own output: the line would change it, and so on for ever. */

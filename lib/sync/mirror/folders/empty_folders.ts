@@ -17,6 +17,7 @@ import { RingError } from "../../../client/ring_error.ts";
 import { markerLine, markerNameOf } from "../../../protocol/own_files/marker.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { foldersOf, isOwnFile, isWithin, nameError, parentOf } from "../../../protocol/records/name.ts";
+import { originOf } from "../../../protocol/records/origin.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { Turns } from "../../../runtime/turn.ts";
 import { LocalError } from "../../local_error.ts";
@@ -54,6 +55,10 @@ export async function receiveFolders(parts: MirrorParts): Promise<void> {
         state.forgetFolder(name);
         const isRemovable = !awaited.has(name) && tree.look(name).type === "folder";
         if (isRemovable && removeUpwards(name, parts)) report.printFile(`deleted ${name}/`);
+      } else if (originOf(marker).command === ring.lastCarrier && tree.isFree(name)) {
+        // The marker has followed a link to a name that the folder has left already. So it counts as deleted here.
+        state.noteFolder(name, { stamp: marker.stamp, isOwn: false });
+        parts.folder.noteChangedFolder(name);
       } else if (marker.stamp > (state.findFolder(name)?.stamp ?? "")) {
         const isNew = tree.look(name).type !== "folder";
         // A file in the way may be about to be deleted.

@@ -154,6 +154,11 @@ export class MirroredFolder implements Disposable {
     this.#changed.delete(name);
   }
 
+  /** Notes that a folder may be empty, filled or gone. */
+  noteChangedFolder(name: string): void {
+    this.#changedFolders.set(name, this.#options.clock.now());
+  }
+
   /** Notes that the change of a folder at the time `at` was dealt with. A later one stays. */
   settleFolder(name: string, at: number): void {
     if (this.#changedFolders.get(name) === at) this.#changedFolders.delete(name);
@@ -177,11 +182,11 @@ export class MirroredFolder implements Disposable {
 
   /** Notes that a folder has a file of the ring. A dot folder takes part from then on. */
   noteFilled(folder: string): void {
-    const { tree, state, clock } = this.#options;
+    const { tree, state } = this.#options;
     this.#watcher?.include(tree.pathOf(folder));
     for (const name of folder === "" ? [] : foldersOf(`${folder}/`)) {
       const synced = state.findFolder(name);
-      if (synced?.isOwn || synced?.stamp === "") this.#changedFolders.set(name, clock.now());
+      if (synced?.isOwn || synced?.stamp === "") this.noteChangedFolder(name);
     }
   }
 

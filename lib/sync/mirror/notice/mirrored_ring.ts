@@ -50,6 +50,8 @@ export class MirroredRing {
   readonly changed: ReadonlyMap<string, FileRecord> = this.#changed;
   /** The newest markers that differ from the state, by the names of their folders. */
   readonly markers: ReadonlyMap<string, Marker> = this.#markers;
+  /** The ID of the last command with which this mirror has carried files (`whole_moves.ts`); empty if there is none. */
+  lastCarrier = "";
   /** The names that the ring has lost, until {@linkcode takeLost}. */
   readonly #lost: string[] = [];
   readonly #remote: Remote;
