@@ -317,7 +317,7 @@ export class Mirror {
     for (const name of databases) await this.#folderChanges.databases.keepConflict(name);
     if (databases.length > 0) return alarm.ring();
     await turns.share();
-    const carried = await withCarriedFiles(whole.ring, { parts: this.#parts, books: this.#books });
+    const carried = await withCarriedFiles(whole.ring, { entries, parts: this.#parts, books: this.#books });
     const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(carried) };
     await noteMissingFiles({ steps: plan.ring, entries }, this.#parts);
     await this.#unsent.findHidden(plan.ring);
@@ -336,7 +336,7 @@ export class Mirror {
       if (isNew) this.#books.shareBlocks(name, content);
     });
     const planned = new Set(
-      [...whole.ring, ...plan.folder, ...plan.notes].map(({ name }) => name).concat(plan.withheld),
+      [...whole.ring, ...plan.ring, ...plan.folder, ...plan.notes].map(({ name }) => name).concat(plan.withheld),
     );
     const withheld = new Set(plan.withheld);
     for (const { name, past = "had" } of entries) {

@@ -179,3 +179,30 @@ testAsOwner("a shared album that is renamed with its parent leaves no empty fold
     assertEquals([folder.typeOf("new/rome"), folder.typeOf("all")], [undefined, undefined], output);
   }
 });
+
+for (const [text, isOff] of [["another", true], ["saved as current/1", true], ["another", false]] as const) {
+  testAsOwner(`a link and .git follow a folder whose old name gets "${text}" (off: ${isOff})`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner, ["--to", "docs/", "--private"]);
+    type(owner, "save current/1; save current/2; save other");
+    owner.save({ "b/current/.git/HEAD": "main" });
+    await mirrors.pass(1000);
+    const findPlace = await share(owner, "docs/current/");
+    await mirrors.pass(1000);
+    if (isOff) await mirrors.a.stop();
+    type(owner, "mv current 2026");
+    owner.save({ "a/current/1": text });
+    if (isOff) await mirrors.a.start(0);
+    await mirrors.pass(15_000);
+    assertEquals(await findPlace(), "docs/2026/", mirrors.a.output);
+    mirrors.assertTexts({ "a/current/1": text, "a/2026/1": "saved as current/1" });
+    assertEquals(folderTexts(owner, "b"), { ...folderTexts(owner, "a"), "2026/.git/HEAD": "main" }, mirrors.b.output);
+  });
+}
+
+testAsOwner("a page is never missing while a new folder of the site replaces a renamed one", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  type(owner, "save www/blog/1; save www/blog/2; save new/1");
+  await renameWhileOff(mirrors, { commands: "mv www/blog old; mv new www/blog" });
+  const versions = await owner.context().ask((client) => Array.fromAsync(client.versions("www/blog/1")));
+  assertEquals(versions.map(({ deleted }) => deleted === true), [false, false]);
+});

@@ -368,9 +368,14 @@ export class RingChanges {
     const { writer, tree, ring, state } = this.#parts;
     const { name } = step;
     ring.noteOwnChange();
-    if (step.type === "remove") return this.#books.noteEqual(name, { stamp, isSent: true });
+    if (step.type === "remove") this.#books.noteEqual(name, { stamp, isSent: true });
     const content = contents.get(name);
     if (content === undefined) return;
+    if (step.type === "remove") {
+      // A new folder uses the name again (`whole_moves.ts`).
+      this.#books.note(name, { carriedBy: remote });
+      return this.#books.planAgain(name);
+    }
     const { isExecutable, series, from } = step;
     // Somebody else may have changed the executable bit.
     const more = withFacts(undefined, { executable: isExecutable || undefined });

@@ -101,7 +101,9 @@ export class RenamedFolders {
       : removes > 0 && removes <= depthOf(ring.nameInRing(`${renaming.from}/`));
     if (!isGone) return false;
     const names = this.#namesIn(renaming.from);
-    if (!names.every((name) => ring.changed.get(name)?.deleted)) return false;
+    const isReused = (name: string) =>
+      isRecorded && (ring.changed.get(name)?.stamp ?? "") > deletion.stamp && this.#findMoved(name, renaming);
+    if (!names.every((name) => ring.changed.get(name)?.deleted || isReused(name))) return false;
     if (isRecorded) return true;
     // A deleted folder and a new one may have an equal file, such as a licence. A move is one change.
     const isMove = removes !== undefined && deletion.stamp === ring.changed.get(move.to)?.stamp;

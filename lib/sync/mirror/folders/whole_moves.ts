@@ -14,7 +14,8 @@ import { databaseOf, filesOfDatabase } from "../../../protocol/records/sqlite_fi
 import { forEachInTurns } from "../../../runtime/turn.ts";
 import { type Group, groupSteps } from "../act/transfers.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
-import { newSeries, type Put, type Remove, type RingStep, withMoves } from "../plan.ts";
+import { unknownChangeTime } from "../note/state.ts";
+import { type Entry, newSeries, type Put, type Remove, type RingStep, withMoves } from "../plan.ts";
 import { keepsReaders } from "../report/published_files.ts";
 import { FolderIdentities } from "./folder_identity.ts";
 import { newName, type Renaming } from "./renaming.ts";
@@ -32,13 +33,15 @@ interface Carriage {
 /** Replaces the puts of the files that were edited or renamed in a renamed folder by the moves that carry them. */
 export async function withCarriedFiles(
   planned: readonly RingStep[],
-  { parts, books }: { parts: MirrorParts; books: Bookkeeping },
+  { entries, parts, books }: { entries: readonly Entry[]; parts: MirrorParts; books: Bookkeeping },
 ): Promise<readonly RingStep[]> {
-  const removals = planned.filter((step) => step.type === "remove");
   const folders = new FolderIdentities(parts);
-  const renamings = folders.findUnsentRenamings(removals.map(({ name }) => name));
+  const renamings = folders.findUnsentRenamings(planned.flatMap(({ type, name }) => type === "remove" ? name : []));
   if (renamings.size === 0) return planned;
-  const puts = await pairByFolders(planned.filter((step) => step.type === "put"), { removals, renamings });
+  // In a site, visitors would miss a page between its move and its upload.
+  const whole = parts.place.isPrivate ? withReusedNames(planned, { entries, renamings, parts }) : planned;
+  const removals = whole.filter((step) => step.type === "remove");
+  const puts = await pairByFolders(whole.filter((step) => step.type === "put"), { removals, renamings });
   const steps = new Set<RingStep>([...puts, ...removals]);
   // The server's verdict knows only the present passwords.
   if (puts.some(({ name, from }) => from === undefined && isHeadersFile(name))) return [...steps];
@@ -51,6 +54,25 @@ export async function withCarriedFiles(
     for (const move of moves) steps.add(move);
   }
   return [...steps];
+}
+
+/** Lets the files move along whose old names a new folder uses. The next plan sends the new files of these names. */
+function withReusedNames(
+  planned: readonly RingStep[],
+  { entries, renamings, parts }: { entries: readonly Entry[]; renamings: Renamings; parts: MirrorParts },
+): readonly RingStep[] {
+  const puts = new Map(planned.filter((step) => step.type === "put").map((put) => [put.name, put]));
+  const removals = entries.flatMap(({ name, local, remote, doubt }): Remove | [] => {
+    const [synced, to] = [local && parts.state.findFile(name), nameAfter(name, renamings)];
+    // `noteInode` has marked the files of the earlier folder.
+    const hasMoved = synced?.facts.changed === unknownChangeTime && to !== name && puts.has(to);
+    if (!hasMoved || doubt || synced.stamp !== remote?.stamp) return [];
+    return { type: "remove", name, sha256: synced.sha256, replaces: synced.stamp, series: newSeries({ remote }) };
+  });
+  const reused = new Set(removals.map(({ name }) => databaseOf(name)));
+  const deferred = puts.values().filter(({ name }) => reused.has(databaseOf(name)));
+  const names = new Set(deferred.flatMap(({ name, from = name }) => [name, from]));
+  return [...planned.filter(({ name }) => !names.has(name)), ...removals];
 }
 
 /** The renamed folders above a file, the outermost first. */
