@@ -174,6 +174,7 @@ testAsOwner("a shared album that is renamed with its parent leaves no empty fold
   await mirrors.pass(1000);
   const findPlace = await share(owner, "docs/all/rome/");
   await renameWhileOff(mirrors, { commands: "mv all/rome all/italy; mv all new" });
+  await mirrors.pass(5000);
   assertEquals(await findPlace(), "docs/new/italy/");
   for (const { folder, output } of [mirrors.a, mirrors.b]) {
     assertEquals([folder.typeOf("new/rome"), folder.typeOf("all")], [undefined, undefined], output);
@@ -183,13 +184,13 @@ testAsOwner("a shared album that is renamed with its parent leaves no empty fold
 for (const [text, isOff] of [["another", true], ["saved as current/1", true], ["another", false]] as const) {
   testAsOwner(`a link and .git follow a folder whose old name gets "${text}" (off: ${isOff})`, async (owner) => {
     await using mirrors = await PlayedMirrors.start(owner, ["--to", "docs/", "--private"]);
-    type(owner, "save current/1; save current/2; save other");
+    type(owner, "save current/1; save current/2; save current/3; save other");
     owner.save({ "b/current/.git/HEAD": "main" });
     await mirrors.pass(1000);
     const findPlace = await share(owner, "docs/current/");
     await mirrors.pass(1000);
     if (isOff) await mirrors.a.stop();
-    type(owner, "mv current 2026");
+    type(owner, "mv current 2026; save 2026/3");
     owner.save({ "a/current/1": text });
     if (isOff) await mirrors.a.start(0);
     await mirrors.pass(15_000);
@@ -201,8 +202,8 @@ for (const [text, isOff] of [["another", true], ["saved as current/1", true], ["
 
 testAsOwner("a page is never missing while a new folder of the site replaces a renamed one", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
-  type(owner, "save www/blog/1; save www/blog/2; save new/1");
-  await renameWhileOff(mirrors, { commands: "mv www/blog old; mv new www/blog" });
+  type(owner, "save www/blog/1; save www/blog/2; save other");
+  await renameWhileOff(mirrors, { commands: "mv www/blog old", meanwhile: { "a/www/blog/1": "new" } });
   const versions = await owner.context().ask((client) => Array.fromAsync(client.versions("www/blog/1")));
   assertEquals(versions.map(({ deleted }) => deleted === true), [false, false]);
 });

@@ -70,9 +70,10 @@ function withReusedNames(
     return { type: "remove", name, sha256: synced.sha256, replaces: synced.stamp, series: newSeries({ remote }) };
   });
   const reused = new Set(removals.map(({ name }) => databaseOf(name)));
-  const deferred = puts.values().filter(({ name }) => reused.has(databaseOf(name)));
-  const names = new Set(deferred.flatMap(({ name, from = name }) => [name, from]));
-  return [...planned.filter(({ name }) => !names.has(name)), ...removals];
+  const waits = ({ type, name }: RingStep) => type === "put" && reused.has(databaseOf(name));
+  // A file that is moved to such a name cannot wait, as its own folder has to move whole.
+  if (puts.values().some((put) => put.from !== undefined && waits(put))) return planned;
+  return [...planned.filter((step) => !waits(step)), ...removals];
 }
 
 /** The renamed folders above a file, the outermost first. */

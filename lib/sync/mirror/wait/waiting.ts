@@ -5,7 +5,7 @@
  * | ----------------- | --------------------------------------------------------------------------------- |
  * | saved             | until its file has rested                                                         |
  * | one of many saved | until the whole folder has rested, and for deletions: they are all one change     |
- * | saved again       | for the file that had this name before, and is renamed                            |
+ * | saved again       | for the file or folder that had this name before, and is renamed                  |
  * | gone              | for the last deletion, and for each new file that is not read yet: it may be this |
  * | moved             | for those files, and for deletions beside it: a renamed folder is one change      |
  * | new               | as a moved one, while a folder is renamed: it may be an edited file of that       |
@@ -14,7 +14,7 @@
  *
  * Times are in milliseconds, by the monotonic clock.
  */
-import { foldersOfAll } from "../../../protocol/records/name.ts";
+import { foldersOfAll, parentOf } from "../../../protocol/records/name.ts";
 import { withDatabaseLogs } from "../databases/database_logs.ts";
 import { type FileFacts, sizeAndDate } from "../note/state.ts";
 import type { Entry } from "../plan.ts";
@@ -215,9 +215,11 @@ function withoutDeletions(
   const isSplit = waits === "many" && deleted.length > 0 &&
     (hasRenamedFolder || !folders.isDisjointFrom(foldersOfAll(moved.map(({ name }) => name))));
   if (waits !== "moves" && !isSplit) return [...entries, ...moved];
-  // A new file in a renamed private folder must not be there before the others.
+  // A new file in a renamed private folder must not be there before the others. Nor may one take an old name early.
   const contents = new Set(moved.map(({ synced }) => synced?.sha256));
-  const isMoved = ({ local, synced }: Entry) =>
-    local !== undefined && (synced?.sha256 === undefined || contents.has(local.sha256));
+  const left = foldersOfAll(hasRenamedFolder ? gone.map(({ name }) => name) : []);
+  const isMoved = ({ name, local, synced }: Entry) =>
+    local !== undefined &&
+    (synced?.sha256 === undefined || (isSplit && left.has(parentOf(name))) || contents.has(local.sha256));
   return moved.length === 0 && !hasRenamedFolder ? entries : entries.filter((entry) => !isMoved(entry));
 }
