@@ -3,6 +3,7 @@
  * The page keeps only these files in memory, so a ring may have any number of files.
  */
 import type { FolderEntry, Replies } from "../../protocol/http_replies.ts";
+import { isHeadersFile } from "../../protocol/records/name.ts";
 import { reasonIn } from "../command.ts";
 import { urlWith } from "../read_json.ts";
 import type { FirstList } from "./first_list.ts";
@@ -195,6 +196,8 @@ export class Folder {
   apply(record: Change): void {
     const { name, deleted } = record;
     if (this.at !== undefined) return;
+    // The folder may have got or lost a password.
+    if (isHeadersFile(name)) this.#reloading ??= setTimeout(() => this.load(), this.#recountMs);
     if (!name.startsWith(this.name)) return;
     this.#newer?.push(record);
     // The server counts the files in subfolders, and decides whether a new file matches the search.

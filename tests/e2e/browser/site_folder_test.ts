@@ -196,6 +196,11 @@ Deno.test({
       await page.keyboard.press("Escape");
     });
 
+    await step("the open folder becomes public when its password ends", async () => {
+      await album.ask("PUT www/_headers", "/*\n  ! Basic-Auth\n");
+      await watched.waitForText("#access", "public");
+    });
+
     await step("a password for its start page alone leaves a folder public", async () => {
       await album.ask("PUT www/press/_headers", "/\n  Basic-Auth: ada:secret\n");
       assertEquals(await album.isPublic("press/a.txt"), true);
