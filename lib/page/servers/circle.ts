@@ -234,7 +234,7 @@ export class Circle {
     // A dead server is inside the circle. Its label must not cover the line.
     const far = isMiddle && !isLive ? 0.2 * radius + 4 : size;
     const lines = isUp ? [-far - 25, -far - 9] : [far + 17, far + 33];
-    const reach = Math.max(...lines.map((line) => Math.sqrt(Math.max(0, radius ** 2 - (y + line - 4) ** 2)))) + 9;
+    const reach = Math.max(...lines.map((line) => Math.sqrt(Math.max(0, radius ** 2 - (y + line - 4) ** 2)))) + 14;
     const from = isMiddle ? 0 : Math.sign(sine) * Math.max(reach - Math.abs(x), -size);
     const anchor = isMiddle ? "middle" : sine > 0 ? "start" : "end";
     const isQuiet = this.#options.isTerse && facts.state === "alive" && facts.equality !== "differs";

@@ -12,8 +12,8 @@ export function showLegend(): void {
     ["left", "has left the ring on request"],
   ] as const;
   find("legend", HTMLElement).replaceChildren(
-    messageItem("CHECK: each server asks the next one whether it is alive", { isFile: false }),
-    messageItem("FORWARD: a file follows the arrows to every server", { isFile: true }),
+    messageItem("CHECK: is the next server alive?", { isFile: false }),
+    messageItem("FORWARD: a file goes to the next server", { isFile: true }),
     ...rows.map(([state, text]) =>
       element("li", {}, keyOf({ state, isOwn: false, equality: "equal", share: 0.6 }), element("span", {}, text))
     ),
