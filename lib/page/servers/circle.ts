@@ -177,7 +177,7 @@ export class Circle {
       const line = shape("path", { class: isAlone ? "arc alone" : "arc", d });
       if (isAlone || this.#options.isSmall || mark.size < 7) return [line];
       const transform = `rotate(${round((next.angle - gap) / turn * 360)}) translate(0 ${round(-radius)})`;
-      return [line, shape("path", { class: "arc arrow", d: "M-7-4.5 0 0-6.6 5", transform })];
+      return [line, shape("path", { class: "arrow", d: "M-7-4.5 0 0-6.6 5", transform })];
     });
     this.#arcs.replaceChildren(...paths);
   }
