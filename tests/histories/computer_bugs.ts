@@ -49,6 +49,13 @@ export const computerBugs: readonly PlantedBug[] = [
     replace: "...computers.map(",
   },
   {
+    name: "a move leaves a key behind in silence",
+    rule: "readers",
+    file: "lib/server/access/left_keys.ts",
+    find: "own ? [own] : shares",
+    replace: "own ? [own] : []",
+  },
+  {
     name: "the list of access lacks the links",
     rule: "access",
     file: keeper,
