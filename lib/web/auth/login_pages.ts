@@ -56,7 +56,7 @@ export function formPage(error = "", { stays = false } = {}): Content {
 <h1>Log in to the ring</h1>
 <p>Type <code>ring login</code> where you use the ring, and open the link that it prints.</p>
 <p>Has somebody sent you a link? Open it again: you need nothing else.</p>
-<p><label for="secret">Or enter the password of a key</label></p>
+<p><label for="secret">Or enter the password of a key, or the ring's secret</label></p>
 <p><input type="text" autocomplete="username" value="ring" hidden>
 <input id="secret" name="secret" type="password" autocomplete="current-password" required autofocus></p>
 ${stayField(stays)}
@@ -64,7 +64,7 @@ ${stayField(stays)}
 <p><button class="primary">Log in</button></p>
 <details>
 <summary>Where is the secret?</summary>
-<p>It works here, too, but if this device is stolen, you then have to change it. It is in the file <code>secret</code>
+<p>If you enter it and this device is stolen, you have to change it. It is in the file <code>secret</code>
 of each server's data folder, for example <code>ring-data/4043/secret</code>.</p>
 </details>
 </form>

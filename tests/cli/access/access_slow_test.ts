@@ -179,6 +179,6 @@ testWithoutSite("invite beside a service that is closed to the user names sudo",
   await assertRejects(() => perform(call, new CollectingContext(settings)), Error, "sudo ring invite");
 });
 
-testWithoutSite("the login form offers ring login before its field, and the secret only after it", async (owner) => {
+testWithoutSite("the login form offers ring login before its field", async (owner) => {
   assertMatch((await ask(portOf(owner), "/_ring/login")).text, /ring login.*type="password".*Where is the secret/s);
 });
