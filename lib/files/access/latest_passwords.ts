@@ -1,6 +1,6 @@
 /** Decides whether the passwords that a restore brings back to a deleted area are the last ones that it had. */
 import { recordOfListed } from "../../protocol/change_list.ts";
-import { isHeadersFile } from "../../protocol/records/name.ts";
+import { headersName, isHeadersFile } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { isInRing } from "../backend.ts";
@@ -20,7 +20,8 @@ export async function restoresLatestPasswords(
   const areSame = async (one: FileRecord | undefined, other: FileRecord | undefined) =>
     await addsNone(one, other) && await addsNone(other, one);
   const ends: string[] = [];
-  for (const line of stored.filter(({ name }) => isHeadersFile(name))) {
+  const lines = stored.filter(({ name }) => isHeadersFile(name));
+  for (const line of lines) {
     const restored = recordOfListed(line, { stamp: "" });
     const [current, ...older] = backend.past.versions(line.name);
     if (await areSame(restored, current)) continue;
@@ -33,11 +34,12 @@ export async function restoresLatestPasswords(
   const [since] = ends.sort();
   if (since === undefined) return false;
   // The area may have got another name, and other passwords there.
+  const contents = new Set(lines.map(({ sha256 }) => sha256));
   const { site, published = [] } = backend.status();
-  for (const prefix of site === undefined ? [""] : new Set([site, ...published])) {
+  for (const prefix of site === undefined ? [""] : new Set([headersName, site, ...published])) {
     const later = await listAll(backend, { prefix }, ({ name, stamp }) => isHeadersFile(name) && stamp >= since);
     if (later === undefined) return false;
-    for (const record of later.filter(isInRing)) {
+    for (const record of later.filter(isInRing).filter(({ sha256 }) => !contents.has(sha256))) {
       if (!await addsNone(record, backend.past.versions(record.name).find(({ stamp }) => stamp < since))) return false;
     }
   }

@@ -60,7 +60,7 @@ export async function findReaderEffects(backend: Backend, change: AcceptedChange
     const [was, now] = [await findProtection(subject.former ?? name, before), await findProtection(name, after)];
     const effect = effectOn(subject, { was: usersIn(was), now: usersIn(now) });
     if (effect === undefined || (effect === "otherPasswords" && key !== undefined)) continue;
-    if (effect === "otherPasswords" && was === undefined) {
+    if (effect === "otherPasswords" && subject.former === undefined) {
       areLatest ??= await restoresLatestPasswords(stored, before);
       if (areLatest) continue;
     }

@@ -166,3 +166,12 @@ Deno.test("a hidden server is not told of the flags for visitors", () => {
   assertMatch(describeOthersFlags(health, "a").join(), /: --domain, --http2, --notify$/);
   assertMatch(describeOthersFlags(health, "a", { isHidden: true }).join(), /: --notify$/);
 });
+
+for (const [to, outer] of [["old/", rulesWith("outer")], ["media/a/", ""]]) {
+  testAsOwner(`the undo of an area's move to ${to} warns of no older password`, async (owner) => {
+    owner.save({ "site/_headers": outer, "site/a/_headers": rulesWith("old"), "site/a/a.txt": "a" });
+    for (const line of ["public media/", "sync ~/site/ --yes", `move www/a/ ${to}`]) await owner.run(line);
+    const { output, exitCode } = await owner.run("undo");
+    assertEquals([output.includes("former member"), exitCode], [false, 0], output);
+  });
+}
