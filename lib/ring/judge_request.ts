@@ -36,6 +36,8 @@ export interface ReaderEffects {
   readonly added?: CountedFiles;
   /** These new files would have a password. Older servers leave this out. */
   readonly addedWithPassword?: CountedFiles;
+  /** Those of `opened` and `added` that the site opens by exempting another public folder. Older servers omit it. */
+  readonly exempted?: CountedFiles;
   /** These would lose visitors. */
   readonly closed?: CountedFiles;
   /** Other passwords than now would open these. A key does not learn that: it could test guesses. */

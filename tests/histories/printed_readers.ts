@@ -1,6 +1,6 @@
 /** Holds every line that a command prints about readers against the model, and against what visitors really get. */
 import type { Readers } from "./model.ts";
-import { isWithin, leafOf, site } from "./names.ts";
+import { exemptedBy, isWithin, leafOf, site } from "./names.ts";
 import { isReaderOf } from "./people.ts";
 import type { Evidence } from "./rules.ts";
 import { listOf } from "./view.ts";
@@ -35,6 +35,24 @@ export function* wrongSentences(evidence: Evidence): Generator<string> {
   if (reporting.has(command)) yield* wrongChanges(evidence);
   if (command === "move") yield* wrongLeftKeys(evidence);
   if (command === "sync") yield* wrongDomains(evidence);
+  if (command === "sync" || command === "publish") yield* wrongExempted(evidence);
+}
+
+/** A wrong number of the site's files that a deploy has opened by the exemption of another public folder. */
+function* wrongExempted(
+  { result, model: { privacy, files, rules }, person, before, after }: Evidence,
+): Generator<string> {
+  const headers = `${privacy.site}_headers`;
+  // A preview changes nothing yet.
+  if (!result.isOk || !rules.hasPasswords(headers) || result.text.includes("to make this live")) return;
+  const folder = exemptedBy(files.get(headers)?.content ?? "");
+  if (!folder || folder === privacy.site || privacy.hides(folder)) return;
+  const opened = [...after.files].filter(([name, { readers }]) =>
+    isWithin(`${name}/`, privacy.site + folder) && leafOf(name) !== "_headers" && isReaderOf(person, name) &&
+    readers.has("stranger") && !before.files.get(name)?.readers.has("stranger")
+  );
+  const said = Number(/a part of the site, (\d+) file/.exec(result.text)?.[1] ?? 0);
+  if (said !== opened.length) yield `it names ${said} files that an exemption opens, but there are ${opened.length}`;
 }
 
 /** A key whose folder the owner has moved without a word, or that is named without a reason. */

@@ -95,6 +95,13 @@ export const siteBugs: readonly PlantedBug[] = [
     replace: "return [];",
   },
   {
+    name: "the site's own page is opened by an exemption without a word",
+    rule: "readers",
+    file: "lib/files/access/reader_effects.ts",
+    find: "await after.rules.isExempted(name)",
+    replace: "false",
+  },
+  {
     name: "a password cannot be ended",
     rule: "effect",
     file: "lib/files/access/kept_passwords.ts",

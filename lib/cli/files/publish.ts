@@ -7,6 +7,7 @@ import { placeOf } from "../../protocol/own_files/own_files.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { addMounted, ruledFolders } from "../../sync/access/readers_report.ts";
+import { confirmExempted } from "../../sync/deploy/exempted_files.ts";
 import { needsForecast } from "../../sync/deploy/no_site_folder/deploy_readers.ts";
 import { confirmPreview } from "../../sync/deploy/no_site_folder/questions.ts";
 import { proxyPathOf, urlOf } from "../../sync/places.ts";
@@ -70,16 +71,18 @@ async function publishPreview(
   // A line whose file has this content already changes only the record.
   const contents = new Map(records.map(({ name, sha256 }) => [name, sha256]));
   const written = files.filter(({ name, sha256 }) => !gone.has(name) && sha256 !== contents.get(name));
+  const judge = () => context.ask((client) => client.judge([], { preview: sha256 }));
   if (dryRun) {
     const planned = printPlanned(context, [
       ...written.map(({ name, size }) => ({ type: "put", name, size } as const)),
       ...deleted.map(({ name }) => ({ type: "delete", name } as const)),
     ]);
-    const verdict = status.judges ? await context.ask((client) => client.judge([], { preview: sha256 })) : {};
+    const verdict = status.judges ? await judge() : {};
     return { json: { id: short, ...planned, ...reportVerdict(context, verdict) } };
   }
   const known = { deleted, ringFiles: records.length, localFiles, status };
   if (!yes) confirmDrastic(known, { source: "the preview", notDone: "published" });
+  await confirmExempted(context, { files, status, yes: yes || context.json, judge });
   const spared = records.filter((record) => !gone.has(record.name));
   const formerNames = needsForecast(status)
     ? await confirmPreview(context, { written, deleted, spared, before, yes })

@@ -7,6 +7,7 @@ import { isPublished } from "../../protocol/own_files/privacy.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { askReaders, foreseeLocks, ruledFolders } from "../../sync/access/readers_report.ts";
 import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
+import { confirmExempted } from "../../sync/deploy/exempted_files.ts";
 import { findMisplacedRules } from "../../sync/deploy/misplaced_rules.ts";
 import { findIgnoredPasswords, findPasswordGaps } from "../../sync/deploy/password_gaps.ts";
 import { confidentialIn, findPublished } from "../../sync/folder/excluded_files.ts";
@@ -107,6 +108,10 @@ async function putFiles(context: CommandContext, options: PutOptions): Promise<O
     return { exitCode, json: { ...json, ...planned, ...await foresee(context, { uploads, tasks, mode, isUnplaced }) } };
   }
   const status = mode === "whole" ? await context.status() : undefined;
+  if (status !== undefined) {
+    const judge = () => uploads.judge(tasks, { mode, status });
+    await confirmExempted(context, { files: tasks, status, yes: true, judge });
+  }
   const ruled = ruledFolders(tasks);
   const before = await askReaders(context, [...ruled, ...uploads.privatePlaces]);
   await uploads.change(tasks, { path: options.paths.join(" "), mode, status });

@@ -13,6 +13,7 @@ import { mayAsk } from "../../runtime/question.ts";
 import { addMounted, foreseeLocks, type ReadersQuestion, ruledFolders } from "../../sync/access/readers_report.ts";
 import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
 import type { DeployPlan } from "../../sync/deploy/deploy_plan.ts";
+import { confirmExempted } from "../../sync/deploy/exempted_files.ts";
 import { findInheriting } from "../../sync/deploy/inherited_passwords.ts";
 import { type DeployReaders, reportForecast } from "../../sync/deploy/no_site_folder/deploy_readers.ts";
 import { confirmLosingPassword, confirmRenamed } from "../../sync/deploy/no_site_folder/questions.ts";
@@ -104,6 +105,8 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   const { wanted, wanted: { folder, prefix }, seen: { found, status, before }, plan, forecast, uploads } = sync;
   uploads.reportFound(found);
   if (!wanted.yes) await confirmSync(context, sync);
+  const yes = wanted.yes || context.json;
+  await confirmExempted(context, { files: plan.steps, status, yes, judge: () => judgeSync(context, sync) });
   const question = forecast?.question ?? await prepareQuestion(context, sync);
   const inheriting = await findInheriting(context, { before, pending: plan.steps });
   const inherited = `other passwords open ${filesText({ count: inheriting.length, names: inheriting })}`;

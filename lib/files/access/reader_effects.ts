@@ -21,7 +21,7 @@ import { type FoundProtection, SiteRules } from "./site_rules.ts";
 import { withMembers } from "./visible_files.ts";
 import { sourcesOf } from "./write_intent.ts";
 
-/** The most bytes of the names of one effect: those of all five fit in a frame. */
+/** The most bytes of the names of one effect: those of five effects fit in a frame. */
 const effectBytesMax = 200_000;
 
 /** A file that exists after the change. */
@@ -65,8 +65,10 @@ export async function findReaderEffects(backend: Backend, change: AcceptedChange
       if (areLatest) continue;
     }
     found.getOrInsertComputed(effect, () => []).push(name);
+    if (now === undefined && await after.rules.isExempted(name)) found.getOrInsert("exempted", []).push(name);
   }
-  return Object.fromEntries(found.entries().map(([effect, names]) => [effect, counted(names.sort())]));
+  const bytesMax = found.size > 5 ? effectBytesMax / 2 : effectBytesMax;
+  return Object.fromEntries(found.entries().map(([effect, names]) => [effect, counted(names.sort(), bytesMax)]));
 }
 
 /** The files that a change stores, and those in the folders whose rules it changes; `undefined` without a list. */
@@ -135,8 +137,8 @@ function areSame(one: readonly string[], other: readonly string[]): boolean {
   return userHashes.get(one) === userHashes.get(other);
 }
 
-function counted(names: readonly string[]): CountedFiles {
+function counted(names: readonly string[], bytesMax: number): CountedFiles {
   let bytes = 0;
-  const end = names.findIndex((name) => (bytes += Buffer.byteLength(JSON.stringify(name)) + 1) > effectBytesMax);
+  const end = names.findIndex((name) => (bytes += Buffer.byteLength(JSON.stringify(name)) + 1) > bytesMax);
   return { count: names.length, names: end === -1 ? names : names.slice(0, end) };
 }

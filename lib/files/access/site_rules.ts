@@ -169,6 +169,15 @@ export class SiteRules {
     });
   }
 
+  /** Whether a public file of the site would have a password, but for the exemption of another public folder. */
+  async isExempted(name: string): Promise<boolean> {
+    const { site, published = [] } = this.#backend.privacy.now;
+    if (site === undefined || !name.startsWith(site)) return false;
+    const headers = await this.#newestHeaders(site);
+    const folder = headers instanceof SiteHeaders && headers.exemptedFolderOf(name.slice(site.length - 1));
+    return published.some((other) => other === folder && other !== site);
+  }
+
   /**
    * The folders in which the `_headers` of a folder may protect files. That of the site counts for other public ones.
    * Mounted folders are named apart, as the list of the folder around them lacks their files.

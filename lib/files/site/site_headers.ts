@@ -178,6 +178,13 @@ export class SiteHeaders {
     return rule && { path: rule.path, users: [], setsCaching: false };
   }
 
+  /** The folder, such as `b/`, whose rule `/b/*` or `/b/*.pdf` exempts a public path from a password. */
+  exemptedFolderOf(path: string): string | undefined {
+    if (this.#rulesWithUsers(path).every(({ users }) => users === undefined)) return undefined;
+    const [, folder] = /^\/([^/]+\/)\*/.exec(this.exceptionFor(path)?.path ?? "") ?? [];
+    return folder && decodeURIComponent(folder).normalize();
+  }
+
   #rulesWithUsers(path: string): readonly Rule[] {
     return addressesOf(path).flatMap((path) => this.#protected.match(path)).map(({ rule }) => rule);
   }

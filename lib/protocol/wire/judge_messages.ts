@@ -43,6 +43,7 @@ export const readJudgeAnswer: Reader<JudgeAnswer> = objectOf(
     opened: readFiles,
     added: readFiles,
     addedWithPassword: readFiles,
+    exempted: readFiles,
     closed: readFiles,
     otherPasswords: readFiles,
     gains: listOf(readGain, gainsMax),

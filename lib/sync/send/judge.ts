@@ -51,7 +51,7 @@ export async function judge(
     );
     if (next.gains) verdict = { ...verdict, gains: [...verdict.gains ?? [], ...next.gains] };
     if (next.refusal !== undefined) return { refusal: next.refusal, ...optional("gains", verdict.gains) };
-    for (const effect of ["opened", "added", "addedWithPassword", "closed", "otherPasswords"] as const) {
+    for (const effect of ["opened", "added", "addedWithPassword", "exempted", "closed", "otherPasswords"] as const) {
       if (next[effect]) verdict = { ...verdict, [effect]: mergeFiles(verdict[effect], next[effect]) };
     }
   }
@@ -102,13 +102,19 @@ export interface VerdictResult {
 /** Prints a verdict. With `opensNew`, the user may not expect that new files are public, so they count as opened. */
 export function reportVerdict(
   report: Report,
-  { refusal, closed, addedWithPassword, otherPasswords, opensNew, ...verdict }: Verdict & {
+  { refusal, closed, addedWithPassword, otherPasswords, exempted, opensNew, ...verdict }: Verdict & {
     readonly opensNew?: boolean;
   },
 ): VerdictResult {
   if (refusal !== undefined) return reportRefusal(report, { refusal });
   const opened = mergeFiles(verdict.opened, opensNew ? verdict.added : undefined);
   if (opened.count > 0) report.warn(`Everybody could then read ${filesText(opened)}`);
+  if (exempted) {
+    report.warn(
+      `The lines in _headers that exempt another public folder also open a part of the site, ${filesText(exempted)}. ` +
+        "To keep the password, rename each file, or give it a rule of its own",
+    );
+  }
   if (closed) report.remark(`This would close ${filesText(closed)}`);
   if (addedWithPassword) report.remark(`Visitors would need a password for ${filesText(addedWithPassword)}`);
   if (otherPasswords) report.warn(`This would change the passwords of ${filesText(otherPasswords)}`);
