@@ -134,7 +134,7 @@ const replaced = [
   ["save code/1 | mv code new", "new/1"],
   ["mv code x | save x/1 | mv x new", "new/1"],
   ["mv code kids; save kids/1", "kids/1"],
-  ["mv code new; mv new/1 new/one", "new/one"],
+  ["mv code new | mv new/1 new/one", "new/one"],
 ] as const;
 
 for (const [commands, name] of replaced) {

@@ -14,9 +14,9 @@
  *
  * Times are in milliseconds, by the monotonic clock.
  */
-import { foldersOfAll, parentOf } from "../../../protocol/records/name.ts";
+import { foldersOfAll } from "../../../protocol/records/name.ts";
 import { withDatabaseLogs } from "../databases/database_logs.ts";
-import { type FileFacts, sizeAndDate } from "../note/state.ts";
+import { type FileFacts, sizeAndDate, unknownChangeTime } from "../note/state.ts";
 import type { Entry } from "../plan.ts";
 
 /** The time of a change that was made while the mirror was off. */
@@ -123,10 +123,12 @@ export function chooseDue(observations: Observations, now: number): Choice {
     const doubted = gone.map((entry): Entry => ({ ...entry, doubt: "emptied" }));
     return { ...rest, entries: (isOver || ripe.length > 0) && !expectsMove ? [...others, ...doubted] : [] };
   }
-  if (expectsMove) return { ...rest, entries: withoutDeletions(others, { gone, waits: "moves", hasRenamedFolder }) };
+  const retaken = new Set(ready.flatMap(({ name, before }) => before?.changed === unknownChangeTime ? name : []));
+  const renamed = hasRenamedFolder && { hasRenamedFolder, retaken };
+  if (expectsMove) return { ...rest, entries: withoutDeletions(others, { gone, waits: "moves", ...renamed }) };
   if (isOver) return { ...rest, entries: [...others, ...gone] };
   if (ripe.length === 0) {
-    return { ...rest, entries: withoutDeletions(others, { gone, waits: "many", hasRenamedFolder }) };
+    return { ...rest, entries: withoutDeletions(others, { gone, waits: "many", ...renamed }) };
   }
   const unripe = [...deleted.difference(new Set(ripe))];
   return { ...rest, entries: [...withoutDeletions(others, { gone: unripe, waits: "none" }), ...ripe] };
@@ -192,10 +194,12 @@ function findRipe(
  */
 function withoutDeletions(
   entries: readonly Entry[],
-  { gone, waits, hasRenamedFolder }: {
+  { gone, waits, hasRenamedFolder, retaken }: {
     gone: readonly Entry[];
     waits: "none" | "many" | "moves";
     hasRenamedFolder?: boolean;
+    /** The names that a new folder may have taken from a renamed one. */
+    retaken?: ReadonlySet<string>;
   },
 ): readonly Entry[] {
   const added = new Set(entries.flatMap(({ local, synced }) => local?.sha256 === synced?.sha256 ? [] : local?.sha256));
@@ -217,9 +221,7 @@ function withoutDeletions(
   if (waits !== "moves" && !isSplit) return [...entries, ...moved];
   // A new file in a renamed private folder must not be there before the others. Nor may one take an old name early.
   const contents = new Set(moved.map(({ synced }) => synced?.sha256));
-  const left = foldersOfAll(hasRenamedFolder ? gone.map(({ name }) => name) : []);
   const isMoved = ({ name, local, synced }: Entry) =>
-    local !== undefined &&
-    (synced?.sha256 === undefined || (isSplit && left.has(parentOf(name))) || contents.has(local.sha256));
+    local !== undefined && (synced?.sha256 === undefined || retaken?.has(name) || contents.has(local.sha256));
   return moved.length === 0 && !hasRenamedFolder ? entries : entries.filter((entry) => !isMoved(entry));
 }
