@@ -1,5 +1,4 @@
 /** Decides whether a command asks its user. Only a terminal gets questions: a script cannot answer them. */
-import { AsyncLocalStorage } from "node:async_hooks";
 
 /** The facts about a command that prevent questions. */
 interface Asking {
@@ -9,12 +8,16 @@ interface Asking {
   readonly isLasting?: boolean;
 }
 
-/** Whether the running command has `--json`. It then asks nothing: a question would go to stdout, into the JSON. */
-export const printsJson = new AsyncLocalStorage<boolean>();
+let areForbidden = false;
+
+/** Lets this process ask nothing, until the result is disposed of. */
+export function forbidQuestions(): Disposable {
+  areForbidden = true;
+  return { [Symbol.dispose]: () => void (areForbidden = false) };
+}
 
 export function mayAsk({ yes, dryRun, isLasting }: Asking = {}): boolean {
-  return !yes && !dryRun && !printsJson.getStore() && Deno.stdin.isTerminal() &&
-    (!isLasting || Deno.stdout.isTerminal());
+  return !yes && !dryRun && !areForbidden && Deno.stdin.isTerminal() && (!isLasting || Deno.stdout.isTerminal());
 }
 
 /** Whether the user is asked, and says yes. */
