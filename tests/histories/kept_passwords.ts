@@ -69,8 +69,8 @@ export class KeptPasswords {
   /** Each as `NAME CONTENT`. */
   readonly #werePublic = new Set<string>();
   readonly #hadPassword = new Set<string>();
-  /** The public versions that have ended with a password, each as `NAME STAMP`. */
-  readonly #endedWithPassword = new Set<string>();
+  /** The public versions that have ended with a password, each as `NAME STAMP`, and whether that was their folder's own. */
+  readonly #endedWithPassword = new Map<string, boolean>();
 
   /**
    * The exception that lets the ring refuse a step. The undo of the last change returns to a state that it has allowed.
@@ -125,13 +125,11 @@ export class KeptPasswords {
   }
 
   #noteEnds(earlier: Earlier, after: Files): void {
-    const { site } = earlier.privacy;
-    if (site === undefined) return;
+    if (earlier.privacy.site === undefined) return;
     const before = new PublicFiles(earlier.files, earlier);
     for (const { name, stamp } of earlier.files.values()) {
       if (!before.files.has(name) || after.get(name)?.stamp === stamp) continue;
-      const counts = isWithin(name, site) ? before.hasPassword(name) : before.hasOwnPassword(name);
-      if (counts) this.#endedWithPassword.add(`${name} ${stamp}`);
+      if (before.hasPassword(name)) this.#endedWithPassword.set(`${name} ${stamp}`, before.hasOwnPassword(name));
     }
   }
 
@@ -164,7 +162,9 @@ export class KeptPasswords {
         ? before.files.has(source.name) && before.hasPassword(source.name)
         : !earlier.privacy.hides(source.name) && view.stored.some(isSource) &&
           this.#endedWithPassword.has(`${source.name} ${source.stamp}`);
-      const wasOwn = isCurrent ? before.hasOwnPassword(source.name) : !isWithin(source.name, model.privacy.site ?? "");
+      const wasOwn = isCurrent
+        ? before.hasOwnPassword(source.name)
+        : this.#endedWithPassword.get(`${source.name} ${source.stamp}`) === true;
       if (hadPassword && !after.hasConsent(name, { wasOwn })) {
         yield `everybody reads ${content} at ${name}, which had a password at ${source.name}`;
       }

@@ -199,6 +199,8 @@ export class SiteRules {
   }
 
   /** Searches the folders above a file, and then the site's folder if the file is in another public one. */
+  #searchPublished(name: string, find: (place: Place) => FoundProtection): Guard | undefined;
+  #searchPublished(name: string, find: (place: Place) => FoundProtection | Promise<FoundProtection>): FoundGuard;
   #searchPublished(name: string, find: (place: Place) => FoundProtection | Promise<FoundProtection>): FoundGuard {
     const privacy = this.#backend.privacy.now;
     const { site } = privacy;
@@ -283,7 +285,7 @@ export class SiteRules {
 
   /** Finds the passwords of a file in the newest version of each `_headers` that passes a test. */
   #passwordAmong(name: string, test: (headers: FileRecord) => boolean): Guard | undefined {
-    return search(name, ({ folder, path }) => {
+    return this.#searchPublished(name, ({ folder, path }) => {
       const record = this.#versionsIn(folder).find(test);
       if (record === undefined || !hasRules(record)) return undefined;
       return protectionIn(this.#parseSmall(record) ?? unreadable, path);
@@ -308,7 +310,7 @@ export class SiteRules {
       // A large file is not in memory.
       return protectionIn(file && (this.#parseHeaders(file) ?? unreadable), path);
     };
-    return search(name, find) !== undefined;
+    return this.#searchPublished(name, find) !== undefined;
   }
 
   /** Finds the passwords in the newest version of a `_headers` that protects a path. */

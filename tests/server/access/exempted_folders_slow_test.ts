@@ -98,3 +98,18 @@ testAsOwner("the site's _headers consents for a bucket, unless the folder around
   await copy("/films/pay");
   assertEquals(await statusesOf(owner, "/b/films/pay", "/films/pay"), [404, 200]);
 });
+
+testAsOwner("a deleted file of another public folder does not come back without the site's password", async (owner) => {
+  await fill(owner, {
+    "www/index.html": "club",
+    "www/_headers": ruleFor("/b/staff/*"),
+    "b/a": "a",
+    "b/staff/pay": "1",
+  });
+  await run(owner, "public b/", "delete b/staff/pay", "delete www/_headers");
+  assertStringIncludes(await run(owner, "restore b/staff/pay --deleted"), lost);
+  assertEquals(await statusesOf(owner, "/b/staff/pay"), [404]);
+  await fill(owner, { "www/_headers": consentFor("/b/staff/*") });
+  await run(owner, "restore b/staff/pay --deleted");
+  assertEquals(await statusesOf(owner, "/b/staff/pay"), [200]);
+});
