@@ -82,7 +82,7 @@ async function publishPreview(
   }
   const known = { deleted, ringFiles: records.length, localFiles, status };
   if (!yes) confirmDrastic(known, { source: "the preview", notDone: "published" });
-  await confirmExempted(context, { files, status, yes: yes || context.json, judge });
+  await confirmExempted(context, { files, status, yes, judge });
   const spared = records.filter((record) => !gone.has(record.name));
   const formerNames = needsForecast(status)
     ? await confirmPreview(context, { written, deleted, spared, before, yes })

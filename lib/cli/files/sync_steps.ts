@@ -105,7 +105,7 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   const { wanted, wanted: { folder, prefix }, seen: { found, status, before }, plan, forecast, uploads } = sync;
   uploads.reportFound(found);
   if (!wanted.yes) await confirmSync(context, sync);
-  const yes = wanted.yes || context.json;
+  const { yes } = wanted;
   await confirmExempted(context, { files: plan.steps, status, yes, judge: () => judgeSync(context, sync) });
   const question = forecast?.question ?? await prepareQuestion(context, sync);
   const inheriting = await findInheriting(context, { before, pending: plan.steps });
