@@ -98,7 +98,8 @@ function parsePath(path: string): RegExp | string | { readonly problem: string }
     if (part === "*") return "(?<splat>.*)";
     return part.startsWith(":") ? `(?<${part.slice(1)}>[^/]+)` : RegExp.escape(unescapeMarks(part));
   }).join("");
-  return new RegExp(`^${source}${decoded.includes("*") ? "" : "/?"}$`, "su");
+  // `/*.js` is meant for files, not for a folder such as `/next.js/`.
+  return new RegExp(`^${source}${/\*[^/]*$/.test(decoded) ? "" : "/?"}$`, "su");
 }
 
 /** Why a line cannot be used that has characters of another encoding. */

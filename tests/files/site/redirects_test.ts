@@ -222,3 +222,8 @@ testWithNet("a new _redirects applies at once", async () => {
   site.backend.delete("_redirects");
   assertEquals([await ask(), await ask()], [undefined, undefined]);
 });
+
+Deno.test("a redirect for a folder after a * applies with and without the last slash", () => {
+  const redirects = new Redirects("/*/old/ /:splat/new/ 301");
+  for (const path of ["/en/old", "/en/old/"]) assertEquals(redirects.find(path)?.location, "/en/new/");
+});

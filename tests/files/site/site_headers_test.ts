@@ -342,3 +342,17 @@ Deno.test("a password holds below a comment, and against a rule that is only lon
   assertEquals(users?.length, 1);
   for (const [text, path] of rows) assertEquals(new SiteHeaders(text).protectionOf(path)?.users, users, text);
 });
+
+Deno.test("a password for a folder after a * protects its start page", () => {
+  for (const path of ["/*/members/", "/*/members"]) {
+    const headers = new SiteHeaders(`${path}\n  Basic-Auth: ada:secret`);
+    assertEquals(headers.protectionOf("/en/members/index.html")?.path, path);
+    assertEquals(headers.protectionOf("/en/index.html"), undefined);
+  }
+});
+
+Deno.test("a rule for an extension does not apply to a folder with such a name", () => {
+  const headers = new SiteHeaders("/*\n  Basic-Auth: ada:secret\n/*.js\n  ! Basic-Auth\n  Cache-Control: max-age=60");
+  assertEquals(headers.protectionOf("/blog/next.js/index.html")?.path, "/*");
+  assertEquals(headers.find("/blog/next.js/"), {});
+});
