@@ -251,7 +251,6 @@ async function share(
   const onAccess = () => ring.loadStatus().then(() => files.load());
   await openSharing(name, {
     isPrivate,
-    hasPassword: name === files.folder && files.access === "password",
     site: ring.status?.site,
     onAccess,
     onLinks: handleShare,

@@ -159,6 +159,8 @@ export type Share = Omit<AccessKey, "nonce" | "met" | "until"> & {
 export interface SharedPlace {
   /** Whether nobody can read it without a link or a login. */
   readonly isPrivate: boolean;
+  /** In `shares.json`, if it is not private: whether visitors need a password from a `_headers`. */
+  readonly hasPassword?: boolean;
   /** The private folders in it. A link that shows the folder shows these, too. */
   readonly privateInside: readonly string[];
   /** Present if it is public, and is a web site or a part of one. Visitors lose it when it becomes private. */

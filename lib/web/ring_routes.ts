@@ -182,7 +182,7 @@ export class RingRoutes {
   }
 
   listShares({ request }: Call): Reply | Promise<Reply> {
-    return listShares(this.#backend, request);
+    return listShares(this.#backend, { request, rules: this.parts.rules });
   }
 
   listMirrors(call: Call): Promise<Reply> {

@@ -15,7 +15,7 @@ import { readJson } from "../read_json.ts";
 import { formatMoment, formatSize } from "../../status/units.ts";
 
 /** The facts about the shared place, with the size of a folder. */
-type Facts = Partial<SharedPlace> & { isPrivate: boolean; hasPassword?: boolean; bytes?: number | undefined };
+type Facts = Partial<SharedPlace> & { isPrivate: boolean; bytes?: number | undefined };
 
 /** The kinds of shares, with what people can do then. */
 const kinds = [
@@ -70,9 +70,8 @@ const sizes = [10e9, 1e9, 100e9, 1e12, 10e12].map((
  */
 export async function openSharing(
   place: string,
-  { isPrivate, hasPassword, site, onAccess, onLinks }: {
+  { isPrivate, site, onAccess, onLinks }: {
     isPrivate: boolean;
-    hasPassword: boolean;
     site: string | undefined;
     onAccess: () => void;
     onLinks: () => void;
@@ -172,7 +171,7 @@ export async function openSharing(
   async function load(): Promise<void> {
     const { shares = [], ended = [], expired = [], place: found = facts, bytes } =
       await readJson("shares.json", placeQuery) ?? {};
-    facts = { ...found, hasPassword, bytes };
+    facts = { ...found, bytes };
     access.show(facts);
     show(facts);
     const isOther = (share: Share) => Number(placeOf(share) !== place.normalize());
@@ -202,11 +201,11 @@ async function confirmEnd({ name, label = name, isLink }: Share): Promise<boolea
 
 async function confirmRelink(share: Share, { place, facts }: { place: string; facts: Facts }): Promise<boolean> {
   const { name, label = name } = share;
-  const { isPrivate, privateInside = [] } = facts;
+  const { isPrivate, hasPassword, privateInside = [] } = facts;
   const text = [
     `Everybody who has the link then ${describeRights(share, { place: placeOf(share), hasEnded: false })}.`,
     privateInside.length > 0 && share.read.length + share.write.length > 0 && describeInside(privateInside),
-    !isPrivate && publicEffect,
+    !isPrivate && (hasPassword ? passwordText : publicEffect),
   ].filter(Boolean).join(" ");
   return await ask({ title: `Let the link for ${label} open ${place}?`, text, confirm: "Use it here" }) !== undefined;
 }
@@ -290,7 +289,7 @@ function shareForm(
   ], element("button", { class: "primary" }, "Make a link"));
   let shown: Facts = { isPrivate: false };
   const show = (facts: Facts) => {
-    const { isPrivate, privateInside = [], site } = shown = facts;
+    const { isPrivate, hasPassword, privateInside = [], site } = shown = facts;
     bytes.hidden = kind.value === "read";
     for (const option of bytes.options) {
       option.disabled = Number(option.value) <= (facts.bytes ?? 0);
@@ -299,7 +298,7 @@ function shareForm(
       bytes.selectedIndex = [...bytes.options].findIndex(({ disabled }) => !disabled);
     }
     closing.hidden = isPrivate || isFixed;
-    setText(effect, closes.checked ? closingEffects[site ?? "none"] : publicEffect);
+    setText(effect, closes.checked ? closingEffects[site ?? "none"] : hasPassword ? passwordText : publicEffect);
     effect.className = closes.checked && site !== "whole" ? "soft" : "bad";
     placing.hidden = covering.hidden = kind.value === "add";
     hides.disabled = kind.value === "write";

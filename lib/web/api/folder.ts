@@ -12,6 +12,7 @@ import { nextTurn } from "../../runtime/turn.ts";
 import { isShot, isSideFile } from "../../albums/file_kind.ts";
 import { type Entry, findFolder, incompleteList, jsonOf, listFolder } from "../files/listing.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
+import { hasPassword } from "./shared_place.ts";
 
 /**
  * The most files that are counted for one reply. The folders share them equally, in steps of `countedStep`, so that the
@@ -101,9 +102,7 @@ async function accessIn(backend: Backend, { folder, rules }: { folder: string; r
     if (!isPublished(privacy, name) || folders.findHere(name) !== undefined) return { isPrivate: true };
     // A server that may lack files would have to ask another one for the `_headers` of each subfolder.
     const readsInside = backend.isCurrent || name === folder || name === privacy.site;
-    // Asks for a file in the folder: a rule for `/members/` alone protects only its start page.
-    const guard = await rules.passwordOf(`${name}*`, readsInside ? {} : { outside: name });
-    return guard !== undefined && "users" in guard.protection ? { hasPassword: true } : {};
+    return await hasPassword(name, { rules, ...(!readsInside && { outside: name }) }) ? { hasPassword: true } : {};
   };
   const here = await accessTo(folder);
   return {

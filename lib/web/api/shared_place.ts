@@ -1,5 +1,6 @@
 /** Tells the owner who can read a file or a folder, and what a link to it would open. */
 import { isPrivatePlace } from "../../files/access/private_folders.ts";
+import type { SiteRules } from "../../files/access/site_rules.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import type { SharedPlace } from "../../protocol/http_replies.ts";
 import { isClosing } from "../../protocol/own_files/marker.ts";
@@ -18,6 +19,16 @@ export async function describePlace(backend: Backend, place: string): Promise<Sh
   if (isPrivatePlace(backend, place)) return { isPrivate: true, privateInside };
   const site = findSite(backend, place);
   return { isPrivate: false, privateInside, ...(site && { site }) };
+}
+
+/** Whether visitors need a password for a place. Reads no `_headers` in the folder `outside`. */
+export async function hasPassword(
+  place: string,
+  { rules, ...options }: { readonly rules: SiteRules; readonly outside?: string },
+): Promise<boolean> {
+  // Asks for a file in the folder: a rule for `/members/` alone protects only its start page.
+  const guard = await rules.passwordOf(isFolder(place) ? `${place}*` : place, options);
+  return guard !== undefined && "users" in guard.protection;
 }
 
 /** Whether a place is a folder, or all files. */

@@ -11,6 +11,7 @@ import type { Key } from "../../files/access/key.ts";
 import { extendLink, freeName, labelOf, listKeys, listRemoved, meetPlace } from "../../files/access/links.ts";
 import { PrivateFolders } from "../../files/access/private_folders.ts";
 import { listReaderChanges } from "../../files/access/reader_changes.ts";
+import type { SiteRules } from "../../files/access/site_rules.ts";
 import { findRecord, isInRing, StatusError } from "../../files/backend.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import type { Problem } from "../../files/problem.ts";
@@ -40,7 +41,7 @@ import { incompleteList } from "../files/listing.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 import { queryOf, type WebRequest } from "../http/request.ts";
 import type { ActionContext } from "./actions.ts";
-import { describePlace, isFolder } from "./shared_place.ts";
+import { describePlace, hasPassword, isFolder } from "./shared_place.ts";
 
 const noSecret: Problem = {
   status: 409,
@@ -278,12 +279,16 @@ export async function unshare({ backend, query }: ActionContext): Promise<Reply>
  * Lists all shares and other keys. With the parameter `folder` or `file`, also describes that `place`, and has the
  * `bytes` in a folder. With `readers`, lists their last changes.
  */
-export async function listShares(backend: Backend, { url }: WebRequest): Promise<Reply> {
-  const query = new URLSearchParams(queryOf(url));
+export async function listShares(
+  backend: Backend,
+  { request, rules }: { request: WebRequest; rules: SiteRules },
+): Promise<Reply> {
+  const query = new URLSearchParams(queryOf(request.url));
   const asked = query.get("file") ?? query.get("folder");
   const keys = await listKeys(backend);
   if (keys === undefined) return incompleteList;
   const place = asked === null ? undefined : await describePlace(backend, asked);
+  const isProtected = place?.isPrivate === false && await hasPassword(asked ?? "", { rules });
   const bytes = query.has("folder") ? await bytesIn(backend, asked ?? "") : undefined;
   const readers = query.has("readers") ? await listReaderChanges(backend) : undefined;
   const removed = await listRemoved(backend);
@@ -291,7 +296,7 @@ export async function listShares(backend: Backend, { url }: WebRequest): Promise
     shares: [],
     ...keys,
     ...(removed.length > 0 && { removed }),
-    place,
+    place: isProtected ? { ...place, hasPassword: true } : place,
     bytes,
     readers,
   });

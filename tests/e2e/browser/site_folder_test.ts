@@ -196,6 +196,18 @@ Deno.test({
       await page.keyboard.press("Escape");
     });
 
+    await step("Share says whether a file has a password, whatever its folder has", async () => {
+      await album.ask("PUT www/_headers", "/*\n  Basic-Auth: ada:secret\n/b.txt\n  ! Basic-Auth\n");
+      for (const [name, text] of [["index.html", "It has a password"], ["b.txt", "everybody can read it"]] as const) {
+        await owner.go(`www/${name}`);
+        await watched.waitForText("#panel", name);
+        await page.locator("#panel").getByRole("button", { name: "Share" }).click();
+        assertStringIncludes(await page.innerText("dialog.share"), text);
+        await page.keyboard.press("Escape");
+      }
+      await owner.go("www/");
+    });
+
     await step("the open folder becomes public when its password ends", async () => {
       await album.ask("PUT www/_headers", "/*\n  ! Basic-Auth\n");
       await watched.waitForText("#access", "public");
