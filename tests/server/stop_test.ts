@@ -1,10 +1,14 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { Remote } from "../../lib/client/remote.ts";
+import { secretOf } from "../../lib/client/secret_text.ts";
 import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
 import { configureLog } from "../../lib/runtime/log.ts";
 import { Jobs } from "../../lib/server/jobs.ts";
+import { LastRequests } from "../../lib/server/last_requests.ts";
 import { Peers } from "../../lib/server/peers/peers.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { main } from "../../main.ts";
+import { testAsOwner } from "../cli/owner.ts";
 import { bytesOf as textOf } from "../protocol/bytes.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";
 import { eventually, untilRefused } from "../support/eventually.ts";
@@ -12,6 +16,7 @@ import { needs } from "../support/permission.ts";
 import { ask } from "../web/exchange.ts";
 import { replaceMethod } from "./double.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
+import { startSecond } from "./sites/club.ts";
 import { Wire } from "./wire.ts";
 
 const large = bytesOf(1 << 20);
@@ -96,6 +101,22 @@ Deno.test({
     using other = await ring.connect(1);
     assertEquals(sha256Of((await other.ask({ type: "GET", item: "a" })).body), sha256Of(large));
   },
+});
+
+testAsOwner("a command uses another server while its usual one finishes downloads", async (owner) => {
+  const [first, second] = [owner.ring.server(), await startSecond(owner)];
+  await untilAlive(second.address, 2, owner.secret);
+  const secret = secretOf(await owner.addKey({ name: "ci", read: ["www/"], write: [] }));
+  assert(secret);
+  const readOptions = () => Promise.resolve({ timeoutMs: 20_000, secret });
+  const answering = async (...addresses: string[]) =>
+    (await new Remote({ addresses, isJoined: true, readOptions }).status()).address;
+  const downloads = Promise.withResolvers<void>();
+  using _ = replaceMethod(LastRequests.prototype, "finish", () => () => downloads.promise);
+  using _end = { [Symbol.dispose]: downloads.resolve };
+  void first.stop();
+  const found = await Promise.all([answering(first.address, second.address), answering(first.address)]);
+  assertEquals(found, [second.address, first.address]);
 });
 
 Deno.test({

@@ -79,7 +79,7 @@ import { PieceRequests } from "./piece_requests.ts";
 import type { RefusedHostLog } from "./ring_port.ts";
 import { SessionCommand } from "./session_command.ts";
 import { readSmallBodies } from "./small_bodies.ts";
-import { stoppingAnswer } from "./stopping_answer.ts";
+import { letOthersAnswerFirst, stoppingAnswer } from "./stopping_answer.ts";
 import type { TlsAcceptor } from "./tls_acceptor.ts";
 
 /** How long a connection may be silent, in milliseconds. */
@@ -246,6 +246,7 @@ export class Session {
     let invitation = 0;
     const computers = backend.computerKeeper?.computers;
     const passwordOf = async (name: string) => {
+      if (backend.isStopping) await letOthersAnswerFirst(connection);
       const id = computerIn(name);
       if (id === undefined) key = keys?.get(name);
       else computer = await computers?.findActive(id);

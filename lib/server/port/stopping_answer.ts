@@ -1,9 +1,22 @@
 /** The answers of a server that is leaving the ring. */
+import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import type { Incoming } from "../../protocol/wire/messages.ts";
 import type { ClientAnswer } from "../../ring/request.ts";
 
 /** The answer to new requests while the server stops. */
 export const stoppingRefusal = { status: 503, error: "This server is leaving the ring; ask another" } as const;
+
+/** How long a handshake is delayed, and how often its connection is checked meanwhile, in milliseconds. */
+const [delayMs, lookMs] = [2000, 20];
+
+/**
+ * Delays the handshake of a computer or a key. Clients of all releases use the first server that answers, so they
+ * choose one that still accepts requests. A client without another server still gets the status, or the refusal.
+ */
+export async function letOthersAnswerFirst(connection: FrameConnection): Promise<void> {
+  const end = performance.now() + delayMs;
+  while (!connection.closed && performance.now() < end) await new Promise((resolve) => setTimeout(resolve, lookMs));
+}
 
 /** The answer to a new request while the server stops; `undefined` for messages that are handled as usual. */
 export function stoppingAnswer(message: Incoming): ClientAnswer | undefined {
