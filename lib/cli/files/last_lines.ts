@@ -2,7 +2,7 @@
  * The last lines of a command that has changed files: who can read them, how to undo it, and the address of the files.
  */
 import type { RingClient } from "../../client/client.ts";
-import { BusyError, RingError } from "../../client/ring_error.ts";
+import { RingError } from "../../client/ring_error.ts";
 import { standInsOf } from "../../protocol/wire/stand_ins.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
@@ -134,10 +134,9 @@ async function findLost(client: RingClient, command: string): Promise<readonly s
   try {
     return await client.findLost(command);
   } catch (error) {
-    // A server needs some seconds to store a change of very many files: people should not wait for that.
-    if (error instanceof BusyError) return [];
-    // A server that still fetches older versions refuses the question. Its text would read as if the command had failed.
-    if (error instanceof RingError && error.kind === "failed" && !client.closed) return [];
+    // A server refuses the question while it catches up, or stores a large change. People should not wait for that, and
+    // the refusal would read as if the command had failed.
+    if (error instanceof RingError && !client.closed) return [];
     throw error;
   }
 }

@@ -80,12 +80,18 @@ Deno.test("a site with a service worker is previewed at another origin, if its s
   assertEquals(rootOf("https://10.0.0.1/"), "https://10.0.0.1/");
 });
 
-testAsOwner("a change ends without an error at a server that still fetches older versions", async (owner) => {
-  const context = owner.context();
-  context.beginCommand("delete a.txt");
-  const connect = context.connect.bind(context);
-  const refusal = new RingError("failed", "Cannot undo a command: this server is still getting the older versions");
-  context.connect = async () => Object.assign(await connect(), { findLost: () => Promise.reject(refusal) });
-  await printLastLines(context, { outcome: { json: {} }, names: ["a.txt"] });
-  assertEquals(context.output.split("\n")[0], `to take this back: ring undo ${context.commandId}`);
-});
+const refusals = {
+  "older versions": new RingError("failed", "Cannot undo a command: this server is still getting the older versions"),
+  "files": new RingError("unavailable", "Cannot undo a command: no server that holds every file can be reached"),
+};
+
+for (const [lacking, refusal] of Object.entries(refusals)) {
+  testAsOwner(`a change ends without an error at a server that still fetches ${lacking}`, async (owner) => {
+    const context = owner.context();
+    context.beginCommand("delete a.txt");
+    const connect = context.connect.bind(context);
+    context.connect = async () => Object.assign(await connect(), { findLost: () => Promise.reject(refusal) });
+    await printLastLines(context, { outcome: { json: {} }, names: ["a.txt"] });
+    assertEquals(context.output.split("\n")[0], `to take this back: ring undo ${context.commandId}`);
+  });
+}
