@@ -1,5 +1,6 @@
 /** HAProxy with the configuration in the manual, in front of two servers. */
 import { assertEquals } from "@std/assert";
+import { createServer } from "node:http";
 import { Control } from "../../../lib/web/api/control.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
@@ -47,8 +48,17 @@ else {
     const meeting = ring.servers.map((server) => untilStatus(server, ["/_ring/ready", 503]));
     await Promise.all([visitDuring(6), ...meeting]);
     await visitDuring(8);
+    const secondPort = Number(new URL(ring.server(1).web ?? "").port);
     await ring.server(1).stop();
     await visitDuring(2);
+    // A port that closes drops the connections in its queue. This stand-in does so with every visitor.
+    let dropped = 0;
+    await using _closing = createServer(({ url, socket }, response) => {
+      if (url !== "/about") return void response.end();
+      dropped++;
+      socket.destroy();
+    }).listen(secondPort, ip);
+    await eventually(() => visitDuring(0).then(() => dropped > 0), { what: "a dropped connection" });
     haproxy.kill();
     assertEquals((await log).match(/.*(?:attic is DOWN|code: 503).*/g), null);
   }, { server: { checkIntervalMs } });
