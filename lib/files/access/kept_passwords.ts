@@ -12,9 +12,9 @@
  * Programs upload a site file by file. If their `_headers` gives public files a password, a refusal would leave those
  * open. So case 1 does not apply to such a single upload.
  */
-import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { isPublished, publicationOf } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { folderAbove, headersName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { folderAbove, headersName, isHeadersFile, quoteText, topOf } from "../../protocol/records/name.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
@@ -92,7 +92,7 @@ async function findOpenedAddress(write: PlannedWrite, headers: Line): Promise<Re
       if (guard === undefined || "detail" in guard.protection) continue;
       const by = consentingFolder(backend, { name: file.name, setIn: [guard.site ?? ""] });
       if (refusal !== undefined || !await isOpened(after, { name: file.name, within: guard.place, by })) continue;
-      if (undone !== undefined && wasThere(backend, { file, stamp: undone })) continue;
+      if (undone !== undefined && wasPublished(backend, { file, stamp: undone })) continue;
       const keep = `keep the rule for ${guard.protection.path} in ${guard.site}${headersName}`;
       // Programs delete a folder file by file, in their own order. They go on with the others after this refusal.
       const again = isSingle && headers.sha256 === undefined
@@ -138,7 +138,7 @@ async function findOpenedFile(write: PlannedWrite): Promise<Refused | undefined>
 function consentingFolder(backend: Backend, { name, setIn }: { name: string; setIn: readonly string[] }): string {
   const { site = "" } = backend.privacy.now;
   if (setIn.every((folder) => folder === "" || folder.startsWith(site))) return "";
-  const top = name.slice(0, name.indexOf("/") + 1);
+  const top = topOf(name);
   return folderOf(backend, top + headersName).hasRecords ? top : "";
 }
 
@@ -176,8 +176,10 @@ async function isMisnamed(backend: Backend, line: Line): Promise<boolean> {
   return bytes !== undefined && new SiteHeaders(decodeRules(bytes)).protectedPaths.length > 0;
 }
 
-/** Whether a file had its content just before a stamp. */
-function wasThere(backend: Backend, { file, stamp }: { file: Line | ClientFile; stamp: Stamp }): boolean {
+/** Whether a file had its content just before a stamp, in a folder that was public already. */
+function wasPublished(backend: Backend, { file, stamp }: { file: Line | ClientFile; stamp: Stamp }): boolean {
+  const publication = backend.look(publicationOf(topOf(file.name)));
+  if (publication !== undefined && publication.stamp > stamp) return false;
   // A bucket has no versions, but says when it has stored a file.
   if ("etag" in file && file.etag !== undefined) return file.stamp < stamp;
   const version = backend.past.versions(file.name).find((record) => record.stamp < stamp);
