@@ -21,7 +21,7 @@ import { LocalError } from "../../local_error.ts";
 import { namesText } from "../../words.ts";
 import { doubtFolders } from "../folders/empty_folders.ts";
 import { MirroredFolder } from "../notice/mirrored_folder.ts";
-import { versionAtStart } from "../notice/mirrored_names.ts";
+import { differByDatabases, versionAtStart } from "../notice/mirrored_names.ts";
 import type { Doubt, FolderStep } from "../plan.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { firstMerge, isSameFile } from "./state.ts";
@@ -125,7 +125,8 @@ export class Evidence {
     const texts = [...new Set([...this.#seen.texts ?? [], selection.ignored])];
     // If the rules have changed, and their text has not, any line may have come and gone.
     const hasNewLines = doubt === "rules" && texts.length > 1;
-    const isCovered = hasNewLines ? selection.coverageOf(texts) : () => true;
+    const areLinesKnown = hasNewLines || (doubt === "rules" && differByDatabases(selection.version, this.#seen.rules));
+    const isCovered = areLinesKnown ? selection.coverageOf(texts) : () => true;
     const isMissing = (name: string) => isCovered(name) && tree.findFacts(name) === undefined;
     doubtFolders(this.#parts, isCovered);
     await forEachInTurns(folder.changed.keys(), (name) => {

@@ -43,7 +43,7 @@ export class MirroredNames {
   /** The ignored databases whose logs are left out. */
   readonly #databases = new Set<string>();
   /** How many of those mirrors and databases have gone, so that more files take part. */
-  #goneCount = 0;
+  readonly #gone = { mirrors: 0, databases: 0 };
   /** The new names of renamed files that take part only because the ring has them. */
   readonly #admitted = new Set<string>();
   /** The reasons for the folders that were asked about since {@linkcode refresh}. */
@@ -65,8 +65,8 @@ export class MirroredNames {
 
   /** A text that changes when other files may take part. */
   get version(): string {
-    const { scope } = this.#options;
-    return (scope === "site" ? "" : `${scope} `) + this.#version + "+".repeat(this.#goneCount);
+    const [{ scope }, { mirrors, databases }] = [this.#options, this.#gone];
+    return (scope === "site" ? "" : `${scope} `) + this.#version + "+".repeat(mirrors) + "-".repeat(databases);
   }
 
   /**
@@ -83,12 +83,12 @@ export class MirroredNames {
     for (const name of this.#inner) {
       if (isMirror(this.#tree.pathOf(name))) continue;
       this.#inner.delete(name);
-      if (this.#reasonFor(name, "/") === undefined) this.#goneCount++;
+      if (this.#reasonFor(name, "/") === undefined) this.#gone.mirrors++;
     }
     for (const name of this.#databases) {
       if (this.#tree.findFacts(name) !== undefined) continue;
       this.#databases.delete(name);
-      this.#goneCount++;
+      this.#gone.databases++;
     }
     const { root } = this.#tree;
     const found = this.#readVersion();
@@ -250,5 +250,10 @@ function isOnlyIfNew(reason: Reason | undefined): boolean {
 
 /** The {@linkcode MirroredNames.version} that the same rules have at the next start, when nothing has gone yet. */
 export function versionAtStart(version: string): string {
-  return version.replace(/\++$/, "");
+  return version.replace(/[+-]+$/, "");
+}
+
+/** Whether only ignored databases have gone between two versions. */
+export function differByDatabases(one: string, other: string): boolean {
+  return one.replace(/-+$/, "") === other.replace(/-+$/, "");
 }
