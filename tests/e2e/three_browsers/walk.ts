@@ -73,7 +73,7 @@ Deno.test({
         await machine.run(["private", "Taxes/", ...server.clientFlags, "--secret-file", "secret"]);
         await readPdf(tab, { origin, secret });
         await openDisguisedPages(tab, { origin, secret });
-        await moveLivePhoto(tab, { origin, secret, photo: late, film: machine.path("MOV_1.mp4") });
+        await movePhoto(tab, { origin, secret, photo: late, film: machine.path("MOV_1.mp4") });
         await Deno.writeTextFile(clock, "+8d");
         await openBookmark(guest, addresses.album);
         await takeFirstLesson(tab, origin);
@@ -324,14 +324,14 @@ async function openDisguisedPages(tab: Tab, login: Login): Promise<void> {
   assertEquals(await tab.value("localStorage.ran"), null);
 }
 
-/** Moves a photo with the picker of folders. Its film and its edits go along. */
-async function moveLivePhoto(
+/** Moves a photo with the picker of folders. Its edits go along, and a film without its date stays. */
+async function movePhoto(
   tab: Tab,
   { photo, film, ...login }: Login & { photo: string; film: string },
 ): Promise<void> {
   await putFile(login, { name: "Party/live.jpg", body: await Deno.readFile(photo), type: "image/jpeg" });
   await putFile(login, { name: "Party/live.mp4", body: await Deno.readFile(film), type: "video/mp4" });
-  await putFile(login, { name: "Party/live.xmp", body: "<edits/>", type: "application/xml" });
+  await putFile(login, { name: "Party/live.jpg.xmp", body: "<edits/>", type: "application/xml" });
   await tab.driver.go("about:blank");
   await tab.open(`${login.origin}/_ring/#/files/Party/`);
   await tab.click(".owner tr[data-name='Party/live.jpg'] input");
@@ -341,8 +341,8 @@ async function moveLivePhoto(
   await tab.shoot("move");
   await tab.click("#folder-picker [data-folder='Taxes/']");
   await tab.click("#question-confirm");
-  await tab.waitUntil(`text("#toast").includes("3 files moved")`);
-  assertEquals(await findNames(login, "live"), ["Taxes/live.jpg", "Taxes/live.mp4", "Taxes/live.xmp"]);
+  await tab.waitUntil(`text("#toast").includes("live.mp4 stayed")`);
+  assertEquals(await findNames(login, "live"), ["Party/live.mp4", "Taxes/live.jpg", "Taxes/live.jpg.xmp"]);
   await tab.assertNoError();
 }
 
