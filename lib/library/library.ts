@@ -26,8 +26,11 @@ export { RingError };
 /** How long to wait for a server before the next one is asked, too; and before a watch tries again. In milliseconds. */
 const delayMs = 500;
 
-/** How often the server is asked for the other servers, in milliseconds. */
-const checkMs = 1000;
+/**
+ * How often the server is asked for the other servers, in milliseconds. Each request leaves a timer for up to a second
+ * (`stall.ts`), and a program can end only between two such timers.
+ */
+const checkMs = 1200;
 
 /** How long a call whose time is over may still look for another server, in milliseconds. */
 const graceMs = 1000;

@@ -35,6 +35,8 @@ const { connect } = await import("./library.js");
 const ring = await connect({ address: process.argv[2], secret: process.argv[3] });
 await ring.put("a", "stored");
 console.log(await ring.get("a"), keys().filter((key) => !before.has(key)).join());
+// The program has to end also after the first regular check of its server.
+await new Promise((resolve) => setTimeout(resolve, 1200));
 if (!globalThis.Deno) ring.close();
 `;
 
