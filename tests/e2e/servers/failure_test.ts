@@ -95,7 +95,7 @@ async function assertFails(
   assertOneSentence(server.stderr);
   assertMatch(server.stderr, message);
   // The two lines name its addresses for the ring and for HTTP.
-  assertEquals(server.lines.length, listens ? 2 : 0);
+  assertEquals(server.lines.length, listens ? 3 : 0);
 }
 
 /** Accepts connections, but never answers, until the listener is closed. */
