@@ -113,7 +113,7 @@ export const differences: readonly Difference[] = [
   },
   { release: v10, reason: "wrong result", what: "`--deleted` leaves out the temporary file" },
   { release: v10, reason: "wrong result", what: "that has no dry run refuses `dry-run` with 400" },
-  { release: v10, reason: "leak", what: "cannot end the own password of another public folder" },
+  { release: v10, reason: "leak", what: "ends no password that another public folder has set itself" },
   { release: v10, reason: "wrong result", what: "`ring forget` gives the `verdict` `unknown` instead of `enough`" },
   { release: v10, reason: "leak", what: "The `next` of `files.json?search=` is no longer a name" },
   { release: v10, reason: "leak", what: "the site answers 404 for a folder without `index.html`" },

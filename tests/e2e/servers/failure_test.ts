@@ -94,7 +94,7 @@ async function assertFails(
   assertEquals(await server.exited, code, server.transcript);
   assertOneSentence(server.stderr);
   assertMatch(server.stderr, message);
-  // The two lines name its addresses for the ring and for HTTP.
+  // The lines name its addresses for the ring, the site and the page.
   assertEquals(server.lines.length, listens ? 3 : 0);
 }
 
