@@ -88,8 +88,7 @@ const aboutMirrors = {
   dotFile: "New files whose names begin with a dot (except `.well-known`)",
   olderThanPurge:
     "A file that was last changed before the ring's copy was purged or deleted. A deletion counts only after 30 days.",
-  ignoredBefore:
-    "If you renamed it on this machine, the files that were ignored under the old name are stuck until you change that line.",
+  ignoredBefore: "On the laptop, the files in `rome/raw/` are stuck until you change the line.",
   deletedBefore: "A file whose name is deleted in the ring, if the ring has had the same content under that name.",
   nameClash: "A file with the name of a folder stays only in the ring, and is reported as stuck",
   openDatabase: "It moves with a renamed folder; any other change from the ring is stuck until it is closed.",
