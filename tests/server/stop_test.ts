@@ -106,17 +106,19 @@ Deno.test({
 testAsOwner("a command uses another server while its usual one finishes downloads", async (owner) => {
   const [first, second] = [owner.ring.server(), await startSecond(owner)];
   await untilAlive(second.address, 2, owner.secret);
-  const secret = secretOf(await owner.addKey({ name: "ci", read: ["www/"], write: [] }));
-  assert(secret);
-  const readOptions = () => Promise.resolve({ timeoutMs: 20_000, secret });
-  const answering = async (...addresses: string[]) =>
-    (await new Remote({ addresses, isJoined: true, readOptions }).status()).address;
+  const key = secretOf(await owner.addKey({ name: "ci", read: ["www/"], write: [] }));
+  assert(key && owner.secret);
   const downloads = Promise.withResolvers<void>();
   using _ = replaceMethod(LastRequests.prototype, "finish", () => () => downloads.promise);
   using _end = { [Symbol.dispose]: downloads.resolve };
   void first.stop();
-  const found = await Promise.all([answering(first.address, second.address), answering(first.address)]);
-  assertEquals(found, [second.address, first.address]);
+  await Promise.all([key, owner.secret].map(async (secret) => {
+    const readOptions = () => Promise.resolve({ timeoutMs: 20_000, secret });
+    const answering = async (...addresses: string[]) =>
+      (await new Remote({ addresses, isJoined: true, readOptions }).status()).address;
+    const found = await Promise.all([answering(first.address, second.address), answering(first.address)]);
+    assertEquals(found, [second.address, first.address]);
+  }));
 });
 
 Deno.test({

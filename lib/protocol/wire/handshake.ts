@@ -69,6 +69,8 @@ export interface Party {
   readonly invitation?: number;
   /** Finds the password of a key by its name. Without it, a listener admits no keys. */
   readonly passwordOf?: (key: string) => Secret | undefined | Promise<Secret | undefined>;
+  /** A listener waits for this before it answers a client that has a key, or the secret without `skipsNote`. */
+  readonly delayClient?: () => Promise<void> | undefined;
   /** Whether an invited side asks for a key of its own. Older servers send the secret. */
   readonly wantsKey?: boolean;
   /** Whether the ring knows already that this client's machine has the secret, as that of a server does. */
@@ -147,6 +149,8 @@ export async function welcome(connection: FrameConnection, party: Party): Promis
   const hello = await receiveFromStranger(connection);
   if (hello.type !== "HELLO") throw unproven(needsSecret);
   const dialler = helloOf(hello);
+  const role = roleOf(dialler, hello);
+  if (role === "key" || role === "client") await party.delayClient?.();
   const secret = await secretFor(dialler, party);
   const nonce = makeNonce(party);
   const facts = factsOf(dialler, { nonce, id }, party);
@@ -157,6 +161,11 @@ export async function welcome(connection: FrameConnection, party: Party): Promis
     throw unproven("This ring has another secret");
   }
   if (isDowngraded(party, dialler)) throw unproven(downgraded);
+  return role;
+}
+
+/** The role that the other side claims in its HELLO. */
+function roleOf(dialler: Hello, hello: JsonObject): Admitted {
   if (dialler.key !== undefined) return "key";
   if (dialler.invitation === undefined) return dialler.id === "" && hello.skipsNote !== true ? "client" : "member";
   return hello.wantsKey === true ? "applicant" : "guest";

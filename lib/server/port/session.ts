@@ -246,7 +246,6 @@ export class Session {
     let invitation = 0;
     const computers = backend.computerKeeper?.computers;
     const passwordOf = async (name: string) => {
-      if (backend.isStopping) await letOthersAnswerFirst(connection);
       const id = computerIn(name);
       if (id === undefined) key = keys?.get(name);
       else computer = await computers?.findActive(id);
@@ -260,7 +259,8 @@ export class Session {
       if (computer !== undefined) return invitingForComputers(secret);
       throw new ProtocolError(unprovenStatus, "This invitation has ended with the computer that made it");
     };
-    const party = { secret, id: store.id, passwordOf, inviterOf, ...encryption };
+    const delayClient = () => backend.isStopping ? letOthersAnswerFirst(connection) : undefined;
+    const party = { secret, id: store.id, passwordOf, inviterOf, delayClient, ...encryption };
     const admitted = await welcome(connection, party);
     if (key !== undefined) this.#access = accessWith(key, backend);
     this.#provenBy = 0;

@@ -10,7 +10,7 @@ export const stoppingRefusal = { status: 503, error: "This server is leaving the
 const [delayMs, lookMs] = [2000, 20];
 
 /**
- * Delays the handshake of a computer or a key. Clients of all releases use the first server that answers, so they
+ * Delays the handshake of a remote client. Clients of all releases use the first server that answers, so they
  * choose one that still accepts requests. A client without another server still gets the status, or the refusal.
  */
 export async function letOthersAnswerFirst(connection: FrameConnection): Promise<void> {
