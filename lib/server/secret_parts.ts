@@ -80,7 +80,8 @@ export class SecretParts {
         ...(options.connectionsPerAddressMax === 0 ? { listenersPerAddressMax: 0 } : {}),
       });
       const answerPlain = (url: string) => this.#order?.answerChallenge(url);
-      web.serve({ site, traffic: backend.activity.traffic, answerPlain, accessLog: options.accessLog });
+      const certified = this.#order?.waitForFirst().catch((error) => driver.fail(error));
+      web.serve({ site, traffic: backend.activity.traffic, answerPlain, certified, accessLog: options.accessLog });
     }
     this.#order?.start();
   }

@@ -23,10 +23,9 @@ import { optional } from "../protocol/field.ts";
 import { Credentials } from "../protocol/wire/credentials.ts";
 import { type Address, formatAddress, isWildcard, parseAddress } from "../ring/address.ts";
 import type { SiteAddress } from "../ring/request.ts";
-import type { AccessLog } from "../web/http/access_log.ts";
 import type { OpenRequest, Service } from "../web/http/connection.ts";
 import type { BegunConnection } from "../web/http/stream_socket.ts";
-import { type CertificateChoice, type WebListenOptions, WebServer } from "../web/http/web_server.ts";
+import { type CertificateChoice, type ServeOptions, type WebListenOptions, WebServer } from "../web/http/web_server.ts";
 import { http2Limits } from "../web/http2/budget.ts";
 import { innerIp } from "../web/http2/pipe.ts";
 import type { Site } from "../web/site.ts";
@@ -84,11 +83,10 @@ interface Ports {
 }
 
 /** A site, and how its requests are counted and logged. `answerPlain` answers requests without TLS. */
-interface Served {
+interface Served extends ServeOptions {
   readonly site: Site;
   readonly traffic: Traffic;
   readonly answerPlain: Service["answerPlain"];
-  readonly accessLog?: AccessLog | undefined;
 }
 
 /** The server to which a web front belongs. */
@@ -136,8 +134,8 @@ export class WebFront {
 
   #serveAt(port: WebServer | undefined, side: Side): void {
     if (this.#served === undefined) return;
-    const { site, traffic, answerPlain, accessLog } = this.#served;
-    port?.serve(site.serviceOf(side, answerPlain), traffic, { accessLog });
+    const { site, traffic, answerPlain, ...options } = this.#served;
+    port?.serve(site.serviceOf(side, answerPlain), traffic, options);
   }
 
   /** Whether the ring's port serves the page, if that has an origin of its own. */

@@ -38,6 +38,7 @@ import type { Secret } from "../../protocol/wire/secret.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import type { Reply } from "../../web/http/reply.ts";
 import { challengeFolder } from "../../web/web_options.ts";
+import { waitUntil } from "../answers/readiness.ts";
 import type { Driver } from "../driver.ts";
 import type { NameState } from "../health/certificate_problems.ts";
 import type { Job } from "../jobs.ts";
@@ -170,11 +171,27 @@ export class SiteCertificate {
     look();
   }
 
+  /**
+   * Waits for some seconds if this server has no valid certificate, and the ring may have one: the server is new, or
+   * was away for months. Visitors would otherwise see a warning in their browsers.
+   */
+  async waitForFirst(): Promise<void> {
+    await waitUntil(() => {
+      if (this.#abort.signal.aborted) return true;
+      this.#choose();
+      return this.#used.some(({ validTo }) => Date.now() < validTo) || this.#hasCaughtUp;
+    });
+  }
+
+  get #hasCaughtUp(): boolean {
+    const { backend, driver } = this.#options;
+    return backend.isCurrentFor(ownNames.certificates) || driver.isCurrentOrFull;
+  }
+
   /** Chooses the certificates, and does the work that is due, unless an earlier call still does. */
   async look(): Promise<void> {
     this.#choose();
-    const { backend, driver } = this.#options;
-    if (this.#working !== undefined || !(backend.isCurrentFor(ownNames.certificates) || driver.isCurrentOrFull)) return;
+    if (this.#working !== undefined || !this.#hasCaughtUp) return;
     const now = performance.now();
     const asked = this.#used.find(({ askAt, validTo }) => askAt <= now && Date.now() < validTo);
     if (asked !== undefined) this.#asking ??= this.#askWhenToRenew(asked).finally(() => this.#asking = undefined);

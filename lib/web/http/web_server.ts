@@ -103,6 +103,13 @@ export interface WebListenOptions extends Partial<IdleLimits> {
   readonly admission?: Admission;
 }
 
+/** Options of {@linkcode WebServer.serve}. */
+export interface ServeOptions {
+  readonly accessLog?: AccessLog | undefined;
+  /** With a provisional certificate, handshakes also wait for this. It must not reject. */
+  readonly certified?: Promise<void> | undefined;
+}
+
 /**
  * Chooses the certificate for the host name that a client has sent (SNI), in lower case, or for a client that sends
  * none. `undefined` stands for the certificate with which the server began to listen.
@@ -152,6 +159,7 @@ export class WebServer {
     this.#stallMs = stallMs;
     this.#admission = admission;
     if (options.isProvisional) this.#certified = Promise.withResolvers();
+    void this.#certified?.promise.then(() => this.#certified = undefined);
     this.#budget = options.http2 && new Budget(options.http2);
     this.#secureContext = credentials && contextOf(credentials);
     const fields = credentials === undefined || hsts === undefined
@@ -224,17 +232,12 @@ export class WebServer {
    * Answers requests from now on, also on open connections, counts them in `traffic`, and logs them. Before the first
    * call, they are answered with 503.
    */
-  serve(
-    service: Service,
-    traffic = new Traffic(),
-    { accessLog }: { readonly accessLog?: AccessLog | undefined } = {},
-  ): void {
+  serve(service: Service, traffic = new Traffic(), { accessLog, certified }: ServeOptions = {}): void {
     this.#context.service = service;
     this.#context.quickReader.forget();
     this.#context.traffic = traffic;
     this.#context.accessLog = accessLog;
-    this.#certified?.resolve();
-    this.#certified = undefined;
+    this.#certified?.resolve(certified);
   }
 
   /**

@@ -110,6 +110,17 @@ Deno.test({
 });
 
 Deno.test({
+  name: "the first visitor of a new server gets the ring's certificate",
+  ...needsPebble,
+  fn: async () => {
+    await using site = await Site.open("127.0.0.1");
+    const serial = await trustedOf(await site.start("127.0.0.1"), site);
+    const ca = await site.pebble.root();
+    assertEquals(await shownBy(await site.start("127.0.0.2"), ca), { serial, isTrusted: true });
+  },
+});
+
+Deno.test({
   name: "when a server cannot order certificates in its turn, that is a problem until the next one does",
   ...needsPebble,
   fn: async () => {
