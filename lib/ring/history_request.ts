@@ -101,6 +101,8 @@ export interface LoggedCommand {
   readonly folder?: string;
   /** How many of the files that it has put are pictures; absent if there are none. */
   readonly pictures?: number;
+  /** How many unchanged files a deploy has marked as its own; absent if none. Each also counts as put. */
+  readonly adopted?: number;
   /** How many files it has moved; absent if none. Each also counts as put and as deleted. */
   readonly moved?: number;
   /** Its last move: the names of a file, or the folders of several `files`. The top of the ring is empty. */

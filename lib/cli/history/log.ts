@@ -113,14 +113,15 @@ export async function foldRepeats(
 }
 
 /** Describes a command and its changes: `sync site/: 31 put, 2 deleted`. */
-export function describeCommand({ what = "", put, deleted, names, moved = 0, move }: LoggedCommand): string {
-  const [name = ""] = names;
-  const isOne = put + deleted === 1;
+export function describeCommand(command: LoggedCommand): string {
+  const { what = "", put, deleted, names: [name = ""], moved = 0, move, adopted = 0 } = command;
+  const isOne = put + deleted === 1 && adopted === 0;
   if (isOne && what.endsWith(name)) return what;
   const changes = isOne ? [`${put === 1 ? "put" : "deleted"} ${name}`] : [
     ...(move === undefined ? [] : [describeMove(move, moved)]),
-    ...(put > moved ? [`${numberText(put - moved)} put`] : []),
+    ...(put > moved + adopted ? [`${numberText(put - moved - adopted)} put`] : []),
     ...(deleted > moved ? [`${numberText(deleted - moved)} deleted`] : []),
+    ...(adopted > 0 ? [`${numberText(adopted)} unchanged`] : []),
   ];
   const least = put + deleted >= logRecordsMax ? "at least " : "";
   return `${what === "" ? "" : `${what}: `}${least}${changes.join(", ")}`;

@@ -86,6 +86,7 @@ const factChoice: Choice<Facts> = {
   type: true,
   putBy: true,
   deployDepth: true,
+  adopted: true,
   claimed: true,
   executable: true,
   series: true,

@@ -1,5 +1,6 @@
 /** Groups the writes in the log into commands. */
 import { commandTime } from "../../protocol/records/command_id.ts";
+import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf, type Move } from "../../protocol/records/facts.ts";
 import { movedTo } from "../../protocol/records/move.ts";
 import { originOf } from "../../protocol/records/origin.ts";
@@ -51,6 +52,8 @@ export class CommandList {
     const folder = folderWith(record.name, known === undefined ? record.name : known.folder ?? "");
     const isPicture = !record.deleted && record.contentType.startsWith("image/");
     const pictures = (known?.pictures ?? 0) + (isPicture ? 1 : 0);
+    const isAdopted = factOf(record, "adopted") && commandKindOf({ what }).type === "deploy";
+    const adopted = (known?.adopted ?? 0) + (isAdopted ? 1 : 0);
     this.list[known === undefined ? this.list.length : index] = {
       id,
       from: time,
@@ -64,6 +67,7 @@ export class CommandList {
       names: [record.name, ...(known?.names ?? [])].slice(0, logNamesMax),
       ...(folder === "" ? {} : { folder }),
       ...(pictures === 0 ? {} : { pictures }),
+      ...(adopted === 0 ? {} : { adopted }),
       ...this.#countMove(record, known ?? { id }),
     };
     return true;

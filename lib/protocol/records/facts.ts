@@ -150,6 +150,8 @@ export interface Facts {
    * With `putBy: "sync"`: the depth of the last deploy that had it; 0 for the whole ring, 1 for a folder at the top.
    */
   readonly deployDepth?: number | undefined;
+  /** Whether a deploy has written this record only to set the two facts above. Older releases copy it. */
+  readonly adopted?: true | undefined;
   /** Only in a marker: whether a mirror, a link or a program has made its folder (`isClaiming` in `marker.ts`). */
   readonly claimed?: boolean | undefined;
   /** Whether the file has the executable bit in the folders of `ring mirror`. */
@@ -211,6 +213,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     type: readText,
     putBy: oneOf(["sync", "mirror", "link", "program"] as const),
     deployDepth: readCount,
+    adopted: readTrue,
     claimed: readBoolean,
     executable: readTrue,
     series: readSeries,

@@ -97,6 +97,7 @@ export function factsWithoutOrigin(record: Pick<FileRecord, "more">): string | u
     was: undefined,
     restores: undefined,
     moved: undefined,
+    adopted: undefined,
     uncovers: undefined,
     passwordFrom: undefined,
     series: undefined,

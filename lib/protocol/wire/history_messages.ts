@@ -102,6 +102,7 @@ const readLogged = objectOf(
     what: readWhat,
     folder: textUpTo(nameBytesMax),
     pictures: readCount,
+    adopted: readCount,
     moved: readCount,
     move: readMove,
   },

@@ -134,9 +134,9 @@ export function planRemembering(
 ): readonly Copy[] {
   // A ring with a site folder refuses marks.
   const marks = privacy.site === undefined ? {} : { acl: undefined, aclFrom: undefined };
-  return adopted.map((record) =>
-    factsChangeOf(record, { ...deployFacts(prefix), staysPrivate: factOf(record, "staysPrivate"), ...marks })
-  ).filter(({ content }) => !isLongerThan(content.more ?? "", factsBytesMax));
+  const facts = { ...deployFacts(prefix), ...marks, adopted: true } as const;
+  return adopted.map((record) => factsChangeOf(record, { ...facts, staysPrivate: factOf(record, "staysPrivate") }))
+    .filter(({ content }) => !isLongerThan(content.more ?? "", factsBytesMax));
 }
 
 /**

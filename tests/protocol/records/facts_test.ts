@@ -26,6 +26,7 @@ const all: Required<Facts> = {
   type: "text/plain",
   putBy: "mirror",
   deployDepth: 1,
+  adopted: true,
   claimed: true,
   executable: true,
   series: { after: "", first: "1 9f86d081" },
