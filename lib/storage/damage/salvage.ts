@@ -17,11 +17,12 @@
 import type { DatabaseSync } from "node:sqlite";
 import { parseAddress } from "../../ring/address.ts";
 import { type Member, type MemberId, memberStatuses } from "../../ring/membership/member.ts";
+import type { Lack } from "../../ring/repair/completeness.ts";
 import { isStamp, type Stamp, StampClock, stampMillis, stampZero } from "../../ring/stamp.ts";
 import { sha256Of } from "../body.ts";
 import { columnNames as recordColumns } from "../database/record_row.ts";
 import { DormantTable, recordOf, RecordTable, storedIn, type StoredRecord } from "../database/record_table.ts";
-import { openDatabase, ServerTable } from "../database/schema.ts";
+import { decodeCompleteness, openDatabase, ServerTable } from "../database/schema.ts";
 import { versionOf } from "../database/version_rows.ts";
 import { type Changes, VersionTable } from "../database/version_table.ts";
 import { Transactions } from "../database/write_ahead_log.ts";
@@ -140,6 +141,7 @@ class Salvager {
   copyRecords(id: MemberId | undefined): boolean {
     const members = new Map<MemberId, Member>();
     let server: ServerRow | undefined;
+    let lacks: readonly Lack[] | undefined;
     const dormant = new DormantTable(this.#database);
     this.#copyRows((row) => {
       if (dormant.addRow(row)) return;
@@ -148,6 +150,7 @@ class Salvager {
       const member = memberIn(row);
       if (member !== undefined) members.set(member.id, member);
       server ??= serverIn(row);
+      lacks ??= lacksIn(row);
     });
     id ??= server?.id;
     const hasRecords = this.#totals.highestStamp !== stampZero;
@@ -157,6 +160,7 @@ class Salvager {
       incarnation: Math.max(server?.incarnation ?? 0, members.get(id ?? "")?.incarnation ?? 0),
       members: [...members.values()],
       stampCeiling: this.#ceiling(server),
+      completeness: lacks === undefined ? {} : { lacks: lacks.filter(({ id }) => members.has(id)) },
     });
     // Versions may have been on the damaged pages, so earlier times cannot be restored.
     this.#totals.versionsFrom = Date.now();
@@ -276,6 +280,11 @@ function serverIn(row: readonly Value[]): ServerRow | undefined {
   if (typeof stampCeiling !== "string" || !isStamp(stampCeiling)) return undefined;
   if (stampMillis(stampCeiling) > Date.now() + aheadMsMax) return undefined;
   return { id, incarnation: Number(incarnation), stampCeiling };
+}
+
+/** Decodes the files that the server is known to lack, from the row of the table `completeness`. */
+function lacksIn(row: readonly Value[]): readonly Lack[] | undefined {
+  return row.length === 1 && typeof row[0] === "string" ? decodeCompleteness(row[0]).lacks : undefined;
 }
 
 function isId(value: Value | undefined): value is MemberId {

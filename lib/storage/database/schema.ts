@@ -317,6 +317,16 @@ const readCompleteness = objectOf({}, {
   firstFilesAt: listOf(readId, membersMax),
 });
 
+/** Decodes the row of the table `completeness`. A damaged one has no facts. */
+export function decodeCompleteness(text: string): NonNullable<SavedRing["completeness"]> {
+  try {
+    return readCompleteness(JSON.parse(text), "completeness");
+  } catch (error) {
+    if (error instanceof SyntaxError || error instanceof ProtocolError) return {};
+    throw error;
+  }
+}
+
 /** The state of a server and its list of members. Every write needs a transaction of the caller. */
 export class ServerTable {
   readonly #database: DatabaseSync;
@@ -360,15 +370,10 @@ export class ServerTable {
     return this.#readMembers.all().map(memberOf);
   }
 
-  /** The saved facts about the files that the server lacks. Damaged ones are left out, as if there were none. */
+  /** The saved facts about the files that the server lacks. */
   completeness(): Pick<SavedRing, "completeness"> {
-    try {
-      const facts = readCompleteness(JSON.parse(this.#completenessText()), "completeness");
-      return Object.keys(facts).length === 0 ? {} : { completeness: facts };
-    } catch (error) {
-      if (error instanceof SyntaxError || error instanceof ProtocolError) return {};
-      throw error;
-    }
+    const facts = decodeCompleteness(this.#completenessText());
+    return Object.keys(facts).length === 0 ? {} : { completeness: facts };
   }
 
   #completenessText(): string {
