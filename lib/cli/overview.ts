@@ -11,7 +11,7 @@ import { helpText, twoColumns } from "./flags/help.ts";
 import { assertNoLongDashes, type Flag, nearestFlag } from "./flags/parse_flags.ts";
 import { printLine, printText, widthOf } from "./output.ts";
 
-/** The number of this release, for example `1.2.0`. */
+/** The number of this release, from `deno.json`. */
 export const version: string = config.version;
 
 /** The build replaces this with the beginning of the commit's hash. */
