@@ -347,7 +347,8 @@ export class PermittedList {
   async #findMarked(): Promise<readonly Copy[]> {
     const marked: Copy[] = [];
     await forEachInTurns(this.#copies, (copy) => {
-      if (aclOf(this.lines[copy.index]) !== "private") return;
+      const isSourceMarked = copy.readers.some(({ place, isPrivate }) => isPrivate && place === copy.from);
+      if (!isSourceMarked && aclOf(this.lines[copy.index]) !== "private") return;
       const [place, destination] = [copy.from, copy.name].map((name) => this.#folders.findHere(folderAbove(name)));
       if (place !== undefined && destination === undefined) marked.push({ ...copy, readers: [{ users: [], place }] });
     });
