@@ -64,8 +64,9 @@ interface Rule {
 /** The rules of a site. */
 export class SiteHeaders {
   readonly #table = new PathTable<Rule>();
-  /** The rules with passwords. */
+  /** The rules with passwords, by `path` and by `written`. A single table would not have room for both. */
   readonly #protected = new PathTable<Rule>();
+  readonly #protectedAsWritten = new PathTable<Rule>();
   /** The last results of `find`, by path. */
   readonly #found = new BoundedMap<string, ReplyFields>(keptMax);
   /** The paths of the rules that ask for a password. */
@@ -186,12 +187,18 @@ export class SiteHeaders {
   }
 
   #rulesWithUsers(path: string): readonly Rule[] {
-    return addressesOf(path).flatMap((path) => this.#protected.match(path)).map(({ rule }) => rule);
+    return addressesOf(path).flatMap((path) =>
+      [...this.#protected.match(path), ...this.#protectedAsWritten.match(path)].map(({ rule }) => rule)
+        .sort((one, other) => one.line - other.line)
+    );
   }
 
   /** Adds a line with passwords. If it cannot be used, nobody can read the path without the ring's secret. */
   #addUsers(rule: Rule, line: string): string | undefined {
-    for (const path of "users" in rule ? [] : new Set([rule.path, rule.written])) this.#protected.add(path, rule);
+    if (!("users" in rule)) {
+      this.#protected.add(rule.path, rule);
+      if (rule.written !== rule.path) this.#protectedAsWritten.add(rule.written, rule);
+    }
     if (line.startsWith("!")) return void (rule.users = undefined);
     const [, value = ""] = /^basic-auth\s*:(.*)$/i.exec(line) ?? [];
     const users = parseUsers(value);

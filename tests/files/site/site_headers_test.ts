@@ -356,3 +356,10 @@ Deno.test("a rule for an extension does not apply to a folder with such a name",
   assertEquals(headers.protectionOf("/blog/next.js/index.html")?.path, "/*");
   assertEquals(headers.find("/blog/next.js/"), {});
 });
+
+Deno.test("all 100 folders have their passwords if each path has a comment", () => {
+  const folders = Array.from({ length: 100 }, (_, index) => `/client-${index}/`);
+  const headers = new SiteHeaders(folders.map((folder) => `${folder}* # a client\n  Basic-Auth: ada:pw\n`).join(""));
+  assertEquals(headers.problems, []);
+  assertEquals(folders.filter((folder) => headers.protectionOf(`${folder}a.jpg`) === undefined), []);
+});
