@@ -10,14 +10,14 @@ import { type ExitCode, exitCode } from "./errors.ts";
 import { asksFor, reportFailure } from "./failure.ts";
 import { helpText } from "./flags/help.ts";
 import { printText } from "./output.ts";
+import { catchUncaught } from "./uncaught_errors.ts";
 
 /** Runs the command of this process, and ends the process. */
 export async function runProcess(): Promise<never> {
   const verbose = asksFor(Deno.args, "verbose");
   const fail = (error: unknown) => Deno.exit(reportFailure(error, { verbose }));
   // Reports an error that nothing has caught in one line, not with a stack trace.
-  addEventListener("error", (event) => fail(event.error));
-  addEventListener("unhandledrejection", (event) => fail(event.reason));
+  catchUncaught(fail);
   return Deno.exit(await runWords(Deno.args).catch(fail));
 }
 

@@ -1,10 +1,10 @@
-/** Thrown if an invariant does not hold. This is a bug in `ring`, and stops the process. */
+/** Thrown if an invariant does not hold. This is a bug in `ring`, and in the core it stops the server. */
 export class InvariantError extends Error {
   override readonly name = "InvariantError";
 }
 
 /**
- * Stops the process if an invariant does not hold.
+ * Checks an invariant.
  * @throws {InvariantError}
  */
 export function assert(condition: boolean, message: string): asserts condition {

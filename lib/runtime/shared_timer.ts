@@ -36,7 +36,14 @@ function startTimer(milliseconds: number): SharedTimer {
   const checks = new Set<() => void>();
   const id = setInterval(() => {
     // A check may end others, or add new ones.
-    for (const check of [...checks]) if (checks.has(check)) check();
+    for (const check of [...checks]) {
+      try {
+        if (checks.has(check)) check();
+      } catch (error) {
+        // The error counts as uncaught, but the other checks still run.
+        void Promise.reject(error);
+      }
+    }
   }, milliseconds);
   const timer = { checks, id };
   timers.set(milliseconds, timer);

@@ -9,6 +9,7 @@
  */
 import { type Clock, systemClock } from "../runtime/clock.ts";
 import { messageOf } from "../runtime/errors.ts";
+import { internalErrors } from "../runtime/internal_errors.ts";
 import { logger } from "../runtime/log.ts";
 
 /** How often the jobs are asked, in milliseconds. Other checks share this timer, so it does not wake an idle server. */
@@ -98,8 +99,10 @@ export class Jobs {
 
   #look(entry: Entry): void {
     const isFree = entry.running === undefined && !this.#abort.signal.aborted;
-    if (!isFree || this.#clock.now() < entry.pausedUntil || entry.job.isDue?.() === false) return;
-    entry.running = this.#run(entry).finally(() => entry.running = undefined);
+    if (!isFree || this.#clock.now() < entry.pausedUntil) return;
+    internalErrors.contain(entry.job.purpose, () => {
+      if (entry.job.isDue?.() !== false) entry.running = this.#run(entry).finally(() => entry.running = undefined);
+    });
   }
 
   /** Never rejects. */

@@ -80,7 +80,9 @@ export class SecretParts {
         ...(options.connectionsPerAddressMax === 0 ? { listenersPerAddressMax: 0 } : {}),
       });
       const answerPlain = (url: string) => this.#order?.answerChallenge(url);
-      const certified = this.#order?.waitForFirst().catch((error) => driver.fail(error));
+      const certified = this.#order?.waitForFirst().catch((error) =>
+        driver.handleError("read the certificates", error)
+      );
       web.serve({ site, traffic: backend.activity.traffic, answerPlain, certified, accessLog: options.accessLog });
     }
     this.#order?.start();

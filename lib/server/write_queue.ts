@@ -104,9 +104,13 @@ export class WriteQueue {
       await this.#lastChange;
       const last = this.#writes.at(-1);
       if (last !== undefined) await (last.stored ??= Promise.withResolvers()).promise;
-      then(await this.#options.lists.check(what));
+      return await this.#options.lists.check(what);
     };
-    check().catch((error) => this.#driver.fail(error));
+    check().then(then, (error) => {
+      this.#driver.handleError("compare the list of a change", error);
+      // A result without `names` means that the list cannot be read.
+      then({ changed: [] });
+    });
   }
 
   #queue(queued: QueuedWrite): void {
@@ -131,7 +135,10 @@ export class WriteQueue {
     const prepare = async () => {
       await last;
       await this.whenChangeApplied();
-      const prepared = await this.#options.lists.prepare(write);
+      const prepared = await this.#options.lists.prepare(write).catch((error): WriteOutcome => {
+        this.#driver.handleError("read the list of a change", error);
+        return { outcome: "bodyMissing" };
+      });
       if (this.#isClosed) return;
       if (!("outcome" in prepared)) return this.#queue({ write: prepared, then: end });
       end({ outcome: prepared, files: this.#options.store.summary().digest });

@@ -16,6 +16,7 @@ import type { Played, Script } from "./script.ts";
 import { shrink } from "./shrink.ts";
 import { printForParent } from "./terminal.ts";
 import { playTroubles, replayTroubles } from "./troubles/history.ts";
+import "../support/internal_errors.ts";
 
 /** The errors that nothing has caught. They would have ended a server. */
 const uncaught: string[] = [];

@@ -199,6 +199,7 @@ export const quickFiles = {
   "server/find_gone_test.ts": () => import("../server/find_gone_test.ts"),
   "server/health/site_looks_test.ts": () => import("../server/health/site_looks_test.ts"),
   "server/hidden/switchboard_test.ts": () => import("../server/hidden/switchboard_test.ts"),
+  "server/internal_errors_test.ts": () => import("../server/internal_errors_test.ts"),
   "server/jobs_test.ts": () => import("../server/jobs_test.ts"),
   "server/last_requests_test.ts": () => import("../server/last_requests_test.ts"),
   "server/log_test.ts": () => import("../server/log_test.ts"),

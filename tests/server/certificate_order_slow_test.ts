@@ -35,7 +35,7 @@ class Server implements AsyncDisposable {
       driver: {
         isCurrentOrFull: true,
         node: { circle: [{ id: backend.id }] },
-        fail: (error) => {
+        handleError: (_, error) => {
           throw error;
         },
       },

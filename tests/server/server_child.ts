@@ -6,6 +6,7 @@
  */
 import { startServer } from "../../lib/server/server.ts";
 import { ip } from "./ring.ts";
+import "../support/internal_errors.ts";
 
 /** Collects garbage, so that only reachable memory is counted. Needs V8's flag `--expose-gc`. */
 declare global {

@@ -4,11 +4,13 @@
  *
  * - its place in the test file. Deno would name the function that calls `Deno.test`, such as `testWithNet`.
  * - the errors that nothing catches while it runs. Deno would cancel all other tests of the process.
+ * - the internal errors of its servers (`internal_errors.ts`).
  * - a time limit, which also ends an endless loop.
  * - for a quick test that does not say what it `needs`: no permission, as in `deno test` without flags.
  */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import "./internal_errors.ts";
 
 /** The time limits only end tests that hang: they leave room for a slow and busy machine. */
 const quickTimeoutMs = 5 * 60_000;

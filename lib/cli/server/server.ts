@@ -5,6 +5,7 @@ import { printable, quoteText } from "../../protocol/records/name.ts";
 import { type Credentials, dayOf } from "../../protocol/wire/credentials.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, parseAddress } from "../../ring/address.ts";
+import { internalErrors } from "../../runtime/internal_errors.ts";
 import { configureLog, jsonLine, logger, logsJson, logsToJournal } from "../../runtime/log.ts";
 import { flagAdvice, isGranted, isPlainBuild, readVariable } from "../../runtime/permissions.ts";
 import { mayAsk } from "../../runtime/question.ts";
@@ -12,6 +13,7 @@ import { type RunningServer, ServerError, type ServerOptions } from "../../serve
 import { startServer, stopTimeoutMs } from "../../server/server.ts";
 import type { AuthorityOptions } from "../../server/sites/site_certificate.ts";
 import { assertSystemStores } from "../../storage/disk/data_directory.ts";
+import { StoreFailedError } from "../../storage/store.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { AccessLog, isStandardOutput } from "../../web/http/access_log.ts";
@@ -25,9 +27,10 @@ import {
 } from "../connection/credential_files.ts";
 import type { CommandContext } from "../context.ts";
 import { exitCode } from "../errors.ts";
-import { describeFailure, refusedHostText } from "../failure.ts";
+import { describeFailure, refusedHostText, reportFailure } from "../failure.ts";
 import { variableOf } from "../flags/variables.ts";
 import { OutputClosedError, type Painter, painterFor } from "../output.ts";
+import { redirectUncaught } from "../uncaught_errors.ts";
 import { isContainerProgram } from "./container.ts";
 import { askForFormerFlags, type TypedCommand } from "./former_flags.ts";
 import { keepRingsApart } from "./former_ring.ts";
@@ -122,6 +125,7 @@ async function serve(context: CommandContext, command: ServeCommand): Promise<vo
   if (systemd.isService) assertNoDataLeft(command, { isStarting: true });
   if (isNewcomer(command)) systemd.reportWaiting(`Waiting for the ring of ${awaitedServersText(command)}`);
   const { server, folder } = await start(command, { accessLog, systemd, output: new ServerOutput(context) });
+  using _uncaught = redirectUncaught(handleUncaught);
   context.printResult({ address: server.address, web: server.web });
   reload?.begin(server);
   const signal = await Promise.race([server.finished, signals.first]);
@@ -131,6 +135,12 @@ async function serve(context: CommandContext, command: ServeCommand): Promise<vo
   await server.stop();
   // Rejects if the server has failed in the meantime.
   await server.finished;
+}
+
+/** Keeps a running server alive after an error in a timer or an unawaited promise, unless its store has failed. */
+function handleUncaught(error: unknown): void {
+  if (error instanceof StoreFailedError) Deno.exit(reportFailure(new ServerError("disk", error.message)));
+  internalErrors.report("finish a task in the background", error);
 }
 
 function awaitedServersText({ invitation, memberIps, previousIp }: ServeCommand): string {

@@ -97,7 +97,7 @@ export class StatusAnswers {
     try {
       return this.#driver.isFull;
     } catch (error) {
-      this.#driver.fail(error);
+      this.#driver.handleError("check the free disk space", error);
       return true;
     }
   }

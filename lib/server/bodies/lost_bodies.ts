@@ -50,7 +50,7 @@ export interface LostBodiesOptions {
     Store,
     ("id" | "look" | "hasBody" | "keepVersions") | ("findLost" | "checkBody" | "mayRecover" | "dropLost")
   >;
-  readonly driver: Pick<Driver, "repair" | "members" | "isCurrent" | "fail">;
+  readonly driver: Pick<Driver, "repair" | "members" | "isCurrent" | "handleError">;
   readonly fetcher: Pick<Fetcher, "fetch" | "isMissingAt">;
   /** Called for a damaged file that no server has sent. `sha256` is absent if its record is lost, too. */
   readonly onLost?: (name: string, sha256: string | undefined) => Promise<void>;
@@ -260,11 +260,11 @@ export class LostBodies {
     return performance.now() - (this.#lost.get(sha256) ?? -Infinity) < retryMs;
   }
 
-  /** Leaves the repair to the scrub if the obstacle is temporary. Other errors end the server. */
+  /** Leaves the repair to the scrub. */
   #handleError(error: unknown): readonly string[] {
     if (error instanceof StoreFullError || isTooManyOpenFiles(error)) {
       log.warn(`Cannot repair a damaged file, for now: ${String(error)}`);
-    } else if (!this.#closed) this.#options.driver.fail(error);
+    } else if (!this.#closed) this.#options.driver.handleError("repair a damaged file", error);
     return [];
   }
 }

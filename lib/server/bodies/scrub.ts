@@ -16,7 +16,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer, VerifyAnswer } from "../../ring/request.ts";
 import { every } from "../../runtime/shared_timer.ts";
 import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
-import { type Store, StoreFullError } from "../../storage/store.ts";
+import { type Store, StoreFailedError, StoreFullError } from "../../storage/store.ts";
 import { fileNameOf } from "../../storage/versions/version_rules.ts";
 import { nextTurn } from "../../runtime/turn.ts";
 import type { Driver } from "../driver.ts";
@@ -60,7 +60,9 @@ const log = logger("scrub");
 /** Dependencies and settings of {@linkcode Scrub}. */
 export interface ScrubOptions {
   readonly store: Pick<Store, "scan" | "scrub" | "versions">;
-  readonly driver: Pick<Driver, "fail" | "isCurrentOrFull"> & { readonly writes: Pick<WriteQueue, "finishSteps"> };
+  readonly driver: Pick<Driver, "handleError" | "isCurrentOrFull"> & {
+    readonly writes: Pick<WriteQueue, "finishSteps">;
+  };
   readonly lost: LostBodies;
   /** Called when records are missing whose names are not known. */
   readonly onShort?: () => void;
@@ -286,13 +288,13 @@ export class Scrub {
     };
   }
 
-  /** Why a step cannot be done now. For other errors the server ends, and this returns `undefined`. */
+  /** Why a step cannot be done now. If the store has failed, the server ends, and this returns `undefined`. */
   #obstacle(error: unknown): string | undefined {
     if (error instanceof StoreFullError) return "the disk is full";
     if (isTooManyOpenFiles(error)) return "there are too many open files";
-    this.#closed = true;
-    this.#options.driver.fail(error);
-    return undefined;
+    this.#closed ||= error instanceof StoreFailedError;
+    this.#options.driver.handleError("check what is stored", error);
+    return this.#closed ? undefined : "the server has met an error, which is in its log";
   }
 }
 

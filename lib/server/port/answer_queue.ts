@@ -25,10 +25,18 @@ export interface QueuedAnswer {
   readonly start?: number;
 }
 
+/** How an {@linkcode AnswerQueue} handles errors. */
+export interface AnswerQueueOptions {
+  /** Returns the answer that replaces one which has failed. Throws if the connection has to end instead. */
+  readonly recover?: (error: unknown) => ClientAnswer;
+  /** Called at once with the error that `flush` will throw: `flush` may be called much later. */
+  readonly onFailure?: (error: unknown) => void;
+}
+
 /** Sends the answers of one connection, and closes their bodies. */
 export class AnswerQueue {
   readonly #connection: FrameConnection;
-  readonly #onFailure: (error: unknown) => void;
+  readonly #options: AnswerQueueOptions;
   /** Settled when all answers so far have been handed to the connection. */
   #sent: Promise<void> = Promise.resolve();
   #due = 0;
@@ -36,10 +44,9 @@ export class AnswerQueue {
   /** Lets `add` check again whether there is room. */
   #wake: () => void = () => {};
 
-  /** `onFailure` is called at once with the error that `flush` will throw: `flush` may be called much later. */
-  constructor(connection: FrameConnection, onFailure: (error: unknown) => void = () => {}) {
+  constructor(connection: FrameConnection, options: AnswerQueueOptions = {}) {
     this.#connection = connection;
-    this.#onFailure = onFailure;
+    this.#options = options;
   }
 
   /** Whether no answer is due. */
@@ -51,12 +58,15 @@ export class AnswerQueue {
   async add(reply: QueuedAnswer | Promise<QueuedAnswer>): Promise<void> {
     this.#due++;
     const before = this.#sent;
-    const held = Promise.resolve(reply).then((reply) => this.#hold(reply));
+    const held = Promise.resolve(reply).then(
+      (reply) => this.#hold(reply),
+      (error) => ({ answer: this.#recover(error) }),
+    );
     this.#sent = this.#deliver(held, before).finally(() => {
       this.#due--;
       this.#wake();
     });
-    this.#sent.catch(this.#onFailure);
+    this.#sent.catch((error) => this.#options.onFailure?.(error));
     while (this.#due >= pipelineMax || this.#openBodies >= openBodiesMax) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -70,6 +80,20 @@ export class AnswerQueue {
    */
   flush(): Promise<void> {
     return this.#sent;
+  }
+
+  #recover(error: unknown): ClientAnswer {
+    if (this.#options.recover === undefined) throw error;
+    return this.#options.recover(error);
+  }
+
+  /** Encodes an answer, which fails if it is larger than a frame. */
+  #encode(answer: QueuedAnswer["answer"]): Uint8Array {
+    try {
+      return encodeAnswer(answer);
+    } catch (error) {
+      return encodeAnswer(this.#recover(error));
+    }
   }
 
   #hold(reply: QueuedAnswer): QueuedAnswer {
@@ -90,7 +114,7 @@ export class AnswerQueue {
   }
 
   async #send({ answer, start = 0 }: Omit<QueuedAnswer, "body">, body: BodyReader | undefined): Promise<void> {
-    if (body === undefined) return await this.#connection.send(encodeAnswer(answer));
+    if (body === undefined) return await this.#connection.send(this.#encode(answer));
     // Only clients report: a server whose FETCH breaks asks for the rest.
     const head = encodeAnswer(answer.type === "FETCH" ? answer : { ...answer, ...this.#connection.askForProgress() });
     const { bytes, size } = body;

@@ -14,6 +14,7 @@ import { FileRefusedError, receiveFile } from "../../files/file_request.ts";
 import { openVersion } from "../../files/version_requests.ts";
 import { type Computer, computerPassword } from "../../protocol/own_files/computer.ts";
 import { invitingForComputers } from "../../protocol/wire/invitation.ts";
+import { internalRefusal } from "../../runtime/internal_errors.ts";
 import type { Bound, Refusals } from "../../status/traffic/activity.ts";
 import { handleFor, type Requester } from "../../files/client_changes.ts";
 import { logger } from "../../runtime/log.ts";
@@ -57,7 +58,14 @@ import type {
 import type { Link } from "../../ring/step.ts";
 import { sha256Of } from "../../storage/body.ts";
 import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
-import { type Answered, BodyDamagedError, type BodyReader, type Store, StoreFullError } from "../../storage/store.ts";
+import {
+  type Answered,
+  BodyDamagedError,
+  type BodyReader,
+  type Store,
+  StoreFailedError,
+  StoreFullError,
+} from "../../storage/store.ts";
 import { isStaged } from "../../storage/versions/version_rules.ts";
 import type { Keys } from "../../web/auth/keys.ts";
 import type { ServerBackend } from "../backend.ts";
@@ -151,7 +159,10 @@ export class Session {
     this.#access = { files: options.backend };
     this.#command = new SessionCommand(options.commands);
     this.#pageBodies = new PageBodies(options.store);
-    this.#answers = new AnswerQueue(connection, (error) => this.#handleError(error));
+    this.#answers = new AnswerQueue(connection, {
+      recover: (error) => this.#recover(error),
+      onFailure: (error) => this.#handleError(error),
+    });
     this.#link = driver.openLink((message) => {
       const to = "to" in message ? message.to : undefined;
       log.debug(() => `sent ${describeMessage(message)} to ${this.#addressOf(to)}`);
@@ -171,7 +182,7 @@ export class Session {
       await connection.flush();
     } catch (error) {
       if (error instanceof SendQueueFullError) refusals.note("send_queue");
-      if (error instanceof ProtocolError || error instanceof ResourceError) await this.#refuse(error);
+      if (isRefusal(error)) await this.#refuse(error);
       else if (error instanceof HandshakeError) this.#noteRefused("stranger", error);
       else this.#handleError(error);
       log.debug(() => `lost the connection from ${remote}: ${String(error)}`);
@@ -220,13 +231,19 @@ export class Session {
     this.#options.connection.close();
   }
 
-  /**
-   * Stops the server after an unexpected error. Ignores errors of the other side, damaged bodies and errors of buckets.
-   */
+  /** Closes the connection after an error that no answer can report. */
   #handleError(error: unknown): void {
-    const isElsewhere = [ConnectionError, BodyDamagedError, MountError].some((expected) => error instanceof expected);
-    if (isElsewhere) return;
-    this.#options.driver.fail(error);
+    if (error instanceof ConnectionError) return;
+    if (!endsTransfer(error)) this.#options.driver.handleError(`serve ${this.#options.remote}`, error);
+    this.close();
+  }
+
+  /** The answer to a request that has thrown an error. Throws the error again if it ends the connection. */
+  #recover(error: unknown): ErrorAnswer {
+    if (endsTransfer(error) || error instanceof StoreFailedError) throw error;
+    if (isRefusal(error)) return { type: "ERROR", status: error.status, error: error.message };
+    this.#options.driver.handleError(`answer a request of ${this.#options.remote}`, error);
+    return { type: "ERROR", ...internalRefusal };
   }
 
   /** Lets the other side prove that it belongs to the ring, has a key, or was invited. Only then there is a result. */
@@ -292,7 +309,13 @@ export class Session {
       // Servers keep their short timeouts: they can ask another server.
       connection.route = from === undefined && message.type !== "FETCH" ? this.#options.route : undefined;
       log.debug(() => `received ${describeMessage(message)} from ${this.#addressOf(from)}`);
-      await this.#handleMessage(this.#command.note(message), received);
+      try {
+        await this.#handleMessage(this.#command.note(message), received);
+      } catch (error) {
+        // The messages of members have no answers.
+        if (from !== undefined || isRefusal(error)) throw error;
+        await this.#answerUnread(this.#recover(error));
+      }
     }
   }
 
@@ -668,7 +691,7 @@ export class Session {
       await connection.closeWrite();
       await connection.drain(lingerBytesMax);
     } catch (failure) {
-      if (!(failure instanceof ConnectionError)) throw failure;
+      this.#handleError(failure);
     } finally {
       clearTimeout(linger);
     }
@@ -701,6 +724,16 @@ function verified(message: Forward): Forward {
     throw new ProtocolError(400, "The pack in a FORWARD is damaged");
   }
   return message;
+}
+
+/** Whether an error has a status and a message for the client. */
+function isRefusal(error: unknown): error is ProtocolError | ResourceError {
+  return error instanceof ProtocolError || error instanceof ResourceError;
+}
+
+/** Whether an error comes from the other side, a damaged body or a bucket. The client can try another server. */
+function endsTransfer(error: unknown): boolean {
+  return [ConnectionError, BodyDamagedError, MountError].some((expected) => error instanceof expected);
 }
 
 async function answerOf(answer: Promise<ClientAnswer>): Promise<QueuedAnswer> {

@@ -4,6 +4,7 @@
  * A list may have 100,000 files and 64 MiB. So it is read in parts, and other work can run in between.
  */
 import { contentFacts } from "../../files/change.ts";
+import { ConnectionError } from "../../protocol/wire/connection.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { hasChanged, ListDecoder, recordOfListed } from "../../protocol/change_list.ts";
 import { optional } from "../../protocol/field.ts";
@@ -15,7 +16,7 @@ import { stampZero } from "../../ring/stamp.ts";
 import type { BodyName, ListCheck, RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import { PendingRecords } from "../../storage/pending_records.ts";
 import type { Claim } from "../../storage/space/staging_needs.ts";
-import type { BodyReader, Store, StoreWrite } from "../../storage/store.ts";
+import { BodyDamagedError, type BodyReader, type Store, type StoreWrite } from "../../storage/store.ts";
 import { growthOf } from "../../storage/store_rules.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
@@ -237,8 +238,8 @@ async function readList(list: BodyReader | undefined, handle: (file: ListedFile)
     await forEachInTurns(decoder.end(), handle);
     return true;
   } catch (error) {
-    // This is not a list: another member has sent something else.
-    if (error instanceof ProtocolError) return false;
+    // Another member has sent something else, or the list is damaged, or the server that sends it has gone.
+    if ([ProtocolError, BodyDamagedError, ConnectionError].some((expected) => error instanceof expected)) return false;
     throw error;
   } finally {
     list.close();

@@ -97,7 +97,7 @@ export interface SiteCertificateOptions extends AuthorityOptions {
   readonly folder: string | undefined;
   readonly self: MemberId;
   readonly backend: CertificateBackend;
-  readonly driver: Pick<Driver, "fail" | "isCurrentOrFull"> & {
+  readonly driver: Pick<Driver, "handleError" | "isCurrentOrFull"> & {
     readonly node: { readonly circle: readonly { readonly id: MemberId }[] };
   };
   /** The part that this one replaces after a change of the secret. */
@@ -166,7 +166,7 @@ export class SiteCertificate {
   /** Looks for certificates from now on. Those on this server's disk are in use when it returns. */
   start(): void {
     const { lookMs = lookMsDefault, driver } = this.#options;
-    const look = () => void this.look().catch((error) => driver.fail(error));
+    const look = () => void this.look().catch((error) => driver.handleError("check the certificates", error));
     this.#timer = setInterval(look, lookMs);
     look();
   }

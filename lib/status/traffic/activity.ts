@@ -10,6 +10,7 @@ import type { MemberId } from "../../ring/membership/member.ts";
 import type { MemberMessage } from "../../ring/message.ts";
 import type { ListedMember } from "../../ring/request.ts";
 import type { CoreBound } from "../../ring/step.ts";
+import { internalErrors } from "../../runtime/internal_errors.ts";
 import { MemberLog } from "./member_log.ts";
 
 /** A file that was stored or deleted, in the ring or in a bucket. */
@@ -101,7 +102,7 @@ export class Activity {
   }
 
   noteStored(record: Stored, previous: Pick<Stored, "deleted"> | undefined): void {
-    for (const listener of this.storeListeners) listener(record);
+    for (const listener of this.storeListeners) internalErrors.contain("report a stored file", () => listener(record));
     const isNew = previous === undefined || previous.deleted === true;
     if (this.#listeners.size > 0) this.#emit({ type: "file", record, isNew });
   }
@@ -147,7 +148,8 @@ export class Activity {
   }
 
   #emit(event: RingEvent): void {
-    for (const listener of this.#listeners) listener(event);
+    // Events arise within the steps of the core, where the error of a listener would stop the server.
+    for (const listener of this.#listeners) internalErrors.contain("report an event", () => listener(event));
   }
 }
 

@@ -76,7 +76,7 @@ export class World implements AsyncDisposable {
         return [...members].map(([id, status]) => ({ id, status, address: `s${id}:4043`, web: `https://s${id}/` }));
       },
       node: { circle: this.#servers },
-      fail: () => {},
+      handleError: () => {},
       get isCurrentOrFull() {
         return backend.isCurrent;
       },

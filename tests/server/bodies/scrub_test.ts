@@ -108,7 +108,7 @@ class Fixture implements AsyncDisposable {
         this.repaired.push(names);
         return Promise.resolve(names.filter((name) => this.lost.has(name)));
       },
-      fail: (error: unknown) => this.failures.push(error),
+      handleError: (_: string, error: unknown) => this.failures.push(error),
       isCurrent: true,
       isCurrentOrFull: true,
       writes: { finishSteps: () => Promise.resolve() },
@@ -157,7 +157,7 @@ testInDirectory("verify() counts every file once, and no versions", async (direc
     assertEquals(store.versions({ limit: 1000 }).length, 300);
     const driver = {
       repair: () => Promise.resolve([]),
-      fail: () => {},
+      handleError: () => {},
       isCurrent: true,
       isCurrentOrFull: true,
       writes: { finishSteps: () => Promise.resolve() },
@@ -177,7 +177,7 @@ testInDirectory("a file that is deleted or replaced during its repair is not los
       store.write([tombstone("deleted", 2), inline("replaced", { stamp: 2, body: bytesOf(10) })]);
       return Promise.resolve(names);
     };
-    const driver = { repair, fail: () => {}, isCurrent: true, isCurrentOrFull: true, members: [] };
+    const driver = { repair, handleError: () => {}, isCurrent: true, isCurrentOrFull: true, members: [] };
     const reported: string[] = [];
     const lost = new LostBodies({
       store,

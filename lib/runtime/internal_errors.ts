@@ -1,0 +1,42 @@
+/**
+ * Internal errors: bugs of ring outside the core. Such an error ends one request or one run of a job, and the server
+ * goes on. All servers store the same files, so a file that stopped one server would stop them all.
+ */
+import { BoundedMap } from "./bounded_map.ts";
+import { logger } from "./log.ts";
+
+/** The answer to a request that has met an internal error. The error itself may have private names. */
+export const internalRefusal = { status: 500, error: "This server has failed; its log has the reason" } as const;
+
+/** The same line is logged at most once in so many milliseconds: a timer may meet its error every second. */
+const repeatMs = 60_000;
+
+/** How many different lines are remembered. */
+const linesMax = 100;
+
+const log = logger("server");
+
+class InternalErrors {
+  readonly #loggedAt = new BoundedMap<string, number>(linesMax);
+
+  /** Logs an error, and with `--verbose` its stack. `purpose` completes the sentence "Cannot …". */
+  report(purpose: string, error: unknown): void {
+    const [line, now] = [`Cannot ${purpose}: internal error: ${String(error)}`, performance.now()];
+    if (now - (this.#loggedAt.get(line) ?? -Infinity) < repeatMs) return;
+    this.#loggedAt.set(line, now);
+    log.error(line);
+    if (error instanceof Error && error.stack !== undefined) log.debug(error.stack);
+  }
+
+  /** Calls `work`, and reports its error instead of throwing it. */
+  contain(purpose: string, work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.report(purpose, error);
+    }
+  }
+}
+
+/** The internal errors of this process. */
+export const internalErrors = new InternalErrors();
