@@ -75,6 +75,7 @@ export const quickFiles = {
   "files/photos/zip_test.ts": () => import("../files/photos/zip_test.ts"),
   "files/site/redirects_test.ts": () => import("../files/site/redirects_test.ts"),
   "files/site/site_headers_test.ts": () => import("../files/site/site_headers_test.ts"),
+  "files/site/unusable_rules_test.ts": () => import("../files/site/unusable_rules_test.ts"),
   "histories/exceptions_test.ts": () => import("../histories/exceptions_test.ts"),
   "library/exports_test.ts": () => import("../library/exports_test.ts"),
   "library/library_test.ts": () => import("../library/library_test.ts"),

@@ -1,9 +1,11 @@
 /** `ring put`: finds the files that the user has named, and uploads them. */
 import { basename } from "node:path";
 import { RingError } from "../../client/ring_error.ts";
+import { headersProblem } from "../../files/site/site_headers.ts";
 import { isPage } from "../../protocol/change_order.ts";
 import { optional } from "../../protocol/field.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { isHeadersFile } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { askReaders, foreseeLocks, ruledFolders } from "../../sync/access/readers_report.ts";
 import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
@@ -13,6 +15,7 @@ import { findIgnoredPasswords, findPasswordGaps } from "../../sync/deploy/passwo
 import { confidentialIn, findPublished } from "../../sync/folder/excluded_files.ts";
 import { allHint, assertNoPasswords, findLocalFiles } from "../../sync/folder/local_files.ts";
 import { openStdin, type UploadSource } from "../../sync/folder/read_file.ts";
+import { ignoredLinesIn, isRuleFile } from "../../sync/folder/site_rule_files.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { listPrivateFolders } from "../../sync/public_places.ts";
 import { reportVerdict, type VerdictResult } from "../../sync/send/judge.ts";
@@ -203,6 +206,11 @@ async function findTasks(
 ): Promise<readonly Upload[]> {
   if (name !== undefined && paths[0] === standardStream) {
     const source = await readStdin(name, all);
+    if (isRuleFile({ name }) && source.body instanceof Uint8Array) {
+      // The server explains why it refuses a file.
+      const isRefused = isHeadersFile(name) && headersProblem(source.body) !== undefined;
+      if (!isRefused) uploads.warn(ignoredLinesIn({ path: name, name, size: source.size }, source.body));
+    }
     return [{ type: "upload", path: standardStream, name, size: source.size, source }];
   }
   const found = await findLocalFiles(paths, {

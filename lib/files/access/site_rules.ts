@@ -21,6 +21,7 @@ import {
 import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { Readers } from "../../ring/request.ts";
+import { logger } from "../../runtime/log.ts";
 import type { BodyReader } from "../../storage/store.ts";
 import { isInRing, type Refusal } from "../backend.ts";
 import { ByteCache } from "../byte_cache.ts";
@@ -28,7 +29,7 @@ import { FileCache, type FoundFile, readWhole, type StoredFile } from "../file_c
 import { folderOf } from "../folder.ts";
 import { andThen, type Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
-import { decodeRules, ruleBytesMax } from "../site/path_table.ts";
+import { decodeRules, describeIgnored, ruleBytesMax } from "../site/path_table.ts";
 import { Redirects, redirectsName } from "../site/redirects.ts";
 import { headersProblem, headersTooLarge, SiteHeaders } from "../site/site_headers.ts";
 import type { Protection } from "./basic_auth.ts";
@@ -60,6 +61,8 @@ export type FoundProtection = Protection | Problem | undefined;
 /** How many `_headers` are remembered with their older versions. */
 const pastHeadersMax = 1000;
 
+const log = logger("http");
+
 type FoundHeaders = SiteHeaders | Problem | undefined;
 
 /** The rules of one site, as far as this server has them. */
@@ -81,6 +84,8 @@ export class SiteRules {
    */
   readonly #past = new BoundedMap<string, readonly FileRecord[]>(pastHeadersMax);
   #pastVersion: number | undefined;
+  /** The hash of each file whose ignored lines were logged. Each site has at most two such files. */
+  readonly #logged = new Map<string, string | undefined>();
 
   /** `recordOf` returns the record or the tombstone of a file, from a cache if there is one. */
   constructor(backend: Backend, recordOf = (name: string) => backend.look(name)) {
@@ -99,7 +104,7 @@ export class SiteRules {
       : { headers, redirects };
   }
 
-  #rulesIn<Parsed>(
+  #rulesIn<Parsed extends SiteHeaders | Redirects>(
     name: string,
     parse: (file: Pick<StoredFile, "record" | "bytes">) => Parsed | undefined,
   ): Parsed | undefined | Promise<Parsed | undefined> {
@@ -107,8 +112,18 @@ export class SiteRules {
     if (file === undefined) return undefined;
     const { record, record: { size, sha256 } } = file;
     const known = parse(file);
-    if (known !== undefined || size <= inlineBytesMax || size > ruleBytesMax) return known;
-    return readWhole(size, () => this.#backend.openBody(sha256)).then((bytes) => bytes && parse({ record, bytes }));
+    if (known !== undefined || size <= inlineBytesMax || size > ruleBytesMax) return this.#logIgnored(record, known);
+    return readWhole(size, () => this.#backend.openBody(sha256)).then((bytes) =>
+      this.#logIgnored(record, bytes && parse({ record, bytes }))
+    );
+  }
+
+  /** Logs the ignored lines once for each version of a file: uploads over S3 and WebDAV cannot name them. */
+  #logIgnored<Parsed extends SiteHeaders | Redirects | undefined>({ name, sha256 }: FileRecord, rules: Parsed): Parsed {
+    if (rules === undefined || rules.problems.length === 0 || this.#logged.get(name) === sha256) return rules;
+    this.#logged.set(name, sha256);
+    for (const line of describeIgnored(name, rules.problems)) log.warn(line);
+    return rules;
   }
 
   /**

@@ -8,11 +8,14 @@
  * Rules for one path are found in a map, so their number does not matter. The others are tried one after the other.
  */
 
-import { encodeReference } from "../../protocol/records/name.ts";
+import { encodeReference, quotePath } from "../../protocol/records/name.ts";
 
 /** How many rules a table has at most: those for one path, and those with `:name` or `*`. */
 const plainMax = 2000;
 const patternsMax = 100;
+
+/** The longest path of a rule, in characters: more than the longest name has when it is percent-encoded. */
+const pathLengthMax = 4096;
 
 /** The parts of a path that `:name` and `*` have matched. */
 export type Captures = Readonly<Record<string, string>>;
@@ -23,6 +26,11 @@ export function fillIn(text: string, captures: Captures): string {
     const isKnown = Object.hasOwn(captures, name);
     return isKnown ? encodeReference(captures[name] ?? "") : text;
   });
+}
+
+/** The placeholders that the path of a rule defines, such as `:year` and `:splat`. */
+export function placeholdersIn(path: string): ReadonlySet<string> {
+  return new Set(path.match(/:[A-Za-z]\w*|\*/g)?.map((name) => name === "*" ? ":splat" : name));
 }
 
 interface Entry<Rule> {
@@ -93,20 +101,35 @@ function parsePath(path: string): RegExp | string | { readonly problem: string }
     return { problem: "the path is not percent-encoded UTF-8" };
   }
   if (!/\*|\/:[A-Za-z]/.test(decoded)) return unescapeMarks(decoded);
-  const source = decoded.split(/(\/\*$|\*|(?<=\/):\w+)/).map((part) => {
-    if (part === "/*") return "(?:/(?<splat>.*))?";
-    if (part === "*") return "(?<splat>.*)";
-    return part.startsWith(":") ? `(?<${part.slice(1)}>[^/]+)` : RegExp.escape(unescapeMarks(part));
-  }).join("");
+  // Text and placeholders alternate.
+  const parts = decoded.split(/(\/\*$|\*|(?<=\/):\w+)/);
+  const names = new Set<string>();
+  let source = "";
+  for (const [index, part] of parts.entries()) {
+    if (index % 2 === 0) {
+      if (part.startsWith(":") || (part.endsWith(":") && index === parts.length - 1)) return { problem: strayColon };
+      source += RegExp.escape(unescapeMarks(part));
+      continue;
+    }
+    const name = part.startsWith(":") ? part.slice(1) : "splat";
+    if (/^\d/.test(name)) return { problem: ":name has to begin with a letter" };
+    if (names.has(name)) return { problem: `:${name} appears twice${name === "splat" ? ", as * has that name" : ""}` };
+    names.add(name);
+    source += part === "/*" ? "(?:/(?<splat>.*))?" : part === "*" ? "(?<splat>.*)" : `(?<${name}>[^/]+)`;
+  }
   // `/*.js` is meant for files, not for a folder such as `/next.js/`.
   return new RegExp(`^${source}${/\*[^/]*$/.test(decoded) ? "" : "/?"}$`, "su");
 }
 
-/** Why a line cannot be used that has characters of another encoding. */
+/** The error for a path such as `/*:`, which people write who know YAML. */
+export const strayColon = "remove the colon from the path, or write %3A if the address really has one";
+
+/** The error for a line that is not UTF-8. */
 export const notUtf8 = "the file is not in UTF-8";
 
 function problemOf(path: string): string | undefined {
   if (path.includes("\ufffd")) return notUtf8;
+  if (path.length > pathLengthMax) return `the path is longer than ${pathLengthMax} characters`;
   if (/^https?:/i.test(path)) return "rules for one host name are not supported; begin with /";
   if (!path.startsWith("/")) return "the path has to begin with /";
   if (path.includes("?")) return "rules for a query are not supported";
@@ -115,12 +138,8 @@ function problemOf(path: string): string | undefined {
   if (/\*.*\*/.test(path)) return "there can only be one *";
   if (/\*.*\/:[A-Za-z]/.test(path)) return ":name cannot come after *";
   const names: readonly string[] = path.match(/:[A-Za-z]\w*/g) ?? [];
-  const parts = path.split("/");
-  if (names.some((name) => !parts.includes(name))) {
-    return ":name has to be a whole part between slashes";
-  }
-  const twice = names.find((name, index) => names.indexOf(name) !== index);
-  return twice && `${twice} appears twice`;
+  const parts = new Set(path.split("/"));
+  return names.every((name) => parts.has(name)) ? undefined : ":name has to be a whole part between slashes";
 }
 
 function unescapeMarks(text: string): string {
@@ -145,6 +164,28 @@ export interface LineProblem {
   readonly reason: string;
   /** Present if the rest of the line counts. */
   readonly isPartial?: true;
+}
+
+/** How many lines one sentence names, and how many sentences a file gets. */
+const [namedLinesMax, sentencesMax] = [5, 20];
+
+/** One sentence for each reason why lines of a file are ignored. */
+export function describeIgnored(path: string, problems: readonly LineProblem[]): readonly string[] {
+  const groups = [...Map.groupBy(problems, ({ reason }) => reason)];
+  const rest = groups.splice(sentencesMax).flatMap(([, alike]) => alike);
+  if (rest.length > 0) groups.push(["they have other mistakes", rest]);
+  return groups.map(([reason, alike]) =>
+    `The servers will ignore ${alike[0]?.isPartial ? "a part of " : ""}${linesText(alike)} of ${
+      quotePath(path)
+    }: ${reason}`
+  );
+}
+
+/** For example `line 3`, or `lines 1, 2, 3, 5, 8 and 79 more`. */
+function linesText(problems: readonly LineProblem[]): string {
+  const named = problems.slice(0, namedLinesMax).map(({ line }) => line);
+  const more = problems.length - named.length;
+  return `${named.length === 1 ? "line" : "lines"} ${named.join(", ")}${more === 0 ? "" : ` and ${more} more`}`;
 }
 
 /** The largest `_headers` or `_redirects`, in bytes: enough for the most rules, with 500 bytes each. */

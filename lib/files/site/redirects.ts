@@ -11,7 +11,7 @@
  * `/a /a/ 301` applies to `/a`, but not to `/a/`: the browser would go round for ever. For the same reason, a rule that
  * only adds or removes the slash never replaces a file: that redirects to its own address.
  */
-import { fillIn, type LineProblem, notUtf8, PathTable, readLines, withoutSlash } from "./path_table.ts";
+import { fillIn, type LineProblem, notUtf8, PathTable, placeholdersIn, readLines, withoutSlash } from "./path_table.ts";
 
 /** The name of the file, in the folder of a site. */
 export const redirectsName = "_redirects";
@@ -30,6 +30,9 @@ export interface Redirect {
 
 /** The status of a rule without one: a temporary redirect, which browsers do not cache. */
 const statusDefault = 302;
+
+/** The longest line, in characters. Servers and proxies refuse longer addresses. */
+const lineLengthMax = 16_384;
 
 const redirecting: readonly number[] = [301, 302, 303, 307, 308];
 const rewriting: readonly number[] = [200, 404];
@@ -60,7 +63,7 @@ export class Redirects {
     for (const { rule, captures } of this.#table.match(path)) {
       // Two slashes would begin the name of another host, which the author of a link could choose (open redirect). At
       // the end, `/a/* /a/:splat/` would add one each time.
-      const location = fillIn(rule.location, captures).replace(/^\/{2,}|\/{2,}(?=[?#]|$)/g, "/");
+      const location = fillIn(rule.location, captures).replace(/^\/{2,}|(?<!\/)\/{2,}(?=[?#]|$)/g, "/");
       const [from, to] = [path.normalize(), isRedirect(rule) ? pathIn(location) : undefined];
       if (from === to) continue;
       const isOnlySlash = to !== undefined && withoutSlash(from) === withoutSlash(to);
@@ -88,6 +91,7 @@ function pathIn(location: string): string | undefined {
 /** Returns a sentence if the rule cannot be used. */
 function parseRule(rule: string): (Redirect & { readonly from: string }) | string {
   if (rule.includes("\ufffd")) return notUtf8;
+  if (rule.length > lineLengthMax) return `it is longer than ${lineLengthMax} characters`;
   const words = rule.split(/\s+/);
   const comment = words.findIndex((word) => word.startsWith("#"));
   const [from = "", ...others] = comment === -1 ? words : words.slice(0, comment);
@@ -108,8 +112,8 @@ function parseRule(rule: string): (Redirect & { readonly from: string }) | strin
     return "files of other servers cannot be sent (proxying)";
   }
   const captured = from.replace("*", ":splat");
-  const known: readonly string[] = captured.match(/:[A-Za-z]\w*/g) ?? [];
-  const unknown = to.match(/(?<=\/):[A-Za-z]\w*/g)?.find((name) => !known.includes(name));
+  const known = placeholdersIn(from);
+  const unknown = to.match(/(?<=\/):[A-Za-z]\w*/g)?.find((name) => !known.has(name));
   if (unknown !== undefined) return `${unknown} is not in the path`;
   const [path = ""] = to.split(/[?#]/, 1);
   if (path === captured && redirecting.includes(status)) return "it redirects to itself";

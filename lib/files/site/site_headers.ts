@@ -20,9 +20,19 @@
  * ({@linkcode headersProblem}). If the ring has one already, only the ring's secret gives access to its site.
  */
 import { BoundedMap } from "../../runtime/bounded_map.ts";
-import { parseUsers, type Protection } from "../access/basic_auth.ts";
+import { parseUsers, type Protection, quotedName } from "../access/basic_auth.ts";
 import type { ReplyFields } from "../problem.ts";
-import { decodeRules, fillIn, type LineProblem, notUtf8, PathTable, readLines, utf16Of } from "./path_table.ts";
+import {
+  decodeRules,
+  fillIn,
+  type LineProblem,
+  notUtf8,
+  PathTable,
+  placeholdersIn,
+  readLines,
+  strayColon,
+  utf16Of,
+} from "./path_table.ts";
 
 /** For how many paths the header fields are kept, and how many characters the values of one path may have. */
 const keptMax = 500;
@@ -30,6 +40,10 @@ const keptLengthMax = 4096;
 
 /** The longest line, in characters. */
 const lineLengthMax = 2000;
+
+/** How often the values of a file may use `:name` and `:splat`. Each use adds up to a whole path to a reply. */
+const placeholdersMax = 1000;
+const tooManyPlaceholders = `the values use :name and :splat more than ${placeholdersMax} times`;
 
 /** Fields that follow from the file and the connection. Another value would break them. */
 const reserved: ReadonlySet<string> = new Set([
@@ -53,12 +67,13 @@ interface Rule {
   readonly path: string;
   /** With its comment, which may also be a part of a name. Passwords protect both paths. */
   readonly written: string;
+  readonly placeholders: ReadonlySet<string>;
   /** Values by name; `undefined` for a field to remove. */
   readonly fields: Map<string, string | undefined>;
   /**
    * The users in its `Basic-Auth`, as in {@linkcode Protection}; `undefined` if everybody may read (`! Basic-Auth`).
    */
-  users?: readonly string[] | undefined;
+  users?: string[] | undefined;
 }
 
 /** The rules of a site. */
@@ -96,15 +111,16 @@ export class SiteHeaders {
     if (this.hasPasswords && text.includes("\0")) flaws.push({ line: 1, reason: notUtf8 });
     const usable: Rule[] = [];
     let rule: Rule | undefined;
+    let placeholders = 0;
     /** Why the next lines may be meant for a path that is not known. */
     let lost: string | undefined = noPath;
     for (const { line, text: content } of readLines(text)) {
       let reason: string | undefined;
       let isFlaw = false;
       if (/^(?:\/|https?:\/\/)/i.test(content)) {
-        const path = content.replace(/\s+#.*/, "");
-        rule = { line, path, written: content, fields: new Map() };
-        reason = this.#table.add(path, rule);
+        const path = content.replace(/\s#.*/s, "").trimEnd();
+        rule = { line, path, written: content, placeholders: placeholdersIn(path), fields: new Map() };
+        reason = path.endsWith(":") ? strayColon : this.#table.add(path, rule);
         if (reason === undefined) usable.push(rule);
         lost = reason;
         isFlaw = /\sbasic[\W_]?auth\s*:/i.test(content);
@@ -113,13 +129,15 @@ export class SiteHeaders {
         isFlaw = lost !== undefined;
         reason = lost ?? (rule && this.#addUsers(rule, content));
       } else {
-        reason = rule === undefined ? noPath : addField(rule, content);
+        const uses = rule === undefined ? 0 : countPlaceholders(rule, content);
+        const isTooMany = uses > 0 && (placeholders += uses) > placeholdersMax;
+        reason = rule === undefined ? noPath : isTooMany ? tooManyPlaceholders : addField(rule, content);
         isFlaw = /^\W*basic[\W_]?auth/i.test(content);
         // The line may be a path without its slash.
         if (!/^(?:[\w-]+\s*:|!\s*[\w-]+$)/.test(content)) lost ??= `line ${line} is no path`;
       }
       if (reason === undefined) continue;
-      problems.push({ line, reason, ...(reason === lostLetters && { isPartial: true }) });
+      problems.push({ line, reason, ...([lostLetters, quotedPair].includes(reason) && { isPartial: true }) });
       if (isFlaw) flaws.push({ line, reason });
     }
     this.protectedPaths = usable.filter(({ users }) => users !== undefined).map(({ path }) => path);
@@ -202,8 +220,10 @@ export class SiteHeaders {
     if (line.startsWith("!")) return void (rule.users = undefined);
     const [, value = ""] = /^basic-auth\s*:(.*)$/i.exec(line) ?? [];
     const users = parseUsers(value);
-    rule.users = [...rule.users ?? [], ...users ?? []];
+    rule.users ??= [];
     if (users === undefined) return wrongPair;
+    for (const user of users) rule.users.push(user);
+    if (quotedName.test(value)) return quotedPair;
     return value.includes("\ufffd") ? lostLetters : undefined;
   }
 }
@@ -238,6 +258,8 @@ export function headersProblem(bytes: Uint8Array): string | undefined {
 const wrongPair = "write names with their passwords, without spaces: " +
   "Basic-Auth: ada:secret grace:hopper. Until then, only clients with the ring's secret can read this path";
 
+const quotedPair = "a login in quotes does not work; write Basic-Auth: ada:secret";
+
 const lostLetters = "only its logins in ASCII work, until you save the file as UTF-8";
 
 /** Orders the rules for one header field by their length. `/docs/` comes after `/docs/*`, which only looks longer. */
@@ -258,6 +280,13 @@ function addressesOf(path: string): readonly string[] {
   const file = path.replace(/\.(?:br|gz)$/, "");
   const page = file.replace(/\.html$/, "");
   return [...new Set([path, file, page, page.replace(/(?<=\/)index$/, "")])];
+}
+
+/** How often a line uses the placeholders of its rule. */
+function countPlaceholders({ placeholders }: Rule, line: string): number {
+  return placeholders.size === 0
+    ? 0
+    : line.match(/:[A-Za-z]\w*/g)?.filter((name) => placeholders.has(name)).length ?? 0;
 }
 
 /** Returns a sentence if the line cannot be used. */

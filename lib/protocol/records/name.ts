@@ -144,6 +144,11 @@ export function quoteText(text: string): string {
   return printable(JSON.stringify(short));
 }
 
+/** As {@linkcode quoteText}, but keeps the end of a long path, which has the name of the file. */
+export function quotePath(path: string): string {
+  return quoteText(path.length > quotedLengthMax ? `…${path.slice(1 - quotedLengthMax)}` : path);
+}
+
 /** Makes untrusted text safe for a terminal: replaces everything unprintable by escapes. */
 export function printable(text: string): string {
   return text.replace(unprintable, (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`);

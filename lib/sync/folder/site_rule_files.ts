@@ -1,10 +1,10 @@
 /** Reads the files `_headers` and `_redirects` of a site, and finds its service worker, before they are uploaded. */
 import { guardAmong, readersAt } from "../../files/access/site_rules.ts";
-import { decodeRules, type LineProblem, ruleBytesMax } from "../../files/site/path_table.ts";
+import { decodeRules, describeIgnored, ruleBytesMax } from "../../files/site/path_table.ts";
 import { Redirects, redirectsName } from "../../files/site/redirects.ts";
 import { installsWorker, isWorkerName } from "../../files/site/service_workers.ts";
 import { headersProblem, headersTooLarge, SiteHeaders } from "../../files/site/site_headers.ts";
-import { headersName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { headersName, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
 import type { Readers } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
 import { sizeText } from "../words.ts";
@@ -13,41 +13,34 @@ import type { LocalFile } from "./local_files.ts";
 /** The largest page or script that is searched for a service worker, in bytes. */
 const scriptBytesMax = 16 * 1024 * 1024;
 
-/** How many lines a warning names. */
-const namedLinesMax = 5;
-
 /**
  * Sentences about the lines that the servers will ignore: one for each file and reason.
  *
  * @throws {LocalError} If a `_headers` is too large, or has passwords that would protect nothing.
  */
 export function findIgnoredLines(files: readonly LocalFile[]): readonly string[] {
-  return files.flatMap((file) => {
-    const base = file.name.slice(file.name.lastIndexOf("/") + 1);
-    if (base !== headersName && base !== redirectsName) return [];
-    const path = quoteText(file.path);
+  return files.filter(isRuleFile).flatMap((file) => {
     const bytes = file.size > ruleBytesMax ? undefined : readFile(file.path);
-    const problem = file.size > ruleBytesMax ? headersTooLarge : bytes && headersProblem(bytes);
-    if (base === headersName && problem !== undefined) throw new LocalError(`Cannot upload ${path}. ${problem}`);
-    if (file.size > ruleBytesMax) {
-      return [`The servers will ignore ${path}: it is larger than ${sizeText(ruleBytesMax)}`];
-    }
-    if (bytes === undefined) return [];
-    const text = decodeRules(bytes);
-    const { problems }: { readonly problems: readonly LineProblem[] } = base === headersName
-      ? new SiteHeaders(text)
-      : new Redirects(text);
-    return [...Map.groupBy(problems, ({ reason }) => reason)].map(([reason, alike]) =>
-      `The servers will ignore ${alike[0]?.isPartial ? "a part of " : ""}${linesText(alike)} of ${path}: ${reason}`
-    );
+    const problem = isHeadersFile(file.name) &&
+      (file.size > ruleBytesMax ? headersTooLarge : bytes && headersProblem(bytes));
+    if (problem) throw new LocalError(`Cannot upload ${quotePath(file.path)}. ${problem}`);
+    return ignoredLinesIn(file, bytes);
   });
 }
 
-/** For example `line 3`, or `lines 1, 2, 3, 5, 8 and 79 more`. */
-function linesText(problems: readonly LineProblem[]): string {
-  const named = problems.slice(0, namedLinesMax).map(({ line }) => line);
-  const more = problems.length - named.length;
-  return `${named.length === 1 ? "line" : "lines"} ${named.join(", ")}${more === 0 ? "" : ` and ${more} more`}`;
+/** Whether a file is a `_headers` or a `_redirects`. */
+export function isRuleFile({ name }: { readonly name: string }): boolean {
+  return [headersName, redirectsName].includes(name.slice(name.lastIndexOf("/") + 1));
+}
+
+/** The sentences of {@linkcode findIgnoredLines} for one such file. `bytes` are absent if it was not read. */
+export function ignoredLinesIn({ path, name, size }: LocalFile, bytes: Uint8Array | undefined): readonly string[] {
+  if (size > ruleBytesMax) {
+    return [`The servers will ignore ${quotePath(path)}: it is larger than ${sizeText(ruleBytesMax)}`];
+  }
+  if (bytes === undefined) return [];
+  const text = decodeRules(bytes);
+  return describeIgnored(path, (isHeadersFile(name) ? new SiteHeaders(text) : new Redirects(text)).problems);
 }
 
 /** Whether these files have a service worker, or install one. */

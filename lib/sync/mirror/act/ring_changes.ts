@@ -32,7 +32,14 @@ import { askEach, findVersion, listVersions } from "../observe/ring_versions.ts"
 import type { Put, RingStep } from "../plan.ts";
 import { hasSwitchedBranch } from "../report/branch_switch.ts";
 import { undoText } from "../report/notes.ts";
-import { isAddition, prepareLocks, tellAdded, tellLocks, tellNewReaders } from "../report/published_files.ts";
+import {
+  isAddition,
+  prepareLocks,
+  tellAdded,
+  tellIgnoredLines,
+  tellLocks,
+  tellNewReaders,
+} from "../report/published_files.ts";
 import { keepPrivate, publicText } from "../start/mirrored_place.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { resolveClash } from "./name_clashes.ts";
@@ -307,6 +314,7 @@ export class RingChanges {
       report.print(`${path}: ${counts}${undo}`);
     }
     await this.#reconsider(steps, failed);
+    tellIgnoredLines(done, this.#parts);
     await tellAdded(done, this.#parts);
     await tellLocks(question, this.#parts);
     if (done.length > 0) await this.#reportReverted(replacing.splice(0), remote);

@@ -1,5 +1,6 @@
 /** Finds out which changes of a mirror publish or share files, or lock a domain, and tells the user. */
 import { ReaderMap } from "../../../client/reader_map.ts";
+import { ruleBytesMax } from "../../../files/site/path_table.ts";
 import { isPublished } from "../../../protocol/own_files/privacy.ts";
 import { folderAbove, foldersOf, isHeadersFile, parentOf } from "../../../protocol/records/name.ts";
 import { emptySha256 } from "../../../ring/file_record.ts";
@@ -10,6 +11,7 @@ import {
   type ReadersQuestion,
   reportOpened,
 } from "../../access/readers_report.ts";
+import { ignoredLinesIn, isRuleFile, readFile } from "../../folder/site_rule_files.ts";
 import { judgeArrivals, reportGains } from "../../send/judge.ts";
 import type { Step } from "../../send/step.ts";
 import { namesText } from "../../words.ts";
@@ -140,6 +142,15 @@ export async function tellAdded(done: readonly RingStep[], { remote, place, repo
   if (status.site === undefined) return;
   const { files } = await askReaders(remote, added.filter((name) => isPublished(status, name)));
   reportOpened(report, { opened: added.filter((name) => files.get(name) === "everybody") });
+}
+
+/** Names the lines that the servers ignore in the `_headers` and `_redirects` that a public mirror has uploaded. */
+export function tellIgnoredLines(done: readonly RingStep[], { place, tree, report }: MirrorParts): void {
+  for (const { name } of place.isPrivate ? [] : done.filter((step) => step.type === "put" && isRuleFile(step))) {
+    const size = tree.findFacts(name)?.size ?? 0;
+    const bytes = size > ruleBytesMax ? undefined : readFile(tree.pathOf(name));
+    for (const line of ignoredLinesIn({ path: name, name, size }, bytes)) report.warn(line);
+  }
 }
 
 /** Asks for the readers that an uploaded `_headers` may change. */
