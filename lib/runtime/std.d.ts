@@ -10,6 +10,7 @@ declare module "@std/assert" {
   export function assertStringIncludes(actual: string, expected: string, message?: string): void;
   export function assertObjectMatch(actual: unknown, expected: object, msg?: string): void;
   export function assertMatch(actual: string, expected: RegExp, message?: string): void;
+  export function assertNotMatch(actual: string, expected: RegExp, message?: string): void;
   export function assertThrows(
     body: () => unknown,
     // deno-lint-ignore no-explicit-any -- any constructor of an error, whatever it takes

@@ -286,6 +286,7 @@ export const quickFiles = {
   "sync/backup/backup_list_test.ts": () => import("../sync/backup/backup_list_test.ts"),
   "sync/backup/kept_backups_test.ts": () => import("../sync/backup/kept_backups_test.ts"),
   "sync/deploy/deploy_list_test.ts": () => import("../sync/deploy/deploy_list_test.ts"),
+  "sync/deploy/other_hosts_test.ts": () => import("../sync/deploy/other_hosts_test.ts"),
   "sync/deploy/other_sites_test.ts": () => import("../sync/deploy/other_sites_test.ts"),
   "sync/deploy/password_gaps_test.ts": () => import("../sync/deploy/password_gaps_test.ts"),
   "sync/deploy/site_folder_test.ts": () => import("../sync/deploy/site_folder_test.ts"),

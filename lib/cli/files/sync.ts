@@ -9,6 +9,7 @@ import { findMisplacedRules } from "../../sync/deploy/misplaced_rules.ts";
 import { needsForecast, planReaders } from "../../sync/deploy/no_site_folder/deploy_readers.ts";
 import { mayChangeSkipped } from "../../sync/deploy/no_site_folder/skipped_readers.ts";
 import { observeDeploy } from "../../sync/deploy/observe.ts";
+import { findPublishedOfOtherHosts } from "../../sync/deploy/other_hosts.ts";
 import { findIgnoredPasswords, findPasswordGaps } from "../../sync/deploy/password_gaps.ts";
 import { WatchedFolder } from "../../sync/folder/watched_folder.ts";
 import { ArgumentError, LocalError, localFailure } from "../../sync/local_error.ts";
@@ -189,6 +190,7 @@ async function compareAndSync(context: CommandContext, wanted: PlacedSync, watch
     ? await planReaders(context, { ...seen, plan, spared: plan.spared })
     : undefined;
   const uploads = new Uploads(context);
+  uploads.warn(findPublishedOfOtherHosts({ ...seen, prefix }, plan.deleted));
   uploads.warn(findIgnoredPasswords(seen.found));
   uploads.warn(await findPasswordGaps(context, { files: seen.files, deleted: plan.deleted }));
   uploads.warn(await findMisplacedRules(context, seen.files));

@@ -8,6 +8,7 @@ export type ExclusionReason =
   | "key"
   | "password"
   | "confidential"
+  | "otherHost"
   | "versionControl"
   | "system"
   | "ring"
@@ -16,6 +17,12 @@ export type ExclusionReason =
   | "conflict"
   | "packages"
   | "dotFile";
+
+/** The server code of Cloudflare Pages: a file, or a folder. */
+export const workerName = "_worker.js";
+
+/** The names that a deploy leaves out at its top (`lib/sync/deploy/other_hosts.ts`). */
+export const otherHostNames: readonly string[] = [workerName, "netlify.toml", "wrangler.toml"];
 
 /** The copy that a mirror makes of the loser of a conflict (`lib/sync/mirror/act/conflict_copies.ts`). */
 const conflictCopy = / \(conflict \S+ -?\d+-\d\d-\d\d \d\d\.\d\d( \d+)?\)/;

@@ -23,6 +23,7 @@ import { canChange } from "../send/send.ts";
 import { only } from "../shared_lists.ts";
 import { namesText, shellWord } from "../words.ts";
 import { listForDeploy } from "./deploy_list.ts";
+import { withoutOtherHosts } from "./other_hosts.ts";
 import { withoutOtherSites } from "./other_sites.ts";
 import { isInSite, listMarkers } from "./spared_files.ts";
 
@@ -51,7 +52,7 @@ interface Observing extends WantedDeploy {
 /** Both sides of a deploy. */
 export interface Observed {
   readonly found: LocalFiles;
-  readonly selection: Pick<Selection, "isIgnored" | "isKept">;
+  readonly selection: Pick<Selection, "isIgnored" | "isKept" | "isWantedAs">;
   /** The local files, without those for mounted folders. */
   readonly files: readonly LocalFile[];
   /** Those of the `files` that a program is still writing, and those that are equal in the ring. */
@@ -79,16 +80,17 @@ export interface Observed {
 export async function observeDeploy(context: Remote & Report, wanted: Observing): Promise<Observed> {
   const { prefix, needsAll, watched } = wanted;
   const known = new KnownHashes(wanted.folder);
-  const { found, selection } = await readFolder(context, { ...wanted, known });
+  const { found: local, selection } = await readFolder(context, { ...wanted, known });
   const [lost, before] = [new Set<string>(), new ReaderMap()];
   // Asks the same server for both, so that `deployed` is at least as old as the list.
   const ring = await context.ask(async (client) => {
     const status = await client.status();
     assertIsPlace(prefix, status);
-    const list = await listForDeploy(client, prefix, { status, files: found.files, needsAll, lost, readers: before });
+    const list = await listForDeploy(client, prefix, { status, files: local.files, needsAll, lost, readers: before });
     return { status, ...list, markers: await listMarkers(client, prefix) };
   });
   const { status, listed } = ring;
+  const found = withoutOtherHosts({ prefix, status, before, found: local, selection });
   if (listed.length === 0 || found.files.some(isPage)) reportPlace(context, { prefix, status });
   const files = withoutMounted(context, { files: found.files, prefix, status });
   if (!wanted.keep) reportUnusable(context, { listed, prefix });

@@ -6,6 +6,7 @@ import { basename } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { keyNameIn } from "../../protocol/own_files/access_key.ts";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
+import { isWithin } from "../../protocol/records/name.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { countText } from "../../runtime/counts.ts";
 import { namesText } from "../words.ts";
@@ -20,6 +21,7 @@ const reasons = {
   password:
     `its passwords would open this private folder to others. To allow that, add a line to ${ignoreFileName}: !_headers`,
   confidential: "it is confidential",
+  otherHost: "it has the server code or the settings of another host",
   versionControl: "it belongs to version control",
   system: "it belongs to the operating system or an editor",
   ring: "it is the data or the secret of a ring server",
@@ -53,23 +55,30 @@ export function exclusionSentence({ name, reason }: ExcludedFile): string {
   return `Left out ${JSON.stringify(name)}: ${reasons[reason]}`;
 }
 
-/** Two lines about the files that were left out: for those with a private key or a secret, and for the others. */
+/** A line each about the excluded files of other hosts, those with a private key or a secret, and the others. */
 export function exclusionLines(
   excluded: readonly ExcludedFile[],
   published: readonly string[] = [],
 ): readonly string[] {
-  const { true: keys = [], false: others = [] } = Object.groupBy(
+  const { key: keys, otherHost, others } = Object.groupBy(
     sortByReason(excluded),
-    ({ reason }) => `${reason === "key"}` as const,
+    ({ reason }) => reason === "key" || reason === "otherHost" ? reason : "others",
   );
-  const warning = published.length === 0
+  // The deploy has a warning of its own for the published files of other hosts.
+  const unnamed = published.filter((name) => !otherHost?.some((place) => isWithin(name, place.name)));
+  const warning = unnamed.length === 0
     ? ""
-    : `. The ring already has some of them; delete them there${namesText(published)}`;
-  return [...(others.length === 0 ? [] : [lineOf(others)]), ...(keys.length === 0 ? [] : [keyLineOf(keys)])].map((
-    line,
-    index,
-    { length },
-  ) => index === length - 1 ? line + warning : line);
+    : `. The ring already has some of them; delete them there${namesText(unnamed)}`;
+  return [otherHost && otherHostLineOf(otherHost), others && lineOf(others), keys && keyLineOf(keys)]
+    .filter((line) => line !== undefined).map((line, index, { length }) =>
+      index === length - 1 ? line + warning : line
+    );
+}
+
+function otherHostLineOf(files: readonly ExcludedFile[]): string {
+  const [first] = files;
+  const hint = first === undefined ? "" : `; to publish one, ${exampleOf(first)}`;
+  return `Left out the server code or settings of another host${namesText(files.map(({ name }) => name))}${hint}`;
 }
 
 function lineOf(excluded: readonly ExcludedFile[]): string {

@@ -71,8 +71,8 @@ export class Selection {
    * file.
    */
   readonly #list: { readonly ignored: Ignore; readonly wanted: Ignore } | undefined;
-  /** Whether the user's list asks for a copy from a conflict by its name. */
-  readonly #namesConflictCopy: boolean;
+  /** The lines of the user's list that ask for files. */
+  readonly #wantedLines: readonly string[];
 
   /** `lines` are those of `.ringignore`. */
   constructor(
@@ -87,7 +87,7 @@ export class Selection {
     this.#secrets = new SecretFiles(secrets);
     // `!*` and `!*/` name no file: they only take back a line such as `*`.
     const wanted = lines.filter((line) => /^!.*[\p{L}\p{N}]/u.test(line));
-    this.#namesConflictCopy = wanted.some(isConflictCopy);
+    this.#wantedLines = wanted;
     this.#list = lines.length === 0 ? undefined : {
       // Upper and lower case differ, as for git on Linux, on all systems.
       ignored: ignore({ ignorecase: false }).add(lines),
@@ -159,6 +159,11 @@ export class Selection {
     return this.#list.ignored.test(path).unignored && this.#list.wanted.ignores(path);
   }
 
+  /** As {@linkcode isWanted}, but a line has to contain this word: `!*.js` is not meant for `_worker.js`. */
+  isWantedAs(name: string, word: string): boolean {
+    return this.#scope === "all" || (this.isWanted(name) && this.#wantedLines.some((line) => line.includes(word)));
+  }
+
   /** Whether a file of the ring stays although the folder lacks it: such files are never uploaded from this folder. */
   isKept(name: string): boolean {
     const parts = foldersOf(this.#pathOf(name)).map((folder) => `${this.#prefix}${folder}/`);
@@ -183,7 +188,7 @@ export class Selection {
     if (reason === undefined || !this.isWanted(name)) return reason;
     // A line such as `!*.html` is not meant for the losers of conflicts.
     const isLoser = this.#scope === "site" && isConflictCopy(basename(name));
-    return isLoser && !this.#namesConflictCopy ? "conflict" : undefined;
+    return isLoser && !this.#wantedLines.some(isConflictCopy) ? "conflict" : undefined;
   }
 
   /** The path in the folder, with composed accents like the rules: a Mac decomposes them. */

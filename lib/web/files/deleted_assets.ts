@@ -13,6 +13,7 @@ import type { Backend } from "../../files/server_backend.ts";
 import { markerNameOf } from "../../protocol/own_files/marker.ts";
 import { privateRingName, publicationOf } from "../../protocol/own_files/privacy.ts";
 import { type CommandKind, commandKindOf } from "../../protocol/records/command_kind.ts";
+import { workerName } from "../../protocol/records/excluded_names.ts";
 import { isHashedName } from "../../protocol/records/hashed_name.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
@@ -49,8 +50,8 @@ export async function findDeletedAsset(
  * Versions are read only if the tombstone of the name says that there may be one.
  */
 function lastVersionOfAsset(backend: Pick<Backend, "look" | "past">, name: string): FileRecord | undefined {
-  // Pages do not load source maps.
-  if (!isHashedName(name) || name.endsWith(".map")) return undefined;
+  // Pages do not load source maps or server code.
+  if (!isHashedName(name) || name.endsWith(".map") || name.includes(`${workerName}/`)) return undefined;
   const record = backend.look(name);
   if (record?.deleted !== true || Date.now() - stampMillis(record.stamp) > sentMs) return undefined;
   if (!deploys.includes(kindOf(record))) return undefined;

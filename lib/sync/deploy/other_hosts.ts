@@ -1,0 +1,71 @@
+/**
+ * The server code and the settings of other hosts. Cloudflare Pages and Netlify read these files at the top of a
+ * deploy, and never send them to visitors. So builds put secrets there: Astro copies `.env` into `_worker.js/`.
+ */
+import type { ReaderMap } from "../../client/reader_map.ts";
+import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { otherHostNames } from "../../protocol/records/excluded_names.ts";
+import { isWithin, namesText } from "../../protocol/records/name.ts";
+import type { Privacy } from "../../ring/status_answer.ts";
+import type { LocalFiles } from "../folder/local_files.ts";
+import type { Selection } from "../folder/selection.ts";
+import { shellWord } from "../words.ts";
+
+interface Named {
+  readonly name: string;
+}
+
+/** The facts about a deploy that decide whether it would publish such files. */
+interface Deployed {
+  readonly prefix: string;
+  readonly status: Privacy;
+  readonly before: ReaderMap;
+  readonly found: LocalFiles;
+  readonly selection: Pick<Selection, "isWantedAs">;
+}
+
+/** The local files of a deploy, with those of other hosts among the excluded ones. */
+export function withoutOtherHosts(deployed: Deployed): LocalFiles {
+  const { found } = deployed;
+  const places = placesAmong([...found.files, ...found.excluded], deployed);
+  if (places.length === 0) return found;
+  const stays = (file: Named) => placeOf(file, deployed) === undefined;
+  return {
+    ...found,
+    files: found.files.filter(stays),
+    excluded: [...found.excluded.filter(stays), ...places.map((name) => ({ name, reason: "otherHost" as const }))],
+  };
+}
+
+/** The warning about such files that the ring has published, and that the deploy does not delete. */
+export function findPublishedOfOtherHosts(
+  deployed: Deployed & { readonly listed: readonly Named[] },
+  deleted: readonly Named[],
+): readonly string[] {
+  const gone = new Set(deleted.map(({ name }) => name));
+  const isShown = ({ name }: Named) => !gone.has(name) && deployed.before.files.get(name.normalize()) !== "nobody";
+  const places = placesAmong(deployed.listed.filter(isShown), deployed);
+  if (places.length === 0) return [];
+  return [
+    `The server code or settings of another host are already published${namesText(places)}. ` +
+    `Change any keys and passwords in them, and delete them: ring delete ${
+      places.map((place) => shellWord(place)).join(" ")
+    }`,
+  ];
+}
+
+function placesAmong(files: readonly Named[], deployed: Deployed): readonly string[] {
+  return [...new Set(files.flatMap((file) => placeOf(file, deployed) ?? []))];
+}
+
+/** The file or folder of another host that has this file; `undefined` if the file is private, or the user wants it. */
+function placeOf({ name }: Named, { prefix, status, before, found, selection }: Deployed): string | undefined {
+  const top = otherHostNames.find((top) =>
+    name.includes(top) && `${name}/`.normalize().startsWith(`${prefix}${top}/`.normalize())
+  );
+  if (top === undefined) return undefined;
+  const place = name.normalize() === (prefix + top).normalize() ? name : `${prefix}${top}/`;
+  const isPrivate = !isPublished(status, prefix) || before.places.get(prefix.normalize()) === "nobody" ||
+    found.places.some((closed) => isWithin(name.normalize(), closed));
+  return isPrivate || [place, name].some((one) => selection.isWantedAs(one, top)) ? undefined : place;
+}
