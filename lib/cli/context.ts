@@ -46,6 +46,7 @@ export class CommandContext extends Remote implements Report {
   readonly #name: string | undefined;
   readonly #notes: string[] = [];
   #hasPrintedJson = false;
+  #shownNotes = 0;
   #progress: ProgressBar | undefined;
   #outputError: unknown;
   #lastRemark = "";
@@ -238,6 +239,12 @@ export class CommandContext extends Remote implements Report {
     this.#progress?.clear();
     if (!this.json) printNote(text);
     else if (this.#notes.length < notesMax) this.#notes.push(text);
+  }
+
+  /** Prints the warnings that `--json` has collected since the last call: a question may refer to them. */
+  showNotes(): void {
+    for (const text of this.#notes.slice(this.#shownNotes)) printNote(text);
+    this.#shownNotes = this.#notes.length;
   }
 
   /** Prints a remark on stderr, so that stdout can have only the content of a file. `--quiet` hides it. */

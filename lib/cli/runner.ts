@@ -1,7 +1,7 @@
 /** Runs every command: reads its arguments, finds its ring, and prints its help, its error, or its JSON object. */
 import { configureLog } from "../runtime/log.ts";
 import { isPlainBuild, readVariable, refuseWithoutPrompt } from "../runtime/permissions.ts";
-import { forbidQuestions } from "../runtime/question.ts";
+import { askOnStderr } from "../runtime/question.ts";
 import { parseCall, type RunCall } from "./command.ts";
 import { commands } from "./commands.ts";
 import { findRing, keepAnswering, otherRingWarning, thisMachine } from "./connection/find_ring.ts";
@@ -59,7 +59,6 @@ async function runCall(call: RunCall): Promise<ExitCode> {
 /** Calls the function of a command. */
 export async function perform({ command, options }: RunCall, context: CommandContext): Promise<Outcome> {
   using _ = command.reconnects?.(options) ? undefined : context.keepConnection();
-  // A question would go to stdout, into the JSON.
-  using _questions = context.json ? forbidQuestions() : undefined;
+  using _questions = context.json ? askOnStderr(() => context.showNotes()) : undefined;
   return await command.run(context, options);
 }

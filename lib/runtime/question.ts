@@ -1,4 +1,4 @@
-/** Decides whether a command asks its user. Only a terminal gets questions: a script cannot answer them. */
+/** Asks the user of a command. Only a terminal gets questions: a script cannot answer them. */
 
 /** The facts about a command that prevent questions. */
 interface Asking {
@@ -8,24 +8,50 @@ interface Asking {
   readonly isLasting?: boolean;
 }
 
-let areForbidden = false;
+const lineFeed = 0x0a;
 
-/** Lets this process ask nothing, until the result is disposed of. */
-export function forbidQuestions(): Disposable {
-  areForbidden = true;
-  return { [Symbol.dispose]: () => void (areForbidden = false) };
+/** Present while questions go to stderr. It is called before each one. */
+let introduce: (() => void) | undefined;
+
+/**
+ * Keeps stdout free of questions until the result is disposed of. `printContext` prints the lines that the user needs
+ * for an answer, if the command has held them back.
+ */
+export function askOnStderr(printContext: () => void): Disposable {
+  introduce = printContext;
+  return { [Symbol.dispose]: () => introduce = undefined };
 }
 
 export function mayAsk({ yes, dryRun, isLasting }: Asking = {}): boolean {
-  return !yes && !dryRun && !areForbidden && Deno.stdin.isTerminal() && (!isLasting || Deno.stdout.isTerminal());
+  return !yes && !dryRun && Deno.stdin.isTerminal() && (!isLasting || Deno.stdout.isTerminal()) &&
+    (introduce === undefined || Deno.stderr.isTerminal());
+}
+
+/** Asks a question whose default answer is no. The caller checks {@linkcode mayAsk}. */
+export function askYesNo(question: string): boolean {
+  return introduce === undefined ? confirm(question) : /^y(es)?$/i.test(askLine(`${question} [y/N]`)?.trim() ?? "");
+}
+
+/** Asks for a line of text; `null` at the end of the input. The caller checks {@linkcode mayAsk}. */
+export function askLine(question: string): string | null {
+  // The runtime's functions write to stdout.
+  if (introduce === undefined) return prompt(question);
+  introduce();
+  const text = new TextEncoder().encode(`${question} `);
+  for (let written = 0; written < text.length;) written += Deno.stderr.writeSync(text.subarray(written));
+  const answer: number[] = [];
+  for (const byte = new Uint8Array(1); Deno.stdin.readSync(byte); answer.push(...byte)) {
+    if (byte[0] === lineFeed) return new TextDecoder().decode(Uint8Array.from(answer)).trimEnd();
+  }
+  return null;
 }
 
 /** Whether the user is asked, and says yes. */
 export function agrees(question: string, asking?: Asking): boolean {
-  return mayAsk(asking) && confirm(question);
+  return mayAsk(asking) && askYesNo(question);
 }
 
 /** Whether the user is asked, and says no. */
 export function declines(question: string, asking?: Asking): boolean {
-  return mayAsk(asking) && !confirm(question);
+  return mayAsk(asking) && !askYesNo(question);
 }

@@ -34,7 +34,7 @@ const stray: unknown[] = [];
 let latestPlace: string | undefined;
 
 // A command must not wait for an answer if the tests run at a terminal.
-Deno.stdin.isTerminal = () => false;
+Deno.stdin.isTerminal = Deno.stderr.isTerminal = () => false;
 
 addEventListener("error", (event) => noteUncaught(event, event.error));
 addEventListener("unhandledrejection", (event) => noteUncaught(event, event.reason));

@@ -5,7 +5,7 @@ import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import { foldersOf, isFolderName, isHeadersFile, isWithin, quoteText } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../ring/request.ts";
-import { mayAsk } from "../../runtime/question.ts";
+import { askYesNo, mayAsk } from "../../runtime/question.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { assertClosed, planAccess } from "../../sync/access/access_plan.ts";
 import { findMeant } from "../../sync/access/meant_place.ts";
@@ -87,7 +87,7 @@ async function confirmMirrors(context: CommandContext, names: readonly string[])
   assertAccepted(verdict);
   if (verdict.opened === undefined) return;
   const later = `all that is saved later at ${mirrored.map(nameMirror).join(", ")}`;
-  if (confirm(`Let everybody read ${filesText(verdict.opened)}, and ${later}?`)) return;
+  if (askYesNo(`Let everybody read ${filesText(verdict.opened)}, and ${later}?`)) return;
   throw new LocalError("Nothing was opened. To show the files to some people, share a link; or add --yes");
 }
 

@@ -4,7 +4,7 @@
  */
 import type { BucketLocation, MountCredentials } from "../../protocol/own_files/mount.ts";
 import { readVariable } from "../../runtime/permissions.ts";
-import { mayAsk } from "../../runtime/question.ts";
+import { askLine, mayAsk } from "../../runtime/question.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { printNote } from "../output.ts";
@@ -57,7 +57,7 @@ export function withAdvice(reason: string): string {
 }
 
 async function askForKey(): Promise<MountCredentials> {
-  const accessKey = mayAsk() ? prompt("Access key of the bucket:")?.trim() : "";
+  const accessKey = mayAsk() ? askLine("Access key of the bucket:")?.trim() : "";
   const secretKey = accessKey ? await readWithoutEcho("Secret key of the bucket: ") : "";
   if (accessKey && secretKey) return { accessKey, secretKey };
   throw new LocalError(`The key of the bucket is missing: put it into $${accessKeyVariable} and $${secretKeyVariable}`);

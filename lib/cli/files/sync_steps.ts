@@ -9,7 +9,7 @@ import { isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import type { Verdict } from "../../ring/request.ts";
 import { numberText } from "../../runtime/counts.ts";
-import { mayAsk } from "../../runtime/question.ts";
+import { askYesNo, mayAsk } from "../../runtime/question.ts";
 import { addMounted, foreseeLocks, type ReadersQuestion, ruledFolders } from "../../sync/access/readers_report.ts";
 import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
 import type { DeployPlan } from "../../sync/deploy/deploy_plan.ts";
@@ -112,7 +112,7 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   const inherited = `other passwords open ${filesText({ count: inheriting.length, names: inheriting })}`;
   if (inheriting.length > 0 && mayAsk({ yes: wanted.yes })) {
     assertAccepted(await judgeSync(context, sync));
-    if (!confirm(`A rule in _headers is gone. Let ${inherited}?`)) {
+    if (!askYesNo(`A rule in _headers is gone. Let ${inherited}?`)) {
       throw new LocalError("Nothing was synced. Put the rule back; if it is meant to go, add --yes");
     }
   }
@@ -175,7 +175,7 @@ async function confirmSync(context: CommandContext, sync: PlannedSync): Promise<
     assertAccepted(verdict);
     const files = mergeFiles(verdict.opened, verdict.added);
     const effect = files.count === 0 ? "" : `, and let everybody read ${filesText(files)}`;
-    if (!confirm(`${source} has no index.html. Deploy it as the public site${effect}?`)) {
+    if (!askYesNo(`${source} has no index.html. Deploy it as the public site${effect}?`)) {
       throw new LocalError(`Nothing was synced. ${otherFolderAdvice}; if this is the site, add --yes`);
     }
   }

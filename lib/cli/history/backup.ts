@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { isOwnFile } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
-import { mayAsk } from "../../runtime/question.ts";
+import { askYesNo, mayAsk } from "../../runtime/question.ts";
 import { makeBackup } from "../../sync/backup/backup.ts";
 import { planBackup } from "../../sync/backup/backup_plan.ts";
 import { reportBackup } from "../../sync/backup/backup_report.ts";
@@ -200,6 +200,6 @@ function lackOf({ ring: { status: { members, compared, completeness } } }: NextF
 
 /** Asks before a dated backup gets today's files. The shell may have completed the name of the folder around it. */
 function confirmOverwrite(folder: string): void {
-  if (confirm(`${folder} is an earlier backup. Replace its files with those of today?`)) return;
+  if (askYesNo(`${folder} is an earlier backup. Replace its files with those of today?`)) return;
   throw new LocalError(`No backup was made. For a new one, type: ring backup ${shellWord(dirname(folder))}`);
 }

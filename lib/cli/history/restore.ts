@@ -11,7 +11,7 @@ import { logsOf } from "../../protocol/records/sqlite_files.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { PlanAnswer, PlannedStep, Verdict } from "../../ring/request.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
-import { mayAsk } from "../../runtime/question.ts";
+import { askYesNo, mayAsk } from "../../runtime/question.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
@@ -203,7 +203,7 @@ async function confirmChoice(
   const other = mayAsk() ? await context.askPast((client) => findCommand(client, rival)) : undefined;
   if (other === undefined) return;
   context.warn(`This machine has also run ${rival}, ${formatAgo(Date.now() - other.until)}: ${describeCommand(other)}`);
-  if (!asks || confirm(`Take back ${command}?`)) return;
+  if (!asks || askYesNo(`Take back ${command}?`)) return;
   throw new LocalError(`Nothing was undone. For the other one, type \`ring undo ${rival}\``);
 }
 
@@ -306,7 +306,7 @@ export function confirmReaders(
 
 /** Asks whether to go on after a warning about readers. Throws a {@linkcode LocalError} if the user declines. */
 export function confirmPublic(warning: string): void {
-  if (!confirm(`${warning}. Restore?`)) throw new LocalError("Nothing was restored");
+  if (!askYesNo(`${warning}. Restore?`)) throw new LocalError("Nothing was restored");
 }
 
 /**
@@ -333,7 +333,7 @@ function confirmMirrors(
   });
   if (lines.length === 0) return;
   for (const line of ["This restore also takes back the work in mirrored folders:", ...lines]) context.warn(line);
-  if (!asks || confirm("Restore these folders, too?")) return;
+  if (!asks || askYesNo("Restore these folders, too?")) return;
   throw new LocalError(
     "Nothing was restored. Name a folder or a file instead, or take back one command: `ring log` shows them",
   );

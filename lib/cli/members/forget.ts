@@ -3,7 +3,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import type { Forgotten } from "../../ring/computer_request.ts";
-import { agrees, mayAsk } from "../../runtime/question.ts";
+import { agrees, askYesNo, mayAsk } from "../../runtime/question.ts";
 import { isMeant } from "../../server/peers/gone_member.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
@@ -37,7 +37,7 @@ async function confirmOwn(context: CommandContext, name: string): Promise<void> 
   const { ownNames = [context.computerName] } = listed ?? {};
   if (!ownNames.includes(name.normalize())) return;
   const known = ownNames.length > 1 ? `, which has had the names ${ownNames.join(", ")}` : "";
-  if (confirm(`${name} is this computer${known}. It would have to join again. Forget it?`)) return;
+  if (askYesNo(`${name} is this computer${known}. It would have to join again. Forget it?`)) return;
   throw new LocalError("Nothing was forgotten. `ring access` lists the computers");
 }
 

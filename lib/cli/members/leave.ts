@@ -5,7 +5,7 @@ import { RingError } from "../../client/ring_error.ts";
 import type { JoinedRing } from "../../library/joined_rings.ts";
 import { type Address, isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
 import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
-import { mayAsk } from "../../runtime/question.ts";
+import { askYesNo, mayAsk } from "../../runtime/question.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
@@ -68,7 +68,7 @@ async function chooseServer(context: CommandContext, { asks }: { readonly asks: 
   } catch (error) {
     const [address, ...others] = error instanceof RingError ? await findRunningHere(context, ring) : [];
     if (address === undefined || others.length > 0) throw error;
-    if (asks && !confirm(`Stop ${address}, this machine's server of the ring that you have joined?`)) {
+    if (asks && !askYesNo(`Stop ${address}, this machine's server of the ring that you have joined?`)) {
       throw new LocalError("Nothing was stopped. To stop using that ring on this machine, type `ring join --forget`");
     }
     await context.useSecret(ring.secret);

@@ -17,7 +17,7 @@ import { type Clock, systemClock } from "../../runtime/clock.ts";
 import { numberText } from "../../runtime/counts.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { isGranted, refuseWithoutPrompt } from "../../runtime/permissions.ts";
-import { mayAsk } from "../../runtime/question.ts";
+import { askLine, mayAsk } from "../../runtime/question.ts";
 import { realPath } from "../../runtime/system/files.ts";
 import { isDataDirectory } from "../../storage/disk/data_directory.ts";
 import type { WatchFs } from "../../sync/folder/folder_events.ts";
@@ -56,7 +56,7 @@ import type { CommandContext, Outcome } from "../context.ts";
 import { dryRunFlag, yesFlag } from "../flags/common_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readRingFolder } from "../flags/ring_names.ts";
-import { printLine } from "../output.ts";
+import { printLine, printNote } from "../output.ts";
 import { findServerFolders, isServerFolder } from "../server/server_folder.ts";
 import { confirmMerge } from "./first_merge.ts";
 import { reportMissing } from "./missing_folder.ts";
@@ -286,7 +286,7 @@ async function prepareRing(
   const assertState = isKnown ? guardState(path, { state, place: before }) : () => {};
   const canAsk = mayAsk({ isLasting: true });
   let answer: boolean | undefined;
-  const askOnce = (prefix: string) => answer ??= askPrivate(prefix);
+  const askOnce = (prefix: string) => answer ??= askPrivate(prefix, context.json ? printNote : printLine);
   let isConfirmed = before !== undefined || flags.dryRun || flags.yes;
   const confirm = async (place: MirroredPlace) => {
     if (!isConfirmed) await confirmMerge(context, { folder: path, place });
@@ -322,10 +322,10 @@ function mayReach(host: Address): boolean {
  *
  * @throws {LocalError} after Ctrl-C or Ctrl-D.
  */
-function askPrivate(prefix: string): boolean {
-  printLine(`Yes: mirror the private folder ${printable(prefix)} of the ring, as --private does.`);
-  printLine("No: mirror the whole ring, and add these files to its web site.");
-  const answer = prompt("Keep these files private? [Y/n]");
+function askPrivate(prefix: string, print: (line: string) => void): boolean {
+  print(`Yes: mirror the private folder ${printable(prefix)} of the ring, as --private does.`);
+  print("No: mirror the whole ring, and add these files to its web site.");
+  const answer = askLine("Keep these files private? [Y/n]");
   if (answer === null) throw new LocalError("Nothing was mirrored, as there was no answer");
   return !/^no?$/i.test(answer.trim());
 }

@@ -3,6 +3,7 @@
  * (`lib/server/health/lasting_flags.ts`).
  */
 import { printable } from "../../protocol/records/name.ts";
+import { askLine } from "../../runtime/question.ts";
 import { describeFlags, findMissingFlags } from "../../server/health/lasting_flags.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { flagsOf } from "../flags/parse_flags.ts";
@@ -30,7 +31,7 @@ export function askForFormerFlags(command: TypedCommand): ServeCommand {
   const usable = flagsOf(serverFlags).filter(({ needs }) => needs?.some((name) => names.includes(name)) ?? true);
   const offered = missing.filter(({ name }) => usable.some((flag) => flag.name === name));
   if (offered.length === 0) return command;
-  const answer = prompt(`This server had ${printable(describeFlags(offered))}. Use these flags again? [Y/n]`);
+  const answer = askLine(`This server had ${printable(describeFlags(offered))}. Use these flags again? [Y/n]`);
   if (answer === null) throw new LocalError("The server was not started, as there was no answer");
   if (/^no?$/i.test(answer.trim())) {
     return { ...command, lastingFlags: { ...start, ended: [...start.ended, ...missing.map(({ name }) => name)] } };

@@ -1,5 +1,6 @@
 /** The domains that `ring service --install` would drop: its `--domain` replaces the whole list. */
 import { printable } from "../../protocol/records/name.ts";
+import { askLine } from "../../runtime/question.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { shellWord } from "../../sync/words.ts";
 import { domainNameIn } from "../server/server_flags.ts";
@@ -31,7 +32,7 @@ export function chooseDomains(
     return { domains: given, warning: `${loss}. To serve all names, type: sudo ring service --install ${flags}` };
   }
   for (const name of missing) {
-    const answer = prompt(`This server also serves ${printable(name)}. Keep that domain? [Y/n]`);
+    const answer = askLine(`This server also serves ${printable(name)}. Keep that domain? [Y/n]`);
     if (answer === null) throw new LocalError("Nothing was installed, as there was no answer");
     if (/^no?$/i.test(answer.trim())) all.delete(name);
   }
