@@ -234,6 +234,7 @@ export class ServerParts {
       notes,
       onFatal,
       domains: options.web?.domains ?? [],
+      hasSiteUrl: options.web?.siteUrl !== undefined,
       authority: options.authority?.directory,
       jobs,
       driver: this.driver,

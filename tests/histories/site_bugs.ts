@@ -249,6 +249,13 @@ export const siteBugs: readonly PlantedBug[] = [
     replace: "{}",
   },
   {
+    name: "a server behind a proxy refuses the domains of others",
+    rule: "domains",
+    file: "lib/server/sites/ring_domains.ts",
+    find: "folders.size > 0 && !hasSiteUrl",
+    replace: "true",
+  },
+  {
     name: "the domains of a stopped server do not count",
     rule: "domains",
     file: "lib/server/sites/ring_domains.ts",

@@ -49,11 +49,20 @@ interface OtherServer {
   readonly flags: Flags | undefined;
 }
 
+/** The domains of the other servers, at one version of the files and the members. */
+interface View {
+  readonly version: number;
+  readonly others: readonly OtherServer[];
+  readonly missing: readonly Omit<MissingDomain, "since">[];
+}
+
 /** Dependencies and settings of {@linkcode RingDomains}. */
 export interface RingDomainsOptions {
   readonly self: MemberId;
   readonly domains: readonly Domain[];
   readonly authority: string | undefined;
+  /** Whether the server has `--site-url`. */
+  readonly hasSiteUrl?: boolean;
   readonly driver: {
     readonly isCurrentOrFull: boolean;
     readonly members: readonly Pick<Member, "id" | "address" | "status" | "web">[];
@@ -69,7 +78,7 @@ export class RingDomains implements Job {
   readonly #own: Flags;
   /** The text that this server's file should have, and its hash. Absent without domains. */
   readonly #file: { readonly text: string; readonly sha256: string } | undefined;
-  #cache: { readonly version: number; readonly others: readonly OtherServer[] } = { version: -1, others: [] };
+  #cache: View = { version: -1, others: [], missing: [] };
   /** `activity.ownFiles` when this server's file was last found to be right. */
   #checkedVersion = -1;
 
@@ -82,10 +91,9 @@ export class RingDomains implements Job {
     this.#file = domains.length === 0 ? undefined : { text, sha256: hash("sha256", text) };
   }
 
-  /** Whether this server lacks a host name under which another one shows a site of its own. */
+  /** Whether this server refuses a host name, as it would show the wrong site. */
   refuses(name: string): boolean {
-    return !this.#own.folders.has(name) &&
-      this.#others.some(({ flags }) => this.#isSeparateSite({ name, folder: flags?.folders.get(name) ?? "" }));
+    return this.#view.missing.some((domain) => domain.isRefused && domain.name === name);
   }
 
   /** The authorities of the other servers that may have a name; `undefined` for each unknown one. */
@@ -94,15 +102,25 @@ export class RingDomains implements Job {
   }
 
   /** The sites of other servers that this one does not show under their names. DNS leads to no hidden server. */
-  get missing(): readonly Omit<MissingDomain, "since">[] {
-    const { self, driver } = this.#options;
+  get missing(): View["missing"] {
+    return this.#view.missing;
+  }
+
+  #findMissing(others: readonly OtherServer[]): View["missing"] {
+    const { self, driver, hasSiteUrl } = this.#options;
     if (driver.members.some(({ id, address, web }) => id === self && (isHidden(address) || !web))) return [];
     const { folders } = this.#own;
     const all = new Map(
-      this.#others.flatMap(({ flags, isHidden }) => isHidden ? [] : [...flags?.folders ?? []])
+      others.flatMap(({ flags, isHidden }) => isHidden ? [] : [...flags?.folders ?? []])
         .filter(([name, folder]) => folders.get(name) !== folder && this.#isSeparateSite({ name, folder })).sort(),
     );
-    return [...all].slice(0, domainsMax).map(([name, folder]) => ({ name, folder, isRefused: !folders.has(name) }));
+    // Behind a proxy, the proxy chooses the folder of each name.
+    const mayRefuse = folders.size > 0 && !hasSiteUrl;
+    return [...all].slice(0, domainsMax).map(([name, folder]) => ({
+      name,
+      folder,
+      isRefused: mayRefuse && !folders.has(name),
+    }));
   }
 
   /** The names whose servers name different authorities, if there are any. */
@@ -142,10 +160,15 @@ export class RingDomains implements Job {
   }
 
   get #others(): readonly OtherServer[] {
+    return this.#view.others;
+  }
+
+  get #view(): View {
     // The cache of replies has the same version, so it keeps no reply for a name that is now refused.
     const version = this.#backend.filesVersion + this.#backend.listVersion;
-    if (version !== this.#cache.version) this.#cache = { version, others: this.#readOthers() };
-    return this.#cache.others;
+    if (version === this.#cache.version) return this.#cache;
+    const others = this.#readOthers();
+    return this.#cache = { version, others, missing: this.#findMissing(others) };
   }
 
   #readOthers(): readonly OtherServer[] {

@@ -79,7 +79,7 @@ class Domains {
   readonly #members: Map<Server, Expected>;
 
   constructor(readonly ring: Ring, readonly scene: Scene) {
-    this.#members = new Map(ring.servers.map((server) => [server, { folders: {} }]));
+    this.#members = new Map(ring.servers.map((server) => [server, { folders: flagSets.none }]));
   }
 
   get owner(): Actor {
@@ -115,11 +115,12 @@ class Domains {
 
   async *findFaults(): AsyncGenerator<string> {
     const problems = await this.#problems();
-    const isShopShown = this.#members.values().some(hasShop);
     for (const [server, { folders, lack }] of this.#members) {
       if (!server.isRunning) continue;
       for (const host of hosts) {
-        const due = host === shopName && isShopShown && !(host in folders) ? 421 : folders[host] || site;
+        // A server without domains may be behind a proxy.
+        const isRefused = host === shopName && lack !== undefined && folders !== flagSets.none && !(host in folders);
+        const due = isRefused ? 421 : folders[host] || site;
         const visit = () => hurry("a visitor gets an answer", server.get(visitors.stranger, "", { host }));
         const { answer: { status, text }, questions } = await withQuestions(visit);
         const shown = status === 200 ? text : status;
