@@ -122,8 +122,10 @@ export interface Backend extends FileBackend {
   readonly files: string;
   /** The public address of the page's own origin; `undefined` if the page shares its logins with the site. */
   readonly page?: string | undefined;
-  /** Whether the server is stopping: it finishes open requests, and accepts no new ones. */
+  /** Whether the server is stopping. It steers clients to other servers, and begins no work in the background. */
   readonly isStopping: boolean;
+  /** The new requests that the server accepts over HTTP. They get fewer during a stop (`lib/server/last_requests.ts`). */
+  readonly accepts: "all" | "reads" | "visits";
   /**
    * The state of the files that visitors need. Without a site folder, these are all files.
    *

@@ -1,15 +1,18 @@
 /**
- * The last requests of a server that stops. It is still a member of its ring meanwhile, and refuses new writes.
+ * The last requests of a server that stops.
  *
- * 1. It answers reads, also on new connections, until the requests from before the stop have ended. Downloads have a
- *    longer limit than other requests.
- * 2. The downloads that have begun meanwhile get the shorter limit. Otherwise a busy server would never stop.
- * 3. It stops listening, and answers the connections that it has just accepted.
+ * 1. It accepts all requests until the downloads from before the stop have ended. Those that have begun meanwhile get
+ *    a shorter limit: otherwise a busy server would never stop.
+ * 2. It refuses new writes, and waits for the open requests.
+ * 3. It leaves the ring (`server.ts`), and answers visitors from its disk meanwhile. It refuses all other clients: it
+ *    could neither report a use of the secret, nor learn that a key was revoked.
+ * 4. It stops listening, and answers the connections that it has just accepted.
  *
  * The ports close last, because the next server can start only when this one has ended.
  */
 import { logger } from "../runtime/log.ts";
 import type { OpenRequest } from "../web/http/connection.ts";
+import type { ServerBackend } from "./backend.ts";
 import type { Driver } from "./driver.ts";
 import type { RingPort } from "./port/ring_port.ts";
 import type { WebFront } from "./web_front.ts";
@@ -32,13 +35,16 @@ const log = logger("server");
 export interface StopLimits {
   readonly requestsMs: number;
   readonly downloadsMs: number;
+  /** Both together; their sum if absent. */
+  readonly totalMs?: number | undefined;
 }
 
 /** The parts of a server that have requests. */
 export interface BusyParts {
   readonly webFront: Pick<WebFront, "openRequests" | "confirmDownloads" | "endConnections" | "drain"> | undefined;
   readonly ringPort: Pick<RingPort, "isBusy">;
-  readonly driver: Pick<Driver, "requestsUnderWay">;
+  readonly driver: Pick<Driver, "requestsUnderWay" | "hasFirstFiles">;
+  readonly backend: Pick<ServerBackend, "accepts">;
 }
 
 /** Waits for the last requests of one server. */
@@ -50,21 +56,29 @@ export class LastRequests {
     this.#parts = parts;
   }
 
-  /** Resolves when the server can leave its ring. */
+  /** Steps 1 and 2. Resolves when the server can leave its ring. */
   async finish(limits: StopLimits): Promise<void> {
-    const { webFront, ringPort, driver } = this.#parts;
-    const stoppedAt = performance.now();
-    const end = stoppedAt + limits.requestsMs;
+    const { webFront, ringPort, driver, backend } = this.#parts;
+    const deadline = performance.now() + (limits.totalMs ?? Infinity);
+    await this.#finishDownloads(limits);
+    backend.accepts = "reads";
+    // The answer to an upload then tells its client to send the next one on another connection.
+    webFront?.endConnections();
+    const refusedAt = performance.now();
+    const end = Math.min(refusedAt + limits.requestsMs, deadline);
     const isEarlier = (request: OpenRequest) =>
-      request.begunAt <= stoppedAt && (request.kind === "other" || (request.kind === "expected" && isNew(request)));
-    await Promise.all([
-      this.#waitWhile(() => ringPort.isBusy || this.#count(isEarlier) > 0, end),
-      // The answer to an upload then tells its client to send the next one on another connection.
-      this.#finishDownloads(limits).then(() => webFront?.endConnections()),
-    ]);
-    await webFront?.drain();
-    await this.#waitWhile(() => this.#count(isNew) > 0, performance.now() + Math.min(lastMs, limits.requestsMs));
+      request.begunAt <= refusedAt && (request.kind === "other" || (request.kind === "expected" && isNew(request)));
+    await this.#waitWhile(() => ringPort.isBusy || this.#count(isEarlier) > 0, end);
+    // A server that lacks the site needs the ring for each visitor. At a closed port, browsers try another server.
+    if (!driver.hasFirstFiles) await this.drain(limits);
+    backend.accepts = "visits";
     await this.#waitWhile(() => ringPort.isBusy || driver.requestsUnderWay > 0, end);
+  }
+
+  /** Step 4. */
+  async drain({ requestsMs }: StopLimits): Promise<void> {
+    await this.#parts.webFront?.drain();
+    await this.#waitWhile(() => this.#count(isNew) > 0, performance.now() + Math.min(lastMs, requestsMs));
   }
 
   /** Waits no longer: the server has failed. */
@@ -79,7 +93,7 @@ export class LastRequests {
     const count = countEarlier();
     if (count > 0) {
       const downloads = count === 1 ? "1 download" : `${count} downloads`;
-      log.info(`Waits up to ${downloadsMs / 1000} s for ${downloads}, and answers visitors meanwhile`);
+      log.info(`Waits up to ${downloadsMs / 1000} s for ${downloads}, and answers requests meanwhile`);
     }
     await this.#waitWhile(() => countEarlier() > 0, end);
     const countLater = this.#watchDownloads();

@@ -68,6 +68,8 @@ export interface ServerOptions {
   readonly stopTimeoutMs?: number;
   /** The same for downloads over HTTP. If absent, `stopTimeoutMs` if that is given, or else 30 seconds. */
   readonly downloadsTimeoutMs?: number;
+  /** The limit for both together, as the other requests are awaited after the downloads. Their sum if absent. */
+  readonly totalTimeoutMs?: number;
   /** The secret that servers and clients must know. If absent, anybody may connect. */
   readonly secret?: Secret;
   /**

@@ -213,7 +213,7 @@ export class RingRoutes {
   act(call: Call, action: Action): Reply | Promise<Reply> {
     const { options, authorization } = this.parts;
     const { request, key } = call;
-    if (this.#backend.isStopping) return stopping;
+    if (this.#backend.accepts !== "all") return stopping;
     // An action shows no version, and the stand-in keeps its permission. But it knows nothing of the limits of a key.
     return this.#guardPast(call, { mayUseStandIn: key === undefined }, (files) => {
       const context = { ...options, ...files, request, query: new URLSearchParams(queryOf(request.url)) };

@@ -54,7 +54,7 @@ export class UploadRoutes {
   }
 
   #answer(request: WebRequest, act: (sender: Sender) => Reply | Promise<Reply>): Reply | Promise<Reply> {
-    if (this.#backend.isStopping) return stopping;
+    if (this.#backend.accepts !== "all") return stopping;
     const sender = this.#senderOf(request, this.#fileBytesMax(request));
     return handleFor(this.#parts.authorization.requesterOf(request), () => act(sender));
   }

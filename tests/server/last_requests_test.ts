@@ -1,6 +1,6 @@
 /** How long a server that stops waits for each kind of request, in virtual time. */
 import { assertEquals } from "@std/assert";
-import { LastRequests } from "../../lib/server/last_requests.ts";
+import { LastRequests, type StopLimits } from "../../lib/server/last_requests.ts";
 import { replaceMethod } from "./double.ts";
 
 /** A request, in seconds after the signal. */
@@ -11,8 +11,8 @@ interface Planned {
   readonly stallsAt?: number;
 }
 
-/** Returns when the ports close, and when the server leaves, in seconds. */
-async function playStop(planned: readonly Planned[], downloadsMs = 30_000): Promise<number[]> {
+/** Returns when the ports close, and when the server ends, in seconds. */
+async function playStop(planned: readonly Planned[], shorter: Partial<StopLimits> = {}): Promise<number[]> {
   let [now, drainedAt] = [0, Infinity];
   const sleepers: (() => void)[] = [];
   using _now = replaceMethod(performance, "now", () => () => now);
@@ -38,8 +38,11 @@ async function playStop(planned: readonly Planned[], downloadsMs = 30_000): Prom
     endConnections() {},
     drain: () => Promise.resolve(void (drainedAt = now)),
   };
-  await new LastRequests({ webFront, ringPort: { isBusy: false }, driver: { requestsUnderWay: 0 } })
-    .finish({ requestsMs: 5000, downloadsMs });
+  const driver = { requestsUnderWay: 0, hasFirstFiles: true };
+  const requests = new LastRequests({ webFront, ringPort: { isBusy: false }, driver, backend: { accepts: "all" } });
+  const limits = { requestsMs: 5000, downloadsMs: 30_000, ...shorter };
+  await requests.finish(limits);
+  await requests.drain(limits);
   return [drainedAt / 1000, now / 1000];
 }
 
@@ -57,6 +60,11 @@ const cases: readonly (readonly [string, readonly Planned[], number[]])[] = [
     5,
     5,
   ]],
+  ["waits for an upload that begins during a download", [{ ...film, to: 20 }, { kind: "other", from: 18, to: 23 }], [
+    23,
+    23,
+  ]],
+  ["gives uploads 5 s after the downloads", [film, { kind: "other", from: 18 }], [35, 35]],
   ["gives a later download 5 s", [{ ...film, to: 8 }, { ...film, from: 4 }], [13, 13]],
   ["ends although visitors keep coming", crowd, [2, 3]],
   ["waits for the request of a new connection", [{ kind: "expected", from: 0 }], [2, 2]],
@@ -68,5 +76,9 @@ for (const [name, planned, seconds] of cases) {
 }
 
 Deno.test("a shorter limit also holds for later downloads", async () => {
-  assertEquals(await playStop([film, { ...film, from: 2 }], 5000), [5, 5]);
+  assertEquals(await playStop([film, { ...film, from: 2 }], { downloadsMs: 5000 }), [5, 5]);
+});
+
+Deno.test("a total limit shortens the wait for uploads", async () => {
+  assertEquals(await playStop([film, { kind: "other", from: 2 }], { downloadsMs: 5000, totalMs: 6000 }), [6, 6]);
 });

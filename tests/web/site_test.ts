@@ -196,19 +196,22 @@ testWithNet("a preflight request is not permitted without --cors", async () => {
   assert(answer.fields.every(([name]) => !name.startsWith("access-control-")));
 });
 
-testWithNet("a server that stops answers reads, refuses writes, and says when to try again", async () => {
-  await using site = await openSite({}, { "a": "abc" });
-  site.backend.isStopping = true;
-  for (const method of ["GET", "HEAD"]) assertEquals((await site.ask({ method, target: "/a" })).status, 200);
-  for (const method of ["PUT", "DELETE"]) {
-    using connection = await site.connect();
-    const answer = await connection.ask({ method, target: "/a" });
-    assertEquals([answer.status, answer.header("retry-after")], [503, "1"]);
-    assertEquals(answer.header("connection"), "close");
-    assert(await connection.isEnded());
-  }
-  assertEquals((await site.ask("/_ring/health")).status, 200);
-});
+testWithNet(
+  "after its downloads, a server that stops answers reads, refuses writes, and says when to try again",
+  async () => {
+    await using site = await openSite({}, { "a": "abc" });
+    Object.assign(site.backend, { isStopping: true, accepts: "reads" });
+    for (const method of ["GET", "HEAD"]) assertEquals((await site.ask({ method, target: "/a" })).status, 200);
+    for (const method of ["PUT", "DELETE"]) {
+      using connection = await site.connect();
+      const answer = await connection.ask({ method, target: "/a" });
+      assertEquals([answer.status, answer.header("retry-after")], [503, "1"]);
+      assertEquals(answer.header("connection"), "close");
+      assert(await connection.isEnded());
+    }
+    assertEquals((await site.ask("/_ring/health")).status, 200);
+  },
+);
 
 testWithNet("paths under /_ring/ are pages of the ring, never files", async () => {
   await using site = await openSite({ spa: true }, { "index.html": "app", "_rings": "file" });

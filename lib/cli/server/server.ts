@@ -53,6 +53,9 @@ import { markStopping } from "./stopping.ts";
 import { explainForService, Systemd, writesToJournal } from "./under_systemd.ts";
 import { listVariables, warningsAbout } from "./unknown_variables.ts";
 
+/** The limits of a stop in a container. Docker kills a process 10 s after its signal. */
+const containerTimeouts = { downloadsTimeoutMs: stopTimeoutMs, totalTimeoutMs: stopTimeoutMs + 1000 };
+
 const log = logger("server");
 
 /** `ring server`. */
@@ -208,7 +211,7 @@ async function startWith(
         ...found,
         lastingFlags: command.lastingFlags,
         keepsPorts: systemd.isService,
-        ...(isContainer && { downloadsTimeoutMs: stopTimeoutMs }),
+        ...(isContainer && containerTimeouts),
         ...optional("authority", authority),
         ...optional("accessLog", accessLog),
         ...optional("credentials", credentials),

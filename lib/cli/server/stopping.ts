@@ -10,7 +10,7 @@ import { isInUse } from "../../storage/disk/data_directory.ts";
 
 /**
  * How long a stop may take, in milliseconds. Downloads have 30 s, and the other steps of `lib/server/server.ts` have
- * 13 s together. The rest is for a slow machine.
+ * 18 s together. The rest is for a slow machine.
  */
 export const stopMsMax = 60_000;
 

@@ -35,6 +35,7 @@ type OpenMember =
     | "files"
     | "page"
     | "isStopping"
+    | "accepts"
     | "isCurrent"
     | "isCurrentFor"
     | "siteState"

@@ -361,7 +361,7 @@ export class Session {
     if (missed) {
       return await this.#answerUnread({ type: "ERROR", status: 503, error: missed.detail });
     }
-    const refusal = (backend.isStopping ? stoppingAnswer(message) : undefined) ?? refusalOf?.(message);
+    const refusal = stoppingAnswer(message, backend) ?? refusalOf?.(message);
     if (refusal !== undefined) return await this.#answerUnread(refusal);
     switch (message.type) {
       case "GET":

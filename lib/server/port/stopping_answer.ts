@@ -1,4 +1,5 @@
 /** The answers of a server that is leaving the ring. */
+import type { Backend } from "../../files/server_backend.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import type { Incoming } from "../../protocol/wire/messages.ts";
 import type { ClientAnswer } from "../../ring/request.ts";
@@ -6,12 +7,15 @@ import type { ClientAnswer } from "../../ring/request.ts";
 /** The answer to new requests while the server stops. */
 export const stoppingRefusal = { status: 503, error: "This server is leaving the ring; ask another" } as const;
 
+/** The requests that are refused from the beginning of a stop, as their commands need the server for longer. */
+const lasting: readonly Incoming["type"][] = ["WATCH", "VERIFY", "ROTATE"];
+
 /** How long a handshake is delayed, and how often its connection is checked meanwhile, in milliseconds. */
 const [delayMs, lookMs] = [2000, 20];
 
 /**
  * Delays the handshake of a remote client. Clients of all releases use the first server that answers, so they
- * choose one that still accepts requests. A client without another server still gets the status, or the refusal.
+ * choose one that stays. A client without another server still gets this one.
  */
 export async function letOthersAnswerFirst(connection: FrameConnection): Promise<void> {
   const end = performance.now() + delayMs;
@@ -19,7 +23,11 @@ export async function letOthersAnswerFirst(connection: FrameConnection): Promise
 }
 
 /** The answer to a new request while the server stops; `undefined` for messages that are handled as usual. */
-export function stoppingAnswer(message: Incoming): ClientAnswer | undefined {
+export function stoppingAnswer(
+  message: Incoming,
+  { isStopping, accepts }: Pick<Backend, "isStopping" | "accepts">,
+): ClientAnswer | undefined {
+  if (!isStopping || (accepts === "all" && !lasting.includes(message.type))) return undefined;
   switch (message.type) {
     case "GET":
     case "PUT":

@@ -1,5 +1,6 @@
 /** A step in which a server stops while a visitor downloads a film from it. */
 import { Buffer } from "node:buffer";
+import type { RingClient } from "../../../lib/client/client.ts";
 import { passTime } from "../clock.ts";
 import { passwords } from "../names.ts";
 import { Ring } from "../servers.ts";
@@ -13,8 +14,8 @@ const filmBytes = 12_000_000;
 const pauseMs = 7000;
 
 /**
- * The film has to arrive. Meanwhile the server answers other visitors, and obeys a new password. The ring of the history
- * stays as it is.
+ * The film has to arrive. Meanwhile the server answers other visitors, stores a file, and obeys a new password. The
+ * ring of the history stays as it is.
  */
 export const stopInDownload: StepKind<{ readonly other: "none" | "hidden" | "public" }> = {
   weight: 1,
@@ -38,6 +39,11 @@ export const stopInDownload: StepKind<{ readonly other: "none" | "hidden" | "pub
           if (got !== `${status}`) {
             unserved.push(`for /${path}, a server that stops answers ${got} instead of ${status}`);
           }
+        }
+        if (unserved.length === 0) {
+          const upload = (client: RingClient) => client.put("www/new.html", { size: 3, body: Buffer.from("new") });
+          await server.ask(server.owner, upload);
+          unserved.push(...await findFaults(second ?? server, { path: "new", statuses: [200] }));
         }
         if (second !== undefined && unserved.length === 0) {
           await put(second, { "www/_headers": `/*\n  Basic-Auth: ada:${passwords.ada}\n` });
