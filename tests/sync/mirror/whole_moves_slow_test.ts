@@ -207,3 +207,31 @@ testAsOwner("a page is never missing while a new folder of the site replaces a r
   const versions = await owner.context().ask((client) => Array.fromAsync(client.versions("www/blog/1")));
   assertEquals(versions.map(({ deleted }) => deleted === true), [false, false]);
 });
+
+const safetyCopies = [
+  { keepsDates: true, then: "rm p/d" },
+  { keepsDates: true, then: "rm p/b; rm p/c; rm p/d" },
+  { keepsDates: false, then: "rm p/d" },
+];
+
+for (const { keepsDates, then } of safetyCopies) {
+  testAsOwner(`an unsent edit stays out of a safety copy (dates: ${keepsDates}; ${then})`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner, ["--to", "docs/", "--private"]);
+    type(owner, "save p/a; save p/b; save p/c; save p/d; save other");
+    await mirrors.pass(2000);
+    await mirrors.b.stop();
+    owner.save({ "b/p/a": "the edit" });
+    type(owner, "mv p p.bak; mkdir p");
+    for (const name of "abcd") {
+      owner.save({ [`a/p/${name}`]: `saved as p/${name}` });
+      const { mtime } = Deno.statSync(owner.path(`a/p.bak/${name}`));
+      if (keepsDates && mtime) Deno.utimeSync(owner.path(`a/p/${name}`), mtime, mtime);
+    }
+    type(owner, then);
+    await mirrors.pass(15_000);
+    await mirrors.b.start(0);
+    await mirrors.pass(30_000);
+    mirrors.assertTexts({ "a/p/a": "the edit", "a/p.bak/a": "saved as p/a" });
+    assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"));
+  });
+}

@@ -62,11 +62,13 @@ function withReusedNames(
   { entries, renamings, parts }: { entries: readonly Entry[]; renamings: Renamings; parts: MirrorParts },
 ): readonly RingStep[] {
   const puts = new Map(planned.filter((step) => step.type === "put").map((put) => [put.name, put]));
+  const copied = findCopiedBack(entries, { renamings, parts });
   const removals = entries.flatMap(({ name, local, remote, doubt }): Remove | [] => {
     const [synced, to] = [local && parts.state.findFile(name), nameAfter(name, renamings)];
     // `noteInode` has marked the files of the earlier folder.
     const hasMoved = synced?.facts.changed === unknownChangeTime && to !== name && puts.has(to);
     if (!hasMoved || doubt || synced.stamp !== remote?.stamp) return [];
+    if (renamingsOf(name, renamings).some((renaming) => copied.has(renaming))) return [];
     return { type: "remove", name, sha256: synced.sha256, replaces: synced.stamp, series: newSeries({ remote }) };
   });
   const reused = new Set(removals.map(({ name }) => databaseOf(name)));
@@ -74,6 +76,26 @@ function withReusedNames(
   // A file that is moved to such a name cannot wait, as its own folder has to move whole.
   if (puts.values().some((put) => put.from !== undefined && waits(put))) return planned;
   return [...planned.filter((step) => !waits(step)), ...removals];
+}
+
+/**
+ * The folders that were renamed as a safety copy, as in `mv p p.bak; cp -a p.bak p`: the work goes on under the old
+ * name. That has one of its files again with the same date, or half of them with the same content.
+ */
+function findCopiedBack(
+  entries: readonly Entry[],
+  { renamings, parts: { state } }: { renamings: Renamings; parts: MirrorParts },
+): ReadonlySet<Renaming> {
+  const files = entries.flatMap(({ name, local }) => {
+    const renaming = renamingsOf(name, renamings).at(-1);
+    const synced = renaming && state.findFile(name);
+    if (renaming === undefined || synced === undefined) return [];
+    const isSame = local?.sha256 === synced.sha256;
+    return { renaming, isSame, hasDate: isSame && local.modified === synced.facts.modified };
+  });
+  const isCopy = (some: typeof files) =>
+    some.some(({ hasDate }) => hasDate) || 2 * some.filter(({ isSame }) => isSame).length >= some.length;
+  return new Set([...Map.groupBy(files, ({ renaming }) => renaming)].flatMap(([one, some]) => isCopy(some) ? one : []));
 }
 
 /** The renamed folders above a file, the outermost first. */
