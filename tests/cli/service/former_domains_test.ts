@@ -37,3 +37,14 @@ Deno.test("a script gets the domains that it names, and the command for all", ()
 Deno.test("a flag that excludes all domains names them", () => {
   assertEquals(chooseDomains([], { former, canAsk: true }).warning, "The service no longer has --domain a.org b.org");
 });
+
+Deno.test("a new IP address replaces the former one, and a missing one never stays the first name", () => {
+  using _ = replaceMethod(globalThis, "prompt", () => () => "");
+  const choose = (line: string, ...former: string[]) => chooseDomains(line.split(" "), { former, canAsk: true });
+  const warning = "The service no longer has --domain 192.0.2.1";
+  assertEquals(choose("192.0.2.2", "192.0.2.1"), { domains: ["192.0.2.2"], warning });
+  assertEquals(choose("192.0.2.2", "192.0.2.1", "a.org"), { domains: ["a.org", "192.0.2.2"], warning });
+  assertEquals(choose("a.org", "192.0.2.1"), { domains: ["a.org", "192.0.2.1"] });
+  assertEquals(choose("[2001:db8::1]", "192.0.2.1"), { domains: ["[2001:db8::1]", "192.0.2.1"] });
+  assertEquals(choose("[2001:db8::2]", "[2001:db8::1]").domains, ["[2001:db8::2]"]);
+});
