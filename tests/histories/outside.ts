@@ -2,8 +2,9 @@
  * The world outside a ring: a webhook, and a certificate authority that refuses everything. Both answer in this
  * process, as a request in another thread could time out while the clock skips.
  *
- * Importing this file replaces `fetch` for good.
+ * Importing this file replaces `fetch` and the connections to the webhook for good.
  */
+import { Uplink } from "../../lib/server/news/uplink.ts";
 
 /** A message that the webhook has accepted. */
 export interface Message {
@@ -28,6 +29,8 @@ export class Webhook {
   expired: string | undefined;
   /** The server whose requests do not arrive. */
   offline: string | undefined;
+  /** Whether that server can still open connections, as through a transparent proxy. */
+  hasProxy = false;
   /** How long its answer to a message takes, in milliseconds. */
   answerMs = 0;
   /** How many test messages it has accepted. */
@@ -63,6 +66,11 @@ export class Webhook {
     return new Response();
   }
 }
+
+Uplink.prototype.connect = (url) => {
+  const isDown = url.searchParams.get("sender") === current?.offline && !current.hasProxy;
+  return isDown ? Promise.reject(new Error("The network is unreachable")) : Promise.resolve();
+};
 
 const { fetch: realFetch } = globalThis;
 

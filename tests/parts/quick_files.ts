@@ -211,6 +211,7 @@ export const quickFiles = {
   "server/news/mirror_keeper_test.ts": () => import("../server/news/mirror_keeper_test.ts"),
   "server/news/sent_log_test.ts": () => import("../server/news/sent_log_test.ts"),
   "server/news/shared_notes_test.ts": () => import("../server/news/shared_notes_test.ts"),
+  "server/news/uplink_test.ts": () => import("../server/news/uplink_test.ts"),
   "server/news/webhook_test.ts": () => import("../server/news/webhook_test.ts"),
   "server/origin_test.ts": () => import("../server/origin_test.ts"),
   "server/own_address_test.ts": () => import("../server/own_address_test.ts"),

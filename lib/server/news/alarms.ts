@@ -16,11 +16,12 @@ import type { HealthWatch } from "../health/health_watch.ts";
 import type { Courier, Outcome } from "./courier.ts";
 import { fieldsWith, logIn, mergeLogs, toldOf, withMessage } from "./sent_log.ts";
 import { type Fields, type SharedNotes, textsIn } from "./shared_notes.ts";
+import type { Uplink } from "./uplink.ts";
 
 /** The shortest and the longest time between two looks at the health, as multiples of `settleMs`. */
 const lookTimes = { min: 1 / 6, max: 10 };
 
-/** A turn, as a multiple of `settleMs`. The courier's attempts take less time. */
+/** A turn, as a multiple of `settleMs`. */
 const turnTimes = 3;
 
 /** The longest wait for another sender, as a multiple of `settleMs`. The wait is random, as both may be waiting. */
@@ -45,6 +46,7 @@ export interface AlarmsOptions {
   readonly health: Pick<HealthWatch, "read" | "last" | "lastAlarms" | "version">;
   readonly file: SharedNotes;
   readonly courier: Courier;
+  readonly uplink: Uplink;
   readonly settleMs: number;
 }
 
@@ -73,10 +75,11 @@ export class Alarms {
 
   /** Looks for news, and sends them if the `rank` servers before this one have had their turns. */
   async send(rank: number, signal: AbortSignal): Promise<Outcome | undefined> {
-    const { health, courier, settleMs } = this.#options;
+    const { health, courier, uplink, settleMs } = this.#options;
     if (this.#isLookDue) await this.#look();
     else if (health.last !== undefined && health.last !== this.#handled) await this.#findNews(health.last);
     const turnAt = (this.#unsentSince ?? Infinity) + rank * turnTimes * settleMs;
+    if (await uplink.isInDoubt(signal)) return undefined;
     if (!courier.isReady || courier.now() < Math.max(turnAt, this.#backOffUntil)) return undefined;
     this.#isSending = true;
     const outcome = await this.#sendAlone(signal).finally(() => this.#isSending = false);

@@ -22,6 +22,7 @@ import type { Job } from "../jobs.ts";
 import { Alarms, type AlarmsOptions, sendersInTurn } from "./alarms.ts";
 import type { Courier, Outcome } from "./courier.ts";
 import { type Fields, objectIn, SharedNotes, textsIn } from "./shared_notes.ts";
+import { Uplink } from "./uplink.ts";
 
 /**
  * The times for events of mirrors, in milliseconds: the greatest age, and the delay between two servers. The first
@@ -75,7 +76,10 @@ export class Notifier implements Job {
     this.#webhooks = new SharedNotes(backend, { name: ownNames.sentNews, now });
     this.#problems = new SharedNotes(backend, { name: ownNames.sentProblems, now });
     this.#mirrors = new MirrorFile(backend);
-    this.#alarms = courier && new Alarms({ ...options, courier, file: this.#problems, settleMs: this.#settleMs });
+    if (courier === undefined) return;
+    const [settleMs, others] = [this.#settleMs, () => options.members().filter(({ id }) => id !== options.self)];
+    const uplink = new Uplink({ url: courier.options.url, others, now, settleMs });
+    this.#alarms = new Alarms({ ...options, courier, uplink, file: this.#problems, settleMs });
   }
 
   /** The part of this server's condition. A server that has lost its flag still passes on the earlier messages. */

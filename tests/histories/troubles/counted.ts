@@ -82,6 +82,19 @@ const outage: Situation = async function* ({ id }, scene) {
   const isOffline = id % 3 !== 0;
   const hasBackups = id % 3 === 2;
   const fromEach = (message: RegExp) => isOffline ? [message] : [message, message];
+  webhook.hasProxy = hasBackups;
+  if (id % 3 === 1) {
+    actor.say(`# the line of ${actor.server.name} drops, and the webhook answers again before the other server does`);
+    {
+      using _ = partition();
+      webhook.offline = actor.server.name;
+      await passTime(50_000);
+      webhook.offline = undefined;
+      await passTime(15_000);
+    }
+    await wait(15 * minuteMs, scene);
+    yield { messages: [/does not answer/, /is back/], problems: 0 };
+  }
   actor.say(`# ${actor.server.name} reaches no other server${isOffline ? ", and no webhook" : ""}`);
   {
     using _ = partition();

@@ -210,6 +210,13 @@ export const statusBugs: readonly PlantedBug[] = [
     replace: "Map.groupBy(sorted, ({ path }) => path)",
   },
   {
+    name: "a server whose line is back sends its stale alarm",
+    rule: "status",
+    file: "lib/server/news/uplink.ts",
+    find: "now() < this.#failedAt + settleMs",
+    replace: "this.#downSince !== undefined",
+  },
+  {
     name: "a partition loses the failure of a backup",
     rule: "status",
     file: "lib/server/news/mirror_keeper.ts",
