@@ -164,9 +164,12 @@ export function tableOf(
   const lists = [{ title: "Options", flags }, ...ring === "none" ? [output] : ringGroups];
   const listed = flagsTitle === undefined ? lists : [{ title: flagsTitle, flags: flagsOf({ groups: lists }) }];
   const hasStem = argument !== undefined || (ring !== "none" && groups === undefined);
+  const word = name.replace(/.* /, "");
+  // `ring public` also has the flag `--public`.
+  const isTaken = flagsOf({ groups: lists }).some((flag) => flag.name === word);
   return {
     command: `ring ${name}`,
-    stem: hasStem ? { name: name.replace(/.* /, ""), help: "", ...argument } : undefined,
+    stem: hasStem ? { name: isTaken ? `${word}-argument` : word, help: "", ...argument } : undefined,
     groups: [...groups ?? [], ...listed].filter(({ flags }) => flags.length > 0),
   };
 }
