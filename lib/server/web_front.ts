@@ -263,7 +263,9 @@ export class WebFront {
 
 /** The key of a port in {@linkcode WebFront.chosenPorts}. */
 function portKeyOf({ port, options: { web } }: FrontOwner, use: "site" | "page"): string {
-  return `${use} ${port} ${use === "site" ? hasDomains(web) : web?.port ?? ""}`;
+  if (use === "site") return `site ${port} ${hasDomains(web)}`;
+  // Without domains, the site has the page's usual port.
+  return `page ${port} ${web?.port ?? (hasDomains(web) ? "" : "next")}`;
 }
 
 /** The port that a server has chosen at an earlier start, if it has to keep it. */
