@@ -72,3 +72,10 @@ export function kindOfStatus(status: number): RingErrorKind {
       return "failed";
   }
 }
+
+/** The server makes no plan for an undo or a restore in its present state, as while it still fetches versions. */
+export class PlanConflictError extends RingError {
+  constructor(message: string) {
+    super("failed", message);
+  }
+}

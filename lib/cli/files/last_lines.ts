@@ -2,7 +2,7 @@
  * The last lines of a command that has changed files: who can read them, how to undo it, and the address of the files.
  */
 import type { RingClient } from "../../client/client.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { PlanConflictError, RingError } from "../../client/ring_error.ts";
 import { standInsOf } from "../../protocol/wire/stand_ins.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
@@ -136,7 +136,8 @@ async function findLost(client: RingClient, command: string): Promise<readonly s
   } catch (error) {
     // A server refuses the question while it catches up, or stores a large change. People should not wait for that, and
     // the refusal would read as if the command had failed.
-    if (error instanceof RingError && !client.closed) return [];
+    const isEarly = error instanceof PlanConflictError || (error instanceof RingError && error.kind === "unavailable");
+    if (isEarly && !client.closed) return [];
     throw error;
   }
 }

@@ -47,7 +47,7 @@ export async function withTimeOfId(
   { id, error, retry }: Retry & { readonly id: string; readonly error: unknown },
 ): Promise<unknown> {
   const isUnknown = error instanceof RingError && error.kind === "notFound" && isCommandId(id);
-  if (!isUnknown || !await mayLackWrites(client, id)) return error;
+  if (!isUnknown || !await mayLackWrites(client, id) || await isBeforeHistory(client, id)) return error;
   return new RingError("notFound", `${error.message}. ${adviseTimeOfId(id, { retry })}`, { cause: error });
 }
 
@@ -67,4 +67,17 @@ async function mayLackWrites(client: RingClient, id: string): Promise<boolean> {
   if (await client.keptFrom() < commandTime(id)) return false;
   const { keepMs = keepMsDefault } = await client.status();
   return commandTime(id) > Date.now() - keepMs;
+}
+
+/** Whether the ring has no history at all for the time of an ID, although it has dropped nothing: it is younger. */
+async function isBeforeHistory(client: RingClient, id: string): Promise<boolean> {
+  if ((await client.status()).dropped !== undefined) return false;
+  try {
+    // A folder without files has no gaps of its own.
+    await client.plan({ prefix: `${id}/`, at: timeBeforeId(id) });
+    return false;
+  } catch (error) {
+    if (error instanceof RingError && !client.closed) return true;
+    throw error;
+  }
 }

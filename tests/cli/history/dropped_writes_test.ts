@@ -1,7 +1,9 @@
 /** Photos are overwritten several times with `--keep-at-least`, and the versions in between are dropped. */
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { RingClient } from "../../../lib/client/client.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
+import { replaceMethod } from "../../server/double.ts";
 import { contents } from "../bin/household.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 
@@ -105,3 +107,16 @@ testAsOwner("a version under an earlier name comes back although the new name ha
   await owner.run(`restore Pictures/1.jpg --at ${before}`);
   assertEquals((await contents(owner))["Pictures/1.jpg"], "photo");
 }, options);
+
+testAsOwner("an ID from before the ring gets no advice to restore", async (owner) => {
+  const { message } = await assertRejects(() => owner.run(`undo ${commandId(Date.now() - 86_400_000)}`), Error);
+  assertMatch(message, /there is no command \w+$/);
+}, { onDisk: true });
+
+testAsOwner("a command offers no undo if the server refuses to plan it for good", async (owner) => {
+  for (const [index, kind] of (["unavailable", "unavailable", "notFound"] as const).entries()) {
+    using _ = replaceMethod(RingClient.prototype, "findLost", () => () => Promise.reject(new RingError(kind, "No")));
+    owner.save({ a: `${index}` });
+    assertEquals((await owner.run("put ~/a")).output.includes("to take this back"), index === 1);
+  }
+});
