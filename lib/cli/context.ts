@@ -8,7 +8,7 @@ import { optional } from "../protocol/field.ts";
 import { printable } from "../protocol/records/name.ts";
 import { HandshakeError } from "../protocol/wire/protocol_error.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
-import { portDefault } from "../ring/address.ts";
+import { isLoopback, portDefault } from "../ring/address.ts";
 import type { Progress, ProgressTotals, Report } from "../sync/report.ts";
 import { readCredentials, readSecret } from "./connection/credential_files.ts";
 import { closedText, type FoundRing, otherServerAdvice } from "./connection/find_ring.ts";
@@ -324,7 +324,7 @@ function hintFor(serverCount: number, options: CommonSettings & FoundRing): stri
     return `the service of this machine does not answer: ${log} says why`;
   }
   if (closedFolder !== undefined) return closedText(closedFolder);
-  const other = ip === undefined ? otherServerAdvice(options) : undefined;
+  const other = ip === undefined || isLoopback(ip) ? otherServerAdvice(options) : undefined;
   if (other !== undefined) return other;
   // The user has named a server. With only `--port`, there may be several default addresses.
   if (serverCount < 2 && !isDefault) return undefined;

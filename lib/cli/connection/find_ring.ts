@@ -171,7 +171,7 @@ export function closedText(folder: string): string {
  * uses it unasked, as it may be of another ring.
  */
 export function otherServerAdvice(
-  { addresses, secretFile, secret, isAtServer }: Target & FoundRing,
+  { addresses, secretFile, secret, isAtServer, ip: named }: Target & FoundRing,
 ): string | undefined {
   // With a secret from the user, `findRing` does not read the server's address from its folder.
   const needsIp = secretFile !== undefined || (secret !== undefined && !isAtServer);
@@ -179,8 +179,10 @@ export function otherServerAdvice(
     for (const port of portsWithData().filter((port) => isInUse(folderOf(port)))) {
       const { ip } = readSettings(folderOf(port));
       if (addresses.includes(formatAddress({ host: ip ?? ipDefaults[0], port }))) continue;
+      const running = `the server of ${folderOf(port)} is running`;
+      if (named !== undefined) return `${running}: its address is --ip ${ip ?? ipDefaults[0]} --port ${port}`;
       const flags = `${needsIp && ip !== undefined ? `--ip ${ip} ` : ""}--port ${port}`;
-      return `the server of ${folderOf(port)} is running: to use it, add ${flags}`;
+      return `${running}: to use it, add ${flags}`;
     }
   });
 }

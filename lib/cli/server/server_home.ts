@@ -122,10 +122,21 @@ export function findHome(command: ServeCommand): Home | undefined {
     return { folder, ...optional("port", port ?? readSettings(folder).port) };
   }
   // The server to join is a different one, so this server cannot use its folder.
-  const ports = portsWithData().filter((port) => previousIp !== undefined || port !== previousPort);
+  let ports = portsWithData().filter((port) => previousIp !== undefined || port !== previousPort);
   const isAvailable = (port: number) => isStopping(folderOf(port)) || !isInUse(folderOf(port));
+  // Beside other servers, the folder of a failed join would start a separate ring.
+  const used = ports.filter((port) => isNewcomer(command) || !isFromFailedStart(folderOf(port)));
+  if (used.length > 0) ports = used;
   const own = ports.find(isAvailable) ?? (isNewcomer(command) ? undefined : ports[0]);
   return own === undefined ? undefined : { folder: folderOf(own), port: own };
+}
+
+/**
+ * Whether the server of a folder has never been in a ring, and has no invitation to try again. Every release that
+ * writes `health.json` saves the port as soon as it is in a ring.
+ */
+function isFromFailedStart(folder: string): boolean {
+  return exists(`${folder}/health.json`) && !exists(`${folder}/port`) && !exists(`${folder}/via`);
 }
 
 /**
