@@ -150,7 +150,7 @@ export function full(
     risk: withRoom === 0
       ? "Nothing can be uploaded until there is room."
       : `New files are on ${countText(withRoom, "server")} instead of ${all} until there is room.`,
-    steps: roomSteps(protectedBytes),
+    steps: [...roomSteps(protectedBytes), "If it has reached its `--max-files`, raise that limit"],
   };
 }
 

@@ -106,7 +106,7 @@ Deno.test("PUT is answered 507 only if no server could store the file", () => {
   server.disk.full = true;
   const request = server.ask(putOf("a", "text"));
   report(server, "B", { deed: "failed" });
-  const error = "There is no room left on any server's disk";
+  const error = "There is no room left on any server's disk, or within its --max-bytes and --max-files";
   assertEquals(server.answerTo(request), { type: "PUT", item: "a", status: 507, error });
 });
 
