@@ -50,7 +50,7 @@ export function formatFor(url: URL, message: Message): WebhookBody {
   if (/(^|\.)slack\.com$/.test(hostname)) {
     return json({ text: write(escapeSlack), mrkdwn: false });
   }
-  if (/(^|\.)(discord|discordapp)\.com$/.test(hostname)) {
+  if (isDiscord(url)) {
     return json({ content: write(escapeDiscord), allowed_mentions: { parse: [] } });
   }
   // It refuses unknown fields.
@@ -77,6 +77,8 @@ export async function postMessage(
 ): Promise<void> {
   const { contentType, body } = formatFor(url, message);
   const target = Object.assign(new URL(url), { username: "", password: "" });
+  // Otherwise Discord answers before it has stored the message, and reports no error.
+  if (isDiscord(url)) target.searchParams.set("wait", "true");
   using client = Deno.createHttpClient(authority === undefined ? {} : { caCerts: [authority] });
   const response = await fetch(target, {
     method: "POST",
@@ -101,6 +103,10 @@ function authorizationIn({ username, password }: URL): Record<string, string> {
   if (username === "" && password === "") return {};
   const login = Buffer.from(`${unescape(username)}:${unescape(password)}`);
   return { "Authorization": `Basic ${login.toString("base64")}` };
+}
+
+function isDiscord({ hostname }: URL): boolean {
+  return /(^|\.)(discord|discordapp)\.com$/.test(hostname);
 }
 
 function json(value: unknown): WebhookBody {

@@ -4,6 +4,7 @@ import { formatFor, type Message, postMessage } from "../../../lib/server/news/w
 import { Authority, needsOpenssl } from "../../support/certificate_authority.ts";
 import { freePort } from "../../support/free_port.ts";
 import { testWithNet } from "../../support/permission.ts";
+import { replaceMethod } from "../double.ts";
 
 const message: Message = {
   states: [{
@@ -121,4 +122,17 @@ Deno.test("a long message keeps the title of every problem", () => {
   ) => ({ tone: "warn" as const, title: `${name} is full`, why: ["x".repeat(500)] }));
   const { body } = formatFor(new URL("https://ntfy.example/a"), { ...message, states });
   assertEquals([body.match(/is full/g)?.length, body.match(/x+/g)?.length], [8, 3]);
+});
+
+Deno.test("a message to Discord asks for the result", async () => {
+  const targets: string[] = [];
+  using _ = replaceMethod(globalThis, "fetch", () => (target) => {
+    targets.push(String(target));
+    return Promise.resolve(new Response());
+  });
+  const [message, { signal }] = [{ states: [], page: undefined, signature: "" }, new AbortController()];
+  for (const host of ["discord.com", "a.invalid"]) {
+    await postMessage(new URL(`https://${host}/a?b=1`), message, { signal });
+  }
+  assertEquals(targets, ["https://discord.com/a?b=1&wait=true", "https://a.invalid/a?b=1"]);
 });
