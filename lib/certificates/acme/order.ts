@@ -180,7 +180,15 @@ async function acceptChallenge(account: Account, url: string): Promise<boolean> 
     throw new AcmeError(`The certificate authority offers no HTTP challenge for ${host}`, { host });
   }
   // An earlier order may have begun the check.
-  if (challenge.status !== "processing") await account.post(String(challenge.url), {});
+  if (challenge.status === "processing") return true;
+  try {
+    await account.post(String(challenge.url), {});
+  } catch (error) {
+    if (!(error instanceof AcmeError) || error.more.refusal === undefined) throw error;
+    // The authority may refuse the retry of a request whose answer was lost. The check has begun then.
+    const { status, challenges } = readObject((await account.post(url)).text, url);
+    if (status === "pending" && !objectsIn(challenges).some(({ status }) => status === "processing")) throw error;
+  }
   return true;
 }
 

@@ -195,3 +195,31 @@ testWithNet(
     await assertRejects(order, AcmeError, "status 503");
   },
 );
+
+testWithNet("an order goes on if the authority refuses a repeated challenge that it has begun to check", async () => {
+  for (const hasBegun of [true, false]) {
+    let looks = 0;
+    await using authority = new FakeAuthority({
+      "/order": (url) => ({
+        status: "valid",
+        authorizations: [`${url}/check`],
+        finalize: `${url}/finalize`,
+        certificate: `${url}/pem`,
+      }),
+      "/check": (url) => ({
+        status: ++looks > 2 ? "valid" : "pending",
+        challenges: [{
+          type: "http-01",
+          url: `${url}/challenge`,
+          status: hasBegun && looks > 1 ? "processing" : "pending",
+        }],
+      }),
+      "/pem": () => new Response("the certificate"),
+    });
+    const { directory, failures } = authority;
+    const refusal = Response.json(error("malformed", "Cannot update"), { status: 400 });
+    failures.set("/challenge", [new Response("", { status: 504 }), refusal]);
+    const result = orderCertificate({ key, siteKey, signal, directory, names: ["example.org"], pollMs: 1 });
+    assertMatch(await result.catch(String), hasBegun ? /^the certificate$/ : /Cannot update/);
+  }
+});
