@@ -67,11 +67,11 @@ copy_runtime() {
 unpack() (
   umask 077
   mkdir -p "$1" && chmod 700 "${1%/*}" "$1" || exit 1
-  new=$1/new.$$
+  # Containers that share a cache can have the same process ID.
+  new=$(mktemp -d "$1/new.XXXXXX") || exit 1
   trap 'rm -rf "$new"' EXIT
   trap 'exit 1' HUP INT TERM
   find "$1" -name 'new.*' -prune -mtime +1 -exec rm -rf {} +
-  rm -rf "$new" && mkdir "$new" || exit 1
   tail -c "+$((head_bytes + 1))" <"$self" | head -c "$packed_bytes" |
     gzip -dc >"$new/packed" || exit 1
   end=0
