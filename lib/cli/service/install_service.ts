@@ -171,13 +171,13 @@ export function withoutInvitation(text: string): string {
   return text.split("\n").filter((line) => !names.includes(settingPattern.exec(line)?.[1] ?? "")).join("\n");
 }
 
-const settingPattern = /^\s*(\w+)\s*=\s*(.*?)\s*$/;
+const settingPattern = /^\s*(\w+)\s*=\s*(.*)$/s;
 
 /** A name, and a value that ends on its line: its quotes are closed, and it has no backslash at its end. */
-const wholeSetting = /^[A-Za-z_]\w*\s*=\s*(?:'[^']*'|"(?:[^"\\]|\\.)*"|(?!["'])(?:[^\\]|\\.)*)$/;
+const wholeSetting = /^[A-Za-z_]\w*\s*=\s*(?!\s)(?:'[^']*'|"(?:[^"\\]|\\.)*"|(?!["'])(?:[^\\]|\\.)*)$/;
 
 /** Reads variables as systemd does. */
-function parseSettings(text: string): ReadonlyMap<string, string> {
+export function parseSettings(text: string): ReadonlyMap<string, string> {
   return new Map(
     text.split("\n").map((line) => line.trim()).flatMap((line, index) => {
       if (/^(?:[#;]|$)/.test(line)) return [];

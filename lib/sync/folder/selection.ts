@@ -233,5 +233,25 @@ export async function readIgnoreFile(folder: string): Promise<readonly string[]>
   if (text.includes("\ufffd") || text.includes("\0")) {
     throw new LocalError(`Cannot read the rules in ${JSON.stringify(path)}: save them as UTF-8`);
   }
-  return text.normalize().split(/\r\n?|\n/);
+  const lines = text.normalize().split(/\r\n?|\n/);
+  for (const [index, line] of lines.entries()) {
+    const problem = line.startsWith("#") ? undefined : problemOfPattern(line);
+    if (problem !== undefined) {
+      throw new LocalError(`Cannot use line ${index + 1} of ${JSON.stringify(path)}: ${problem}`);
+    }
+  }
+  return lines;
+}
+
+/** The longest pattern, in characters. */
+const patternLengthMax = 4096;
+
+/** How many inner `**` a pattern may have. Each multiplies the time for a deep path. */
+const globstarsMax = 4;
+
+/** Why a line of `.ringignore` cannot be used. To skip it would upload the files that it is meant for. */
+function problemOfPattern(line: string): string | undefined {
+  if (line.length > patternLengthMax) return `it is longer than ${patternLengthMax} characters`;
+  const globstars = line.split("/").slice(1, -1).filter((part) => /^\*{2,}$/.test(part));
+  return globstars.length > globstarsMax ? `it has /**/ more than ${globstarsMax} times` : undefined;
 }

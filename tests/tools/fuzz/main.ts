@@ -1,5 +1,5 @@
 /**
- * `deno task fuzz [--only decoder|server|http|member] [--frames N] [--seed S]`: sends all kinds of hostile input to
+ * `deno task fuzz [--only NAME] [--frames N] [--seed S]`: sends all kinds of hostile input to
  * the decoders and to real servers.
  */
 import { parseArgs } from "@std/cli";
@@ -8,7 +8,9 @@ import { fuzzDecoder } from "./decoder.ts";
 import { fuzzFlood } from "./flood.ts";
 import { fuzzHttp } from "./http.ts";
 import { fuzzMember } from "./member.ts";
+import { fuzzParsers } from "./parsers.ts";
 import { fuzzServer } from "./server.ts";
+import { fuzzStoredFiles } from "./stored_files.ts";
 
 /** A campaign, and its default number of frames, requests, connections or lies. */
 interface Campaign {
@@ -23,6 +25,8 @@ const campaigns: readonly Campaign[] = [
   { name: "http", frames: 20_000, run: fuzzHttp },
   { name: "flood", frames: 3000, run: fuzzFlood },
   { name: "member", frames: 20_000, run: fuzzMember },
+  { name: "parsers", frames: 50_000, run: fuzzParsers },
+  { name: "files", frames: 2000, run: fuzzStoredFiles },
 ];
 
 const names = campaigns.map(({ name }) => name).join(", ");
