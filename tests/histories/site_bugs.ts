@@ -207,6 +207,27 @@ export const siteBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
+    name: "a rule with a stray colon is read literally",
+    rule: "visitors",
+    file: "lib/files/site/path_table.ts",
+    find: "return { problem: strayColon };",
+    replace: "{}",
+  },
+  {
+    name: "a deploy publishes the server code of another host",
+    rule: "visitors",
+    file: "lib/sync/deploy/other_hosts.ts",
+    find: "files: found.files.filter(stays),",
+    replace: "",
+  },
+  {
+    name: "a job meets an internal error, which the server only logs",
+    rule: "crash",
+    file: "lib/server/new_photos.ts",
+    find: "size >= photoBytesMin &&",
+    replace: "JSON.parse(name) &&",
+  },
+  {
     name: "a stop gives downloads no more time than uploads",
     rule: "visitors",
     file: "lib/server/server.ts",

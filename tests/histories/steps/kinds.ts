@@ -14,6 +14,7 @@ import { fillingDisk } from "./filling_disk.ts";
 import { download, mirror, preview, privateMirror, publish, sync } from "./folders.ts";
 import { guestPut, promote, putHidden } from "./guests.ts";
 import { login, logout } from "./logins.ts";
+import { movedSite } from "./moved_site.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, uncover, undo } from "./past.ts";
 import { lookAt, placelessLink, putFilm } from "./photos.ts";
 import { getLarge, guess, putLarge } from "./pieces.ts";
@@ -107,6 +108,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     fullServerSite,
     changeDomains,
     stopInDownload,
+    movedSite,
     wait,
     remount,
     overfill,
