@@ -1,8 +1,8 @@
 /** The table of all known differences between the releases since 0.9.0 and today's program. Any other one fails. */
 import type { Facts } from "./facts.ts";
 
-/** The commits of 0.9.0, 0.10.0, 1.0.0 and 1.1.0. */
-export const lastReleases = ["31be1fd9", "bc8057f2", "c5a9f00d", "95fd062a"] as const;
+/** The commits of 0.9.0, 0.10.0, 1.0.0, 1.1.0 and 1.2.0. */
+export const lastReleases = ["31be1fd9", "bc8057f2", "c5a9f00d", "95fd062a", "bf8c8f81"] as const;
 
 export type LastRelease = typeof lastReleases[number];
 
@@ -23,7 +23,7 @@ interface Difference {
   readonly patch?: Patch;
 }
 
-const [v09, v010, v10, v11] = lastReleases;
+const [v09, v010, v10, v11, v12] = lastReleases;
 
 export const differences: readonly Difference[] = [
   { release: v09, reason: "releases disagree", what: "`connect({ secret })` and `list(null)` throw a `TypeError`" },
@@ -122,4 +122,7 @@ export const differences: readonly Difference[] = [
     reason: "wrong result",
     what: "`ring restore --from` also restores a database whose only change is a later log",
   },
+  { release: v12, reason: "leak", what: "A password below a path that ends with a colon" },
+  { release: v12, reason: "leak", what: "`ring sync` does not publish `_worker.js`" },
+  { release: v12, reason: "releases disagree", what: "With `--json`, a terminal gets questions again" },
 ];

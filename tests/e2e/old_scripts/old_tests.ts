@@ -16,6 +16,21 @@ interface OldTests {
   readonly patches: readonly Patch[];
 }
 
+const since110: OldTests = {
+  files: {
+    "manual_test.ts": /^the (parser accepts|steps for the loss)/,
+    "readme_test.ts": /Python client|^curl prints|accepts certificates/,
+    "library/library_test.ts": /./,
+    "e2e/clients/recipes_test.ts": /the recipes site,/,
+    "e2e/servers/monitoring_test.ts": /./,
+    "e2e/servers/same_settings_test.ts": /./,
+  },
+  needed: ["tests/support/manual_pages.ts", "test_files/index.html"],
+  patches: [
+    ["e2e/servers/monitoring_test.ts", '.includes("was stopped")', ' !== ""'],
+  ],
+};
+
 export const oldTests: Readonly<Record<LastRelease, OldTests>> = {
   "31be1fd9": {
     files: {
@@ -76,20 +91,8 @@ export const oldTests: Readonly<Record<LastRelease, OldTests>> = {
       ["e2e/monitoring_test.ts", '.includes("was stopped")', ' !== ""'],
     ],
   },
-  "95fd062a": {
-    files: {
-      "manual_test.ts": /^the (parser accepts|steps for the loss)/,
-      "readme_test.ts": /Python client|^curl prints|accepts certificates/,
-      "library/library_test.ts": /./,
-      "e2e/clients/recipes_test.ts": /the recipes site,/,
-      "e2e/servers/monitoring_test.ts": /./,
-      "e2e/servers/same_settings_test.ts": /./,
-    },
-    needed: ["tests/support/manual_pages.ts", "test_files/index.html"],
-    patches: [
-      ["e2e/servers/monitoring_test.ts", '.includes("was stopped")', ' !== ""'],
-    ],
-  },
+  "95fd062a": since110,
+  "bf8c8f81": since110,
 };
 
 /** The files that old tests import, and that have moved: their paths below `tests/`, then and today. */

@@ -277,5 +277,21 @@ const of110: Scenes = {
   },
 };
 
+/** 1.2.0 adds `/_ring/serving`, and a guide. */
+const of120: Scenes = {
+  ...of110,
+  async "guides/move-site.md"(script) {
+    script.reader.save({ ...site, "site/_redirects": "/api/* https://example.org/:splat 200\n/old / 301" });
+    await script.inherit(withSite);
+    await script.type("ring sync site/ --quiet", `${statusOf} ${web}/old`, `${statusOf} ${web}/_ring/serving`);
+  },
+};
+
 /** The scenes, by the commits of their releases. */
-export const scenes = { "31be1fd9": of090, "bc8057f2": of0100, "c5a9f00d": of100, "95fd062a": of110 } as const;
+export const scenes = {
+  "31be1fd9": of090,
+  "bc8057f2": of0100,
+  "c5a9f00d": of100,
+  "95fd062a": of110,
+  "bf8c8f81": of120,
+} as const;

@@ -11,7 +11,7 @@ import { countDifferences, differenceCount, olderVersions } from "./older_versio
 import { programAt, type Release, testReleases, unpack } from "./release.ts";
 
 /** The first release that stores differences, and those since 1.0.0. */
-const withDifferences = { only: ["a824f753", "c5a9f00d", "95fd062a"] } as const;
+const withDifferences = { only: ["a824f753", "c5a9f00d", "95fd062a", "bf8c8f81"] } as const;
 
 const expected = olderVersions();
 

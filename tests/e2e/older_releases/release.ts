@@ -28,6 +28,7 @@ export const releases = [
   "bc8057f2",
   "c5a9f00d",
   "95fd062a",
+  "bf8c8f81",
 ] as const;
 
 /** The releases that have mirrors, and a household in their archive. */
@@ -38,6 +39,7 @@ export const releasesWithHousehold: readonly Release[] = [
   "bc8057f2",
   "c5a9f00d",
   "95fd062a",
+  "bf8c8f81",
 ];
 
 /** The releases that change files one by one, so that a ring with one of them cannot undo a command. */
