@@ -3,7 +3,6 @@
  * goes on. All servers store the same files, so a file that stopped one server would stop them all.
  */
 import { BoundedMap } from "./bounded_map.ts";
-import { logger } from "./log.ts";
 
 /** The answer to a request that has met an internal error. The error itself may have private names. */
 export const internalRefusal = { status: 500, error: "This server has failed; its log has the reason" } as const;
@@ -14,9 +13,9 @@ const repeatMs = 60_000;
 /** How many different lines are remembered. */
 const linesMax = 100;
 
-const log = logger("server");
-
 class InternalErrors {
+  /** Set by `configureLog`. Until then, nothing is logged. */
+  log: Record<"error" | "debug", (line: string) => void> | undefined;
   readonly #loggedAt = new BoundedMap<string, number>(linesMax);
 
   /** Logs an error, and with `--verbose` its stack. `purpose` completes the sentence "Cannot …". */
@@ -24,8 +23,8 @@ class InternalErrors {
     const [line, now] = [`Cannot ${purpose}: internal error: ${String(error)}`, performance.now()];
     if (now - (this.#loggedAt.get(line) ?? -Infinity) < repeatMs) return;
     this.#loggedAt.set(line, now);
-    log.error(line);
-    if (error instanceof Error && error.stack !== undefined) log.debug(error.stack);
+    this.log?.error(line);
+    if (error instanceof Error && error.stack !== undefined) this.log?.debug(error.stack);
   }
 
   /** Calls `work`, and reports its error instead of throwing it. */

@@ -16,6 +16,7 @@ import {
   type TextFormatterOptions,
 } from "@logtape/logtape";
 import { sendClientLog } from "./client_log.ts";
+import { internalErrors } from "./internal_errors.ts";
 
 /** How logs are written: a line of text each, or a JSON object on a line each. */
 export const logFormats = ["text", "json"] as const;
@@ -88,6 +89,7 @@ export function configureLog({ verbose, format, quiet = false, isJournal = false
   isVerbose = verbose;
   isJson = format === "json";
   sendClientLog(logger("client").debug);
+  internalErrors.log = logger("server");
   configureSync({
     reset: true,
     sinks: { stderr: (record) => console.error(priorityOf(record) + formatter(record).trimEnd()) },

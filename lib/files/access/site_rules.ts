@@ -21,7 +21,6 @@ import {
 import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { Readers } from "../../ring/request.ts";
-import { logger } from "../../runtime/log.ts";
 import type { BodyReader } from "../../storage/store.ts";
 import { isInRing, type Refusal } from "../backend.ts";
 import { ByteCache } from "../byte_cache.ts";
@@ -61,8 +60,6 @@ export type FoundProtection = Protection | Problem | undefined;
 /** How many `_headers` are remembered with their older versions. */
 const pastHeadersMax = 1000;
 
-const log = logger("http");
-
 type FoundHeaders = SiteHeaders | Problem | undefined;
 
 /** The rules of one site, as far as this server has them. */
@@ -73,6 +70,8 @@ export interface Rules {
 
 /** The rules of all sites of one web front, by the folder of each: empty, or with a slash at the end. */
 export class SiteRules {
+  /** Logs a sentence about lines that cannot be used. */
+  onIgnored: ((sentence: string) => void) | undefined;
   readonly #backend: Backend;
   readonly #files: FileCache<undefined>;
   readonly folders: PrivateFolders;
@@ -122,7 +121,7 @@ export class SiteRules {
   #logIgnored<Parsed extends SiteHeaders | Redirects | undefined>({ name, sha256 }: FileRecord, rules: Parsed): Parsed {
     if (rules === undefined || rules.problems.length === 0 || this.#logged.get(name) === sha256) return rules;
     this.#logged.set(name, sha256);
-    for (const line of describeIgnored(name, rules.problems)) log.warn(line);
+    for (const line of describeIgnored(name, rules.problems)) this.onIgnored?.(line);
     return rules;
   }
 

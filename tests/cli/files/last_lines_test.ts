@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { printLastLines } from "../../../lib/cli/files/last_lines.ts";
 import { previewUrls } from "../../../lib/cli/files/publish.ts";
+import { refusal } from "../../../lib/client/answer.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import type { SiteAddress } from "../../../lib/ring/request.ts";
 import { canUndo, commonName, urlOf } from "../../../lib/sync/places.ts";
@@ -81,16 +82,21 @@ Deno.test("a site with a service worker is previewed at another origin, if its s
 });
 
 const refusals = {
-  "older versions": new RingError("failed", "Cannot undo a command: this server is still getting the older versions"),
+  "older versions": refusal({
+    type: "PLAN",
+    status: 409,
+    steps: [],
+    error: "This server is still getting the older versions",
+  }, { type: "PLAN", undo: "", after: "" }),
   "files": new RingError("unavailable", "Cannot undo a command: no server that holds every file can be reached"),
 };
 
-for (const [lacking, refusal] of Object.entries(refusals)) {
+for (const [lacking, error] of Object.entries(refusals)) {
   testAsOwner(`a change ends without an error at a server that still fetches ${lacking}`, async (owner) => {
     const context = owner.context();
     context.beginCommand("delete a.txt");
     const connect = context.connect.bind(context);
-    context.connect = async () => Object.assign(await connect(), { findLost: () => Promise.reject(refusal) });
+    context.connect = async () => Object.assign(await connect(), { findLost: () => Promise.reject(error) });
     await printLastLines(context, { outcome: { json: {} }, names: ["a.txt"] });
     assertEquals(context.output.split("\n")[0], `to take this back: ring undo ${context.commandId}`);
   });
