@@ -37,7 +37,8 @@ export class SharedNotes {
   #read: { readonly version?: string; readonly stamp: string; readonly fields: Fields } = { stamp: "", fields: {} };
   /** The last change of each field, until the ring has stored it. */
   readonly #unsaved = new Map<string, Change>();
-  #saveAt = -Infinity;
+  /** The last write that has failed. Another list of members may let it succeed, as when this server has joined. */
+  #failed: { readonly at: number; readonly listVersion: number } | undefined;
 
   constructor(backend: Backend, { name, now }: { readonly name: string; readonly now: () => number }) {
     this.#backend = backend;
@@ -85,7 +86,8 @@ export class SharedNotes {
   }
 
   async #save(): Promise<void> {
-    if (this.isSaved || this.#now() < this.#saveAt) return;
+    const { listVersion } = this.#backend;
+    if (this.isSaved || (this.#failed?.listVersion === listVersion && this.#now() < this.#failed.at + againMs)) return;
     try {
       await new OwnFiles(this.#backend).change(
         this.#name,
@@ -96,7 +98,7 @@ export class SharedNotes {
     } catch (error) {
       if (!(error instanceof ResourceError)) throw error;
       log.debug(() => `Cannot store ${this.#name}: ${error.message}`);
-      this.#saveAt = this.#now() + againMs;
+      this.#failed = { at: this.#now(), listVersion };
     }
   }
 

@@ -1,8 +1,10 @@
 import { assertEquals } from "@std/assert";
+import { ResourceError } from "../../../lib/files/backend.ts";
 import { OwnFiles } from "../../../lib/files/own_files.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { SharedNotes } from "../../../lib/server/news/shared_notes.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
+import { replaceMethod } from "../double.ts";
 
 const name = ownNames.sentProblems;
 
@@ -21,3 +23,16 @@ for (const isFull of [false, true]) {
     }
   });
 }
+
+Deno.test("a note that was refused before the server had joined is stored as soon as it has", async () => {
+  const backend = new FakeBackend();
+  const notes = new SharedNotes(backend, { name, now: () => 0 });
+  {
+    const refusal = new ResourceError(503, "This server is not in the ring yet");
+    using _ = replaceMethod(OwnFiles.prototype, "change", () => () => Promise.reject(refusal));
+    await notes.change("senders", () => ({ senders: ["a"] }));
+  }
+  assertEquals([await notes.read(), notes.isSaved], [{ senders: ["a"] }, false]);
+  backend.listVersion++;
+  assertEquals([await notes.read(), notes.isSaved], [{ senders: ["a"] }, true]);
+});
