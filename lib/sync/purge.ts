@@ -4,7 +4,7 @@ import { assertFewEnough } from "../client/files_limit.ts";
 import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
 import { movedTo } from "../protocol/records/move.ts";
-import { isHeadersFile, quoteText } from "../protocol/records/name.ts";
+import { isHeadersFile, quotePath } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { type Stamp, stampMillis, stampZero } from "../ring/stamp.ts";
 import { type NamedFile, splitIntoFiles } from "../storage/versions/named_files.ts";
@@ -25,7 +25,7 @@ export async function listPurged(client: RingClient, folder: string): Promise<re
     }
   }
   if (names.size > 0) return [...names].sort();
-  const text = `Cannot find ${quoteText(folder)}: the ring has no such folder, and no older versions of one`;
+  const text = `Cannot find ${quotePath(folder)}: the ring has no such folder, and no older versions of one`;
   throw new RingError("notFound", text);
 }
 

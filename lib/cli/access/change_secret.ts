@@ -12,7 +12,7 @@ import { JoinedRings } from "../../library/joined_rings.ts";
 import { computerPassword } from "../../protocol/own_files/computer.ts";
 import { decodeMount, encodeMount, mountedFolderOf } from "../../protocol/own_files/mount.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
-import { printable, quoteText } from "../../protocol/records/name.ts";
+import { printable, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { entranceOf, reachableAddresses } from "../../protocol/wire/entrances.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
@@ -208,7 +208,7 @@ function keepSecret(context: CommandContext, { change, given }: { change: Change
     if (!Deno.statSync(secretFile).isFile) return own;
     Deno.writeTextFileSync(secretFile, line);
   } catch (error) {
-    context.warn(`Cannot write ${quoteText(secretFile)}: ${error instanceof Error ? error.message : error}`);
+    context.warn(`Cannot write ${quotePath(secretFile)}: ${error instanceof Error ? error.message : error}`);
     return own;
   }
   Deno.removeSync(own);

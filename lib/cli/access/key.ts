@@ -6,7 +6,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { type AccessKey, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
-import { foldersAbove, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { entranceOf } from "../../protocol/wire/entrances.ts";
 import { computerIn } from "../../protocol/wire/secret.ts";
 import { isHidden } from "../../ring/address.ts";
@@ -198,7 +198,7 @@ async function reportIfMistyped(
   );
   const similar = nearest(folder, folders.map((other) => other.toLowerCase()));
   const meant = findMeantAmong(folder, folders) ?? folders.find((other) => other.toLowerCase() === similar);
-  const text = `There is no folder ${quoteText(folder)} yet`;
+  const text = `There is no folder ${quotePath(folder)} yet`;
   if (meant !== undefined) context.remark(`${text}. If you meant ${quoteText(meant)}, add the key again`);
   else if (Deno.stdout.isTerminal()) context.remark(text);
 }

@@ -3,7 +3,7 @@ import type { RingClient } from "../../client/client.ts";
 import type { ReaderMap } from "../../client/reader_map.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
-import { foldersOf, isFolderName, isHeadersFile, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { foldersOf, isFolderName, isHeadersFile, isWithin, quotePath, quoteText } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../ring/request.ts";
 import { askYesNo, mayAsk } from "../../runtime/question.ts";
 import { nameMirror } from "../../status/mirrors.ts";
@@ -175,7 +175,7 @@ async function reportEmpty(
     if (!(await context.ask((client) => client.list(folder).next())).done) continue;
     const meant = await context.ask((client) => findMeant(client, folder));
     const done = verb === "private" ? "closed" : "opened";
-    const text = `${quoteText(folder)} has no files yet, so none was ${done}`;
+    const text = `${quotePath(folder)} has no files yet, so none was ${done}`;
     if (meant === undefined) context.remark(text);
     else context.warn(`${text}. Did you mean ${quoteText(meant)}? Then type: ring ${verb} ${shellWord(meant)}`);
     if (meant !== undefined) found.push(meant);

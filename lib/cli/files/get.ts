@@ -3,7 +3,7 @@ import { basename, dirname, join } from "node:path";
 import type { Download, GetOptions, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
-import { isFolderName, nameError, quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { releasesWithout } from "../../ring/abilities.ts";
 import { countText } from "../../runtime/counts.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
@@ -304,7 +304,7 @@ async function saveFiles(
         tally.files.push({ name, output, size, sha256 });
         context.printFile(`got ${name} ${sizeText(size)}, in ${output}`);
       } catch (error) {
-        tally.fail({ name }, localFailure(error, `write ${quoteText(output)}`));
+        tally.fail({ name }, localFailure(error, `write ${quotePath(output)}`));
       }
     }
   } catch (error) {

@@ -8,7 +8,7 @@ import { collectFiles } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { isFolderName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
@@ -142,7 +142,7 @@ export async function moveFiles(
     } else if (result.error instanceof LeftOutError) {
       // A folder moves as a whole.
       const { file, reason } = result.error;
-      throw new RingError("conflict", `Nothing was changed, because of ${quoteText(file)}: ${reason}`);
+      throw new RingError("conflict", `Nothing was changed, because of ${quotePath(file)}: ${reason}`);
     } else {
       const { name } = step.from;
       tally.fail({ name }, result.error, `${quoteText(name)} stays where it is: `);

@@ -3,7 +3,7 @@
  * (`deploy_plan.ts` beside it), and then carries out or prints the steps (`sync_steps.ts`).
  */
 import { basename, join, resolve } from "node:path";
-import { isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
+import { isOwnFile, nameError, quotePath } from "../../protocol/records/name.ts";
 import { describeMissing, planDeploy, restBefore, restMs } from "../../sync/deploy/deploy_plan.ts";
 import { findMisplacedRules } from "../../sync/deploy/misplaced_rules.ts";
 import { needsForecast, planReaders } from "../../sync/deploy/no_site_folder/deploy_readers.ts";
@@ -129,7 +129,7 @@ async function watch(context: CommandContext, { folder, all }: SyncOptions): Pro
   try {
     return await WatchedFolder.watch(folder, { scope: all ? "all" : "site", warn });
   } catch (cause) {
-    throw localFailure(cause, `watch ${quoteText(folder)}`);
+    throw localFailure(cause, `watch ${quotePath(folder)}`);
   }
 }
 
@@ -140,7 +140,7 @@ async function syncOnce(context: CommandContext, wanted: SyncOptions, watched?: 
   const { folder, to } = wanted;
   const info = statOf(folder);
   if (info?.isDirectory === false) {
-    throw new UsageError(`Cannot sync ${quoteText(folder)}, as it is a file: use ring put`, "ring sync");
+    throw new UsageError(`Cannot sync ${quotePath(folder)}, as it is a file: use ring put`, "ring sync");
   }
   // The error about a missing folder needs no server.
   const prefix = to ?? (info && (await context.status()).site) ?? "";
@@ -163,7 +163,7 @@ async function assertIsSite(
   if (!isOther && statOf(join(folder, ownFolder)) === undefined) return;
   const reason = isOther ? `the ring has a folder ${name}` : "it is a mirror";
   throw new LocalError(
-    `Nothing was synced: ${quoteText(folder)} would replace the site, and be public, but ${reason}. ` +
+    `Nothing was synced: ${quotePath(folder)} would replace the site, and be public, but ${reason}. ` +
       `If it is the site, add --to ${site}${isOther ? `; otherwise --to ${shellWord(name)}` : ""}`,
   );
 }
@@ -223,7 +223,7 @@ async function awaitRest(
   const lack = describeMissing(plan, { sides, prefix });
   if (lack !== undefined) {
     throw new LocalError(
-      `Nothing was synced, as ${quoteText(folder)} ${lack}: perhaps a program is building it; ` +
+      `Nothing was synced, as ${quotePath(folder)} ${lack}: perhaps a program is building it; ` +
         "to delete files all the same, leave out --watch",
     );
   }
@@ -237,7 +237,7 @@ function assertHasFiles({ wanted: { folder, prefix }, seen: { files, listed }, p
   if (files.length > 0 || plan.deleted.length === 0) return;
   const place = plan.sides.records.length < listed.length ? "NAME..." : prefix || "/";
   throw new LocalError(
-    `Nothing was synced, as ${quoteText(folder)} has no files to upload: perhaps its build has failed, ` +
+    `Nothing was synced, as ${quotePath(folder)} has no files to upload: perhaps its build has failed, ` +
       `or a disk is not mounted. To delete all files: ring delete ${place}`,
   );
 }

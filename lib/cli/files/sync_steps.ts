@@ -5,7 +5,7 @@ import { optional } from "../../protocol/field.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
 import type { ExclusionReason } from "../../protocol/records/excluded_names.ts";
 import { isHashedName } from "../../protocol/records/hashed_name.ts";
-import { isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { isHeadersFile, quotePath } from "../../protocol/records/name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import type { Verdict } from "../../ring/request.ts";
 import { numberText } from "../../runtime/counts.ts";
@@ -133,7 +133,7 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   }
   const opensNew = plan.mayBeNoSite && putNames.length > 0;
   if (opensNew) {
-    uploads.warn([`${quoteText(folder)} has no index.html, but has gone to the public site. ${otherFolderAdvice}`]);
+    uploads.warn([`${quotePath(folder)} has no index.html, but has gone to the public site. ${otherFolderAdvice}`]);
   }
   const [put, gone, same] = [putNames.length, deleted.length, plan.sameCount].map(numberText);
   const summary = `${folder}: ${put} put, ${gone} deleted, ${same} unchanged${prefix && ` in ${prefix}`}`;
@@ -169,7 +169,7 @@ function judgeSync(context: CommandContext, sync: PlannedSync): Promise<Verdict>
 /** Asks the user before a deploy that may be a mistake. Throws a {@linkcode LocalError} unless it may go on. */
 async function confirmSync(context: CommandContext, sync: PlannedSync): Promise<void> {
   const { wanted, seen: { found, status }, plan, forecast } = sync;
-  const source = quoteText(wanted.folder);
+  const source = quotePath(wanted.folder);
   if (plan.mayBeNoSite && mayAsk()) {
     const verdict = await judgeSync(context, sync);
     assertAccepted(verdict);

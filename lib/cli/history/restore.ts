@@ -5,7 +5,7 @@ import { keepMovedFiles } from "../../files/history/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
 import { emptyMirrorList, type ListedMirror } from "../../protocol/own_files/mirror_list.ts";
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
-import { isFolderName, quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
 import { logsOf } from "../../protocol/records/sqlite_files.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
@@ -255,7 +255,7 @@ export async function restoreFiles(
   const json = { name, at: new Date(time) };
   confirmMirrors(context, { prefix, steps, mirrors, asks: mayAsk({ yes, dryRun }) });
   const earlier = steps.find(({ item, to }) => to && to.name.normalize() !== item.normalize())?.to?.name;
-  if (earlier !== undefined) context.remark(`At that time, its name was ${quoteText(earlier)}`);
+  if (earlier !== undefined) context.remark(`At that time, its name was ${quotePath(earlier)}`);
   if (dryRun) return await printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
   // A database and its logs change together, or not at all.
@@ -362,7 +362,7 @@ async function assertExisted(
   const earlier = await findEarlierFolder(client, name, { since: time });
   if (earlier !== undefined) {
     const way = `ring restore ${shellWord(earlier)} --at ${new Date(time).toISOString()}`;
-    const reason = `its files were moved here later, from ${quoteText(earlier)}. To restore that folder: ${way}`;
+    const reason = `its files were moved here later, from ${quotePath(earlier)}. To restore that folder: ${way}`;
     throw new RingError("notFound", `Cannot restore ${quoteText(name)}: ${reason}`);
   }
   const hint = deletions === 0 ? "" : `; to delete it, use ring delete ${name}`;

@@ -7,7 +7,7 @@
  */
 import { join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { numberText } from "../../runtime/counts.ts";
 import type { BackedFile } from "../../sync/backup/backup_list.ts";
@@ -78,9 +78,9 @@ async function findWhole(
     const path = join(folder, file.path);
     try {
       if (await hashFile(path) === file.sha256) return file;
-      context.warn(`${quoteText(path)} was damaged or changed since the backup`);
+      context.warn(`${quotePath(path)} was damaged or changed since the backup`);
     } catch (error) {
-      const failure = localFailure(error, `read ${quoteText(path)}`);
+      const failure = localFailure(error, `read ${quotePath(path)}`);
       if (!(failure instanceof Error)) throw failure;
       context.warn(failure.message);
     }

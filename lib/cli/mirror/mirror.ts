@@ -5,7 +5,7 @@ import { basename } from "node:path";
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { JoinedRings } from "../../library/joined_rings.ts";
-import { printable, quoteText } from "../../protocol/records/name.ts";
+import { printable, quotePath } from "../../protocol/records/name.ts";
 import { ConnectionError } from "../../protocol/wire/byte_stream.ts";
 import type { Fingerprint } from "../../protocol/wire/fingerprint.ts";
 import { HandshakeError } from "../../protocol/wire/protocol_error.ts";
@@ -151,7 +151,7 @@ export async function mirrorFolder(
     ? await waitForRing(() => reachRing(context), { context, signal, clock, waitsIf: isCut })
     : undefined;
   if (data !== undefined && !isServerFolder(data)) {
-    throw new LocalError(`Cannot use --data ${quoteText(data)}: it is not the folder of a ring server`);
+    throw new LocalError(`Cannot use --data ${quotePath(data)}: it is not the folder of a ring server`);
   }
   prepareFolder(folder, { dryRun });
   const choose = (state: MirrorState) => prepareRing(context, flags, { state, status, signal, clock });
@@ -240,7 +240,7 @@ async function isFirstStart(folder: string): Promise<boolean> {
     await assertNotNested(folder);
     return true;
   } catch (error) {
-    throw localFailure(error, `mirror ${quoteText(folder)}`);
+    throw localFailure(error, `mirror ${quotePath(folder)}`);
   }
 }
 
@@ -278,7 +278,7 @@ async function prepareRing(
   const before = placeIn(state);
   if (before === undefined && flags.from === undefined && !flags.isPrivate && hasSeal(path)) {
     throw new LocalError(
-      `The state of ${quoteText(path)} is lost, so say again what it mirrors: add --private or --to NAME/, ` +
+      `The state of ${quotePath(path)} is lost, so say again what it mirrors: add --private or --to NAME/, ` +
         "as at its first start, or --to / for the whole ring",
     );
   }
@@ -416,11 +416,11 @@ function prepareFolder(folder: string, { dryRun }: { dryRun: boolean }): void {
     }
     const names = [...Deno.readDirSync(folder)].map(({ name }) => name);
     if (isDataDirectory(names)) {
-      throw new LocalError(`Cannot mirror ${quoteText(folder)}: it is the folder of a ring server`);
+      throw new LocalError(`Cannot mirror ${quotePath(folder)}: it is the folder of a ring server`);
     }
     if (!dryRun) makeOwnFolder(folder);
   } catch (error) {
-    throw localFailure(error, `mirror ${quoteText(folder)}`);
+    throw localFailure(error, `mirror ${quotePath(folder)}`);
   }
 }
 
@@ -531,8 +531,8 @@ function openState(folder: string, { dryRun }: { dryRun: boolean }): MirrorState
   } catch (cause) {
     const reason = messageOf(cause);
     const text = reason.includes("locked")
-      ? `Another ring mirror uses ${quoteText(folder)}`
-      : `Cannot use ${quoteText(path)}: ${reason}; delete it, and both sides are compared again`;
+      ? `Another ring mirror uses ${quotePath(folder)}`
+      : `Cannot use ${quotePath(path)}: ${reason}; delete it, and both sides are compared again`;
     throw new LocalError(text, { cause });
   }
 }

@@ -10,7 +10,7 @@
  * taken the secret from `RING_SECRET`.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback } from "../../ring/address.ts";
@@ -66,10 +66,10 @@ export async function keepRingsApart(joining: Joining, given: ServerOptions): Pr
   const options = { ...given, previous };
   if (!await isOtherRing(joining, options)) return;
   const { folder } = joining;
-  const question = `${quoteText(folder)} has the files of another ring than that of ` +
+  const question = `${quotePath(folder)} has the files of another ring than that of ` +
     `${options.previous}. Merge them? They can replace or delete files there, and become public`;
   if (agrees(question)) return;
-  const kept = quoteText(setAside(folder));
+  const kept = quotePath(setAside(folder));
   log.warn(
     `This server joins without the files of its former ring. They are kept in ${kept}: ` +
       `\`ring server --data ${kept} --port 0\` shows them, and --merge beside --join would have added them`,
@@ -172,6 +172,6 @@ function setAside(folder: string): string {
     for (const changed of [kept, folder]) syncDirectory(changed);
     return kept;
   } catch (error) {
-    throw localFailure(error, `move the files of the former ring to ${quoteText(kept)}`);
+    throw localFailure(error, `move the files of the former ring to ${quotePath(kept)}`);
   }
 }

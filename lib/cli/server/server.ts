@@ -1,7 +1,7 @@
 /** `ring server`: runs a server until a signal or `ring leave` stops it. */
 import { makeInvitation } from "../../client/invitation.ts";
 import { optional } from "../../protocol/field.ts";
-import { printable, quoteText } from "../../protocol/records/name.ts";
+import { printable, quotePath } from "../../protocol/records/name.ts";
 import { type Credentials, dayOf } from "../../protocol/wire/credentials.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, parseAddress } from "../../ring/address.ts";
@@ -280,7 +280,7 @@ function openAccessLog({ accessLog: path, accessLogFormat }: ServeCommand): Acce
   try {
     return path === undefined ? undefined : new AccessLog(path, accessLogFormat);
   } catch (cause) {
-    throw localFailure(cause, `write the access log ${quoteText(path ?? "")}`);
+    throw localFailure(cause, `write the access log ${quotePath(path ?? "")}`);
   }
 }
 
@@ -325,7 +325,7 @@ async function withWebhookAuthority(command: ServeCommand): Promise<ServeCommand
   if (options.notify === undefined || path === undefined) return command;
   const authority = await readTextFile(path, "CA certificate");
   if (!authority.includes("-----BEGIN CERTIFICATE-----")) {
-    throw new LocalError(`${quoteText(path)} has no certificate: --notify-ca needs one in PEM format`);
+    throw new LocalError(`${quotePath(path)} has no certificate: --notify-ca needs one in PEM format`);
   }
   return { ...command, options: { ...options, notify: { ...options.notify, authority } } };
 }

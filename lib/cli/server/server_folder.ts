@@ -17,7 +17,7 @@
  */
 import { basename, resolve } from "node:path";
 import { optional } from "../../protocol/field.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
 import { type Address, parseAddress, portDefault } from "../../ring/address.ts";
@@ -135,7 +135,7 @@ function namesIn(folder: string): readonly string[] {
     return [...Deno.readDirSync(folder)].map(({ name }) => name);
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return [];
-    throw localFailure(error, `read ${quoteText(folder)}`);
+    throw localFailure(error, `read ${quotePath(folder)}`);
   }
 }
 
@@ -225,7 +225,7 @@ export function saveFlags(folder: string, flags: SavedFlags): void {
       if (line === undefined) Deno.removeSync(path);
       else writePrivateFile(path, line);
     } catch (error) {
-      throw error instanceof LocalError ? error : localFailure(error, `remove ${quoteText(path)}`);
+      throw error instanceof LocalError ? error : localFailure(error, `remove ${quotePath(path)}`);
     }
   }
 }

@@ -8,7 +8,7 @@
 import { dirname, isAbsolute } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { optional } from "../../protocol/field.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { logger } from "../../runtime/log.ts";
 import { system } from "../../runtime/system/system.ts";
 import { ServerError } from "../../server/options.ts";
@@ -80,7 +80,7 @@ export async function startAtHome<Started>(
 
 /** Waits until the last process of this server has ended, or has taken too long. */
 async function waitForStop(folder: string): Promise<void> {
-  log.info(`The last server in ${quoteText(folder)} is stopping; waiting for up to ${stopMsMax / 1000} s`);
+  log.info(`The last server in ${quotePath(folder)} is stopping; waiting for up to ${stopMsMax / 1000} s`);
   const giveUpAt = performance.now() + stopMsMax;
   while (isStopping(folder) && performance.now() < giveUpAt) await delay(lookMs);
 }
@@ -107,7 +107,7 @@ function warnIfDiskMayLack(command: ServeCommand): void {
   const { directory = "" } = command.data === "memory" ? {} : command.data ?? {};
   if (!isAbsolute(directory) || isNewcomer(command) || exists(dirname(directory))) return;
   log.warn(
-    `There is no folder ${quoteText(dirname(directory))}, so this server starts a new, empty ring ` +
+    `There is no folder ${quotePath(dirname(directory))}, so this server starts a new, empty ring ` +
       "there. If it had files, stop it, and mount their disk",
   );
 }
@@ -167,6 +167,6 @@ function explain(error: ServerError, { folder, port }: Home): ServerError {
   // Only the ring's port has an error of this class. That of a port for HTTP names its own flag.
   if (!(error.cause instanceof Deno.errors.AddrInUse)) return error;
   const remedy = `stop the program that has it, which \`${system.portsCommand}\` shows, or add --port PORT ` +
-    `--data ${quoteText(folder)}`;
+    `--data ${quotePath(folder)}`;
   return new ServerError(error.kind, `${error.message}: ${remedy}`, { cause: error.cause });
 }

@@ -1,6 +1,6 @@
 /** Keeps the service from starting without its data: it would be an empty ring with a new secret, or a new member. */
 import { resolve } from "node:path";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { runningFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { isInUse } from "../../storage/disk/data_directory.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -37,7 +37,7 @@ export function assertNoDataLeft(
     if (next === undefined || isNewcomer(command)) return;
     throw new LocalError(
       `The server's files are missing in ${
-        quoteText(running)
+        quotePath(running)
       }: mount their disk, or name their new folder with --data. ` +
         "If they are lost, add --join with an invitation to `sudo ring service --install`. " +
         `To start an empty ring, remove ${runningFile}`,
@@ -47,8 +47,8 @@ export function assertNoDataLeft(
     ? ""
     : `To move them, stop the service, and type sudo mv -T ${shellWord(running)} ${shellWord(next)} first. `;
   throw new LocalError(
-    `${next === undefined ? "In memory" : `In ${quoteText(next)}`}, the server would start without its files: ` +
-      `add --data ${quoteText(running)} to \`sudo ring service --install\`. ${move}` +
+    `${next === undefined ? "In memory" : `In ${quotePath(next)}`}, the server would start without its files: ` +
+      `add --data ${quotePath(running)} to \`sudo ring service --install\`. ${move}` +
       `To start without them, remove ${runningFile}`,
   );
 }

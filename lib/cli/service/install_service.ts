@@ -8,7 +8,7 @@
  * 4. Removes the invitation from the settings. With it, a server without its data disk would join as a new one.
  * 5. Prints the problems of the ring. They do not change the exit code: a failure means that nothing was installed.
  */
-import { printable, quoteText } from "../../protocol/records/name.ts";
+import { printable, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { readVariable } from "../../runtime/permissions.ts";
 import { mayAsk } from "../../runtime/question.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
@@ -52,7 +52,7 @@ export async function installServer(
   assertNoFlagLost(before.get(unitFile) ?? "", variables);
   const hasPackageUnit = isPackaged(program);
   if (!hasPackageUnit && isPackaged(packagedProgram)) {
-    throw new LocalError(`${quoteText(program)} hides the program of the package: remove it, and repeat this command`);
+    throw new LocalError(`${quotePath(program)} hides the program of the package: remove it, and repeat this command`);
   }
   makeUser();
   checkFiles(command, { folder: "/", report: context });

@@ -7,7 +7,7 @@
 import { hash } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
 import { optional } from "../../protocol/field.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { escapeXml } from "../../protocol/xml.ts";
 import { fullBuildText, isPlainBuild, readVariable } from "../../runtime/permissions.ts";
 import { userFolder } from "../../runtime/system/files.ts";
@@ -147,7 +147,7 @@ function printServer(
 function findPrivateProgram(program: string): string | undefined {
   const part = privatePartOf(program);
   return part &&
-    `The service cannot run ${quoteText(program)}, as ${quoteText(part)} is private. Install ring ` +
+    `The service cannot run ${quotePath(program)}, as ${quotePath(part)} is private. Install ring ` +
       "for all users, as with sudo sh install.sh, and repeat this command";
 }
 

@@ -1,6 +1,6 @@
 /** The flags of a command as a service needs them: it runs in another folder, and as another user. */
 import { dirname, resolve } from "node:path";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { isDataDirectory } from "../../storage/disk/data_directory.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -81,14 +81,14 @@ export function checkFiles(command: ServeCommand, { folder, report }: { folder: 
     : ignoring(unreadable, () => Array.from(Deno.readDirSync(dataFolder))) ?? [];
   const others = names.map(({ name }) => name).filter((name) => name !== "lost+found" && name !== "secret");
   if (dataFolder !== undefined && others.length > 0 && !isDataDirectory(others)) {
-    const own = quoteText(`${dataFolder}/ring`);
+    const own = quotePath(`${dataFolder}/ring`);
     throw new LocalError(
-      `${quoteText(dataFolder)} has other files. The server needs a folder of its own: --data ${own}`,
+      `${quotePath(dataFolder)} has other files. The server needs a folder of its own: --data ${own}`,
     );
   }
   for (const path of [command.secretFile, command.tls?.key].filter((path) => path !== undefined)) {
     const { mode, uid, gid } = ignoring(unreadable, () => Deno.statSync(resolve(folder, path))) ?? {};
     if (uid !== 0 || ((mode ?? 0) & (gid === 0 ? 0o004 : 0o044)) !== 0) continue;
-    report.warn(`The service runs as the user ring, and cannot read ${quoteText(path)} until: sudo chown ring ${path}`);
+    report.warn(`The service runs as the user ring, and cannot read ${quotePath(path)} until: sudo chown ring ${path}`);
   }
 }

@@ -1,6 +1,6 @@
 /** Writes the files of a service, for `ring service --install`. */
 import { dirname } from "node:path";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
 import { exists, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
@@ -29,7 +29,7 @@ export function writeFiles(files: Files): void {
         if (path !== settingsFile) Deno.chmodSync(path, 0o644);
       }
     } catch (error) {
-      throw error instanceof LocalError ? error : localFailure(error, `write ${quoteText(path)}`);
+      throw error instanceof LocalError ? error : localFailure(error, `write ${quotePath(path)}`);
     }
   }
   systemctl("daemon-reload");

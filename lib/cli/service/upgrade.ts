@@ -15,7 +15,7 @@ import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { dirname, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath, quoteText } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { countText } from "../../runtime/counts.ts";
 import { fullBuildText, isPlainBuild } from "../../runtime/permissions.ts";
@@ -124,7 +124,7 @@ async function upgradeOrCheck(given: GivenFlags, say: Say): Promise<JsonFields> 
     throw given.error(text);
   }
   if (file !== undefined && existsSync(file) && Deno.statSync(file).isDirectory) {
-    throw new LocalError(`${quoteText(file)} is a folder: name the new program in it`);
+    throw new LocalError(`${quotePath(file)} is a folder: name the new program in it`);
   }
   if (file === undefined && data !== undefined) return await expand(findData(data), say);
   if (isPlainBuild) throw new LocalError(fullBuildText("`ring upgrade`"));
@@ -139,7 +139,7 @@ async function upgradeOrCheck(given: GivenFlags, say: Say): Promise<JsonFields> 
 }
 
 async function expand(folder: string, say: Say): Promise<JsonFields> {
-  if (isInUse(folder)) throw new LocalError(`Stop the server first: it uses ${quoteText(folder)}`);
+  if (isInUse(folder)) throw new LocalError(`Stop the server first: it uses ${quotePath(folder)}`);
   const format = await expandData(folder).catch((error) => {
     throw localFailure(error, "store the versions whole");
   });
@@ -188,22 +188,22 @@ async function upgrade(
   const program = attempt("find the program", () => Deno.realPathSync(service?.program ?? programPath()));
   if (existsSync(`${dirname(program)}/ring.js`)) {
     throw new LocalError(
-      `npm has installed ${quoteText(program)}: upgrade it with npm install -g FILE, and restart the server`,
+      `npm has installed ${quotePath(program)}: upgrade it with npm install -g FILE, and restart the server`,
     );
   }
   if (isPackaged(program)) {
-    throw new LocalError(`apt has installed ${quoteText(program)}: upgrade it with sudo apt install ./FILE.deb`);
+    throw new LocalError(`apt has installed ${quotePath(program)}: upgrade it with sudo apt install ./FILE.deb`);
   }
   if (service?.isActive && !isInUse(folder)) {
-    throw new LocalError(`The service ${service.name} does not use the data in ${quoteText(folder)}: add --data DIR`);
+    throw new LocalError(`The service ${service.name} does not use the data in ${quotePath(folder)}: add --data DIR`);
   }
-  const source = attempt(`read ${quoteText(file)}`, () => Deno.realPathSync(file));
+  const source = attempt(`read ${quotePath(file)}`, () => Deno.realPathSync(file));
   if (source === program) {
-    throw new LocalError(`${quoteText(file)} is the program of this server already`);
+    throw new LocalError(`${quotePath(file)} is the program of this server already`);
   }
   const staged = `${program}.new`;
   try {
-    attempt(`copy ${quoteText(file)} to ${quoteText(staged)}`, () => {
+    attempt(`copy ${quotePath(file)} to ${quotePath(staged)}`, () => {
       Deno.copyFileSync(source, staged);
       Deno.chmodSync(staged, 0o755);
     });
@@ -230,7 +230,7 @@ async function upgrade(
 
 /** Lets the new program open a copy of the data. */
 function examine(staged: string, { file, folder }: { readonly file: string; readonly folder: string }): Findings {
-  const name = quoteText(file);
+  const name = quotePath(file);
   // A self-extracting executable uses files that another copy has extracted before. With an empty cache it extracts its
   // own, and fails if it is damaged.
   using cache = new PrivateFolder(`${staged}-cache`);
@@ -308,7 +308,7 @@ async function switchOver(
   if (saved !== undefined) {
     // If this fails, the copy stays where it is.
     const problem = `so the service ${service.name} is stopped`;
-    attempt(`put back the data from ${quoteText(saved.path)}, ${problem}`, () => {
+    attempt(`put back the data from ${quotePath(saved.path)}, ${problem}`, () => {
       restoreDatabase(folder, saved.path);
       saved[Symbol.dispose]();
     });
@@ -349,7 +349,7 @@ function saveDatabase(service: Service, folder: string): PrivateFolder {
 /** Gives the old program a second name, under which it stays when the new one replaces it. */
 function keepOld(program: string): void {
   const old = `${program}.old`;
-  attempt(`keep the old program as ${quoteText(old)}`, () => {
+  attempt(`keep the old program as ${quotePath(old)}`, () => {
     if (existsSync(old)) Deno.removeSync(old);
     Deno.linkSync(program, old);
   });
@@ -458,7 +458,7 @@ function findData(folder: string, advice = "add --data DIR"): string {
   if (running !== undefined) return running;
   const [port] = portsWithData(folder);
   if (port !== undefined) return `${folder}/${folderOf(port)}`;
-  throw new LocalError(`There is no data of a ring server in ${quoteText(resolve(folder))}: ${advice}`);
+  throw new LocalError(`There is no data of a ring server in ${quotePath(resolve(folder))}: ${advice}`);
 }
 
 /** Finds a service of systemd; `undefined` if there is none. */

@@ -144,9 +144,9 @@ export function quoteText(text: string): string {
   return printable(JSON.stringify(short));
 }
 
-/** As {@linkcode quoteText}, but keeps the end of a long path, which has the name of the file. */
+/** Quotes a path of the user in full: its end has the name of the file, and it may be part of a command to copy. */
 export function quotePath(path: string): string {
-  return quoteText(path.length > quotedLengthMax ? `…${path.slice(1 - quotedLengthMax)}` : path);
+  return printable(JSON.stringify(path));
 }
 
 /** Makes untrusted text safe for a terminal: replaces everything unprintable by escapes. */

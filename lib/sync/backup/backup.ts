@@ -14,7 +14,7 @@
  */
 import { dirname, resolve } from "node:path";
 import type { Remote } from "../../client/remote.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { readableNames } from "../../runtime/system/files.ts";
 import { type DiskRules, findDiskRules, pathOn } from "../folder/disk_paths.ts";
 import { assertDiskMounted } from "../folder/known_disks.ts";
@@ -78,7 +78,7 @@ export async function makeBackup(context: Remote & Report, options: BackupOption
   try {
     return await writeBackup(context, options);
   } catch (cause) {
-    throw localFailure(cause, `back up to ${quoteText(options.folder)}`);
+    throw localFailure(cause, `back up to ${quotePath(options.folder)}`);
   }
 }
 
@@ -113,7 +113,7 @@ async function makeFolder(path: string): Promise<void> {
     // A folder that its user may not read cannot be synced.
     for (const parent of parents) if (readableNames(parent).length > 0) await syncPaths(parent);
   } catch (cause) {
-    throw localFailure(cause, `create the folder ${quoteText(path)}`);
+    throw localFailure(cause, `create the folder ${quotePath(path)}`);
   }
 }
 

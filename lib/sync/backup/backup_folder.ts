@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { type DiskRules, pathOn } from "../folder/disk_paths.ts";
 import { exists } from "../folder/write_file.ts";
 import { isMissing, localFailure } from "../local_error.ts";
@@ -58,7 +58,7 @@ export class BackupFolder {
       Deno.removeSync(this.pathOf(path));
     } catch (error) {
       if (!isMissing(error)) {
-        throw localFailure(error, `delete ${quoteText(this.pathOf(path))}`);
+        throw localFailure(error, `delete ${quotePath(this.pathOf(path))}`);
       }
     }
     for (let parent = dirname(path); parent !== "."; parent = dirname(parent)) {
@@ -85,7 +85,7 @@ export class BackupFolder {
       } catch (error) {
         // A file of the same name is in the way: the list still has the folder.
         if (!(error instanceof Deno.errors.AlreadyExists)) {
-          tally.fail({ name }, localFailure(error, `create the folder ${quoteText(path)}`));
+          tally.fail({ name }, localFailure(error, `create the folder ${quotePath(path)}`));
         }
       }
     }
@@ -108,6 +108,6 @@ export function statOf(path: string): Deno.FileInfo | undefined {
     return Deno.lstatSync(path);
   } catch (error) {
     if (isMissing(error)) return undefined;
-    throw localFailure(error, `read ${quoteText(path)}`);
+    throw localFailure(error, `read ${quotePath(path)}`);
   }
 }

@@ -34,7 +34,7 @@ import {
   textThat,
 } from "../../protocol/field.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type Stamp, stampAt } from "../../ring/stamp.ts";
@@ -147,7 +147,7 @@ export async function writeBackupList(
     placePart(part, path);
   } catch (error) {
     removeIfExists(part);
-    throw localFailure(error, `write ${quoteText(path)}`);
+    throw localFailure(error, `write ${quotePath(path)}`);
   }
   await syncPaths(folder);
 }
@@ -159,7 +159,7 @@ export async function readHeading(folder: string): Promise<Omit<Heading, "order"
     for await (const line of exists(path) ? readLines(path) : []) return readFirstLine(JSON.parse(line), path);
   } catch (error) {
     const isDamaged = error instanceof SyntaxError || error instanceof ProtocolError;
-    if (!isDamaged) throw localFailure(error, `read ${quoteText(path)}`);
+    if (!isDamaged) throw localFailure(error, `read ${quotePath(path)}`);
   }
   return {};
 }
@@ -214,7 +214,7 @@ function lineOf(file: BackedFile): string {
  */
 export async function readBackupList(folder: string): Promise<readonly BackedFile[] | undefined> {
   const path = join(folder, backupListName);
-  const what = `read the list of the backup in ${quoteText(path)}`;
+  const what = `read the list of the backup in ${quotePath(path)}`;
   const files: BackedFile[] = [];
   let [number, announced] = [0, 0];
   try {

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { optional } from "../../protocol/field.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { isMissing, localFailure } from "../local_error.ts";
@@ -94,7 +94,7 @@ export async function keepFile(
       isPending ? { ...line, size: Deno.statSync(place).size, sha256: await hashFile(place) } : file,
     );
   } catch (error) {
-    throw localFailure(error, `write ${quoteText(place)}`);
+    throw localFailure(error, `write ${quotePath(place)}`);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Makes the files and folders of a backup durable. */
 import { join } from "node:path";
 import { forEachAtOnce } from "../../runtime/pool.ts";
-import { foldersOf, quoteText } from "../../protocol/records/name.ts";
+import { foldersOf, quotePath } from "../../protocol/records/name.ts";
 import { syncPath } from "../../runtime/system/files.ts";
 import { isMissing, localFailure } from "../local_error.ts";
 import { noProgress, type Progress } from "../report.ts";
@@ -24,7 +24,7 @@ export async function syncPaths(
     try {
       await syncPath(join(folder, path), { mayBlock: true });
     } catch (error) {
-      if (!isMissing(error)) throw localFailure(error, `write ${quoteText(join(folder, path))}`);
+      if (!isMissing(error)) throw localFailure(error, `write ${quotePath(join(folder, path))}`);
     }
     if (own.has(path)) progress.addFile();
   };

@@ -3,7 +3,7 @@ import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath, quoteText } from "../../protocol/records/name.ts";
 import { diskError } from "../../storage/disk/disk_error.ts";
 import { StoreFullError } from "../../storage/store.ts";
 import { keptPathIn, removeAtInterrupt } from "../folder/part_files.ts";
@@ -147,11 +147,11 @@ export class Downloads {
     if (!(error instanceof RingError) && diskError("write", error) instanceof StoreFullError) {
       const hint = this.#hasEarlier ? `. ${fullSeriesText}` : "";
       throw new LocalError(
-        `The disk with ${quoteText(this.#folder.path)} is full. Make room, and run the command ` +
+        `The disk with ${quotePath(this.#folder.path)} is full. Make room, and run the command ` +
           `again: it goes on where it has stopped${hint}`,
       );
     }
-    this.#tally.fail({ name }, localFailure(error, `write ${quoteText(this.#folder.pathOf(path))}`));
+    this.#tally.fail({ name }, localFailure(error, `write ${quotePath(this.#folder.pathOf(path))}`));
   }
 
   /** Looks up files that others have changed. Returns those that have to be fetched again. */

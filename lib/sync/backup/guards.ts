@@ -1,6 +1,6 @@
 /** The checks that keep a backup from harming other files, or the last backup. Each throws a {@linkcode LocalError}. */
 import { hash } from "node:crypto";
-import { foldersOf, quoteText } from "../../protocol/records/name.ts";
+import { foldersOf, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { realPath, userFolder } from "../../runtime/system/files.ts";
 import { system } from "../../runtime/system/system.ts";
 import { LocalError } from "../local_error.ts";
@@ -25,7 +25,7 @@ export function lockFolder(path: string): Disposable {
   const folder = system.locksFolders ? Deno.openSync(path) : openLockFile(path);
   if (folder.tryLockSync(true)) return folder;
   folder.close();
-  throw new LocalError(`Another \`ring backup\` is writing to ${quoteText(path)}`);
+  throw new LocalError(`Another \`ring backup\` is writing to ${quotePath(path)}`);
 }
 
 /** Opens a file in the user's cache that stands for a folder. A file in the backup itself would be uploaded with it. */
@@ -44,7 +44,7 @@ export function assertEmpty(folder: string): void {
       ? "use a new folder"
       : "to go on with the backups in it, add --keep and --keep-monthly as in their last run";
     throw new LocalError(
-      `Cannot back up to ${quoteText(folder)}: it has other files, such as ` + `${quoteText(name)}; ${hint}`,
+      `Cannot back up to ${quotePath(folder)}: it has other files, such as ` + `${quoteText(name)}; ${hint}`,
     );
   }
 }
@@ -80,5 +80,5 @@ export function assertNoLinks(folder: BackupFolder, files: readonly BackedFile[]
   const paths = files.flatMap(({ path, text }) => text === undefined ? foldersOf(path) : []);
   const link = new Set(paths).values().find((path) => statOf(folder.pathOf(path))?.isSymlink);
   if (link === undefined) return;
-  throw new LocalError(`Cannot back up to ${quoteText(folder.pathOf(link))}: it is a symbolic link; remove it`);
+  throw new LocalError(`Cannot back up to ${quotePath(folder.pathOf(link))}: it is a symbolic link; remove it`);
 }

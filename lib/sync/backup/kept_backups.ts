@@ -13,7 +13,7 @@
  */
 import { basename, dirname, join } from "node:path";
 import { logger } from "../../runtime/log.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { exists } from "../folder/write_file.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
@@ -37,7 +37,7 @@ export function listBackups(folder: string): readonly string[] {
     const orders = new Map(paths.map((path) => [path, readOrder(path) ?? 0]));
     return paths.sort((a, b) => (orders.get(a) ?? 0) - (orders.get(b) ?? 0));
   } catch (error) {
-    throw localFailure(error, `read the folder ${quoteText(folder)}`);
+    throw localFailure(error, `read the folder ${quotePath(folder)}`);
   }
 }
 
@@ -66,7 +66,7 @@ export function nextOrder(folder: string): number {
 export async function beginBackup(folder: string, report: Pick<Report, "warn">): Promise<string> {
   if (await readBackupList(folder) !== undefined) {
     throw new LocalError(
-      `Cannot keep earlier backups in ${quoteText(folder)}: it is a backup without --keep; use ` + "another folder",
+      `Cannot keep earlier backups in ${quotePath(folder)}: it is a backup without --keep; use ` + "another folder",
     );
   }
   const incomplete = join(folder, incompleteName);
@@ -79,7 +79,7 @@ export async function beginBackup(folder: string, report: Pick<Report, "warn">):
   const canLink = hasHardLinks(folder);
   if (!canLink) {
     report.warn(
-      `The disk with ${quoteText(folder)} has no hard links, so each backup downloads all files, ` +
+      `The disk with ${quotePath(folder)} has no hard links, so each backup downloads all files, ` +
         "and takes their full room",
     );
   }
@@ -101,7 +101,7 @@ export async function beginBackup(folder: string, report: Pick<Report, "warn">):
     } catch (error) {
       // Somebody has deleted it from the last backup.
       if (error instanceof Deno.errors.NotFound) continue;
-      throw localFailure(error, `link ${quoteText(join(last, path))} into the next backup`);
+      throw localFailure(error, `link ${quotePath(join(last, path))} into the next backup`);
     }
   }
   return incomplete;
@@ -164,7 +164,7 @@ export function removeFolder(path: string): void {
     Deno.removeSync(path, { recursive: true });
   } catch (error) {
     if (!(error instanceof Deno.errors.NotFound)) {
-      throw localFailure(error, `delete ${quoteText(path)}`);
+      throw localFailure(error, `delete ${quotePath(path)}`);
     }
   }
 }

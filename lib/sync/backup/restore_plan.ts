@@ -4,7 +4,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { ownNames, placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { foldersOf, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { foldersOf, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Replaceable } from "../../ring/request.ts";
@@ -53,7 +53,7 @@ export async function openBackup(
   for (const held of folder === given ? [] : await findHeld(listBackups(given), folder)) report.warn(heldText(held));
   if (backed !== undefined) return { folder, backed };
   throw new LocalError(
-    `Cannot find a backup in ${quoteText(folder)}: \`ring backup\` makes one. To upload the ` +
+    `Cannot find a backup in ${quotePath(folder)}: \`ring backup\` makes one. To upload the ` +
       `files of another folder, use \`ring put\``,
   );
 }
@@ -140,7 +140,7 @@ function findClashes(files: readonly BackedFile[], records: ReadonlyMap<string, 
   const clashes = new Map<string, string>();
   for (const name of backed.values().filter((name) => !records.has(name))) {
     const file = foldersOf(name).find((folder) => others.has(folder));
-    if (file !== undefined) clashes.set(name, `${quoteText(file)} is a file now`);
+    if (file !== undefined) clashes.set(name, `${quotePath(file)} is a file now`);
     else if (folders.has(name)) clashes.set(name, "it is a folder now");
   }
   return clashes;
@@ -218,6 +218,6 @@ async function damageOf(path: string, { name, sha256, isPending }: BackedFile): 
       `Cannot restore ${quoteText(name)}: ${reason}; to upload it as it is: ` + `ring put ${path} --as ${name}`,
     );
   } catch (error) {
-    return localFailure(error, `read ${quoteText(path)}`);
+    return localFailure(error, `read ${quotePath(path)}`);
   }
 }

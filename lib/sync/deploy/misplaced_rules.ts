@@ -2,7 +2,7 @@
 import type { Remote } from "../../client/remote.ts";
 import { decodeRules, readLines, ruleBytesMax, rulePathOf } from "../../files/site/path_table.ts";
 import { redirectsName } from "../../files/site/redirects.ts";
-import { folderAbove, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { folderAbove, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
 import type { LocalFile } from "../folder/local_files.ts";
 import { readFile, readHeaders } from "../folder/site_rule_files.ts";
 import { findPublic } from "../public_places.ts";
@@ -26,8 +26,8 @@ export async function findMisplacedRules(remote: Remote, files: readonly LocalFi
     const top = around ?? site;
     if (top === undefined || top === folder) return [];
     const what = isHeadersFile(name)
-      ? `header fields in ${quoteText(path)}, except Basic-Auth`
-      : `rules in ${quoteText(path)}`;
+      ? `header fields in ${quotePath(path)}, except Basic-Auth`
+      : `rules in ${quotePath(path)}`;
     return [
       `The servers will ignore the ${what}: they apply only at the top of a site. ` +
       `Write them into ${top}${name.slice(folderAbove(name).length)}, with ${

@@ -6,7 +6,7 @@ import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { isPage } from "../../protocol/change_order.ts";
 import { isPublished, isTopFolder } from "../../protocol/own_files/privacy.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { system } from "../../runtime/system/system.ts";
@@ -125,7 +125,7 @@ async function readFolder(
   const [wrong] = found.wrong;
   if (wrong !== undefined) throw wrong.error;
   if (found.files.length === 0 && found.excluded.some(({ reason }) => reason === "ring")) {
-    throw new LocalError(`Cannot sync ${quoteText(folder)}: it is the folder of a ring server`);
+    throw new LocalError(`Cannot sync ${quotePath(folder)}: it is the folder of a ring server`);
   }
   const scope = all ? "all" : "site";
   const selection = await Selection.read(folder, { prefix, scope, secrets });
@@ -182,7 +182,7 @@ export function isInFolder({ folder, prefix }: WantedDeploy, name: string): bool
     if (isMissing) return false;
     // The search has reported the folder that cannot be read.
     if (error instanceof Deno.errors.PermissionDenied) return true;
-    throw localFailure(error, `read ${quoteText(path)}`);
+    throw localFailure(error, `read ${quotePath(path)}`);
   }
 }
 

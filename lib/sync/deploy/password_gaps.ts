@@ -4,7 +4,7 @@ import type { Remote } from "../../client/remote.ts";
 import { usersOf } from "../../files/access/site_rules.ts";
 import { rulePathOf } from "../../files/site/path_table.ts";
 import { likeHeaders, type SiteHeaders } from "../../files/site/site_headers.ts";
-import { folderAbove, foldersAbove, headersName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, headersName, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
 import { findMeantAmong } from "../access/meant_place.ts";
 import { PasswordRules } from "../access/password_rules.ts";
@@ -49,7 +49,7 @@ export async function findPasswordGaps(
     const gaps = isHeadersFile(file.name)
       ? [...await findGaps(remote, upload), ...await findOuterGaps(remote, upload)]
       : [`protects no file: only a file with the name ${headersName} has an effect`];
-    sentences.push(...gaps.map((gap) => `A password in ${quoteText(file.path)} ${gap}`));
+    sentences.push(...gaps.map((gap) => `A password in ${quotePath(file.path)} ${gap}`));
   }
   return sentences;
 }
@@ -61,7 +61,7 @@ export function findIgnoredPasswords({ files, ignoredHeaders = [] }: LocalFiles)
     const passwordOf = readPasswords([{ path, name, size }]);
     const meant = files.map((file) => file.name).filter((other) => passwordOf(other) !== undefined);
     return meant.length === 0 ? [] : [
-      `${ignoreFileName} leaves out ${quoteText(path)}, so these files may lack their password${namesText(meant)}. ` +
+      `${ignoreFileName} leaves out ${quotePath(path)}, so these files may lack their password${namesText(meant)}. ` +
       `To upload it, add the line !${headersName}`,
     ];
   });
@@ -74,7 +74,7 @@ async function assertNotPublic(remote: Remote, { name, path }: LocalFile, files:
   if (readPasswords(files)(name) !== undefined) return;
   if ((await remote.ask((client) => findPublic(client, [name]))).length === 0) return;
   throw new LocalError(
-    `Cannot upload ${quoteText(path)}: everybody could read its passwords, and they would protect nothing. ` +
+    `Cannot upload ${quotePath(path)}: everybody could read its passwords, and they would protect nothing. ` +
       `Rename it to ${headersName}, or name it in ${ignoreFileName}`,
   );
 }

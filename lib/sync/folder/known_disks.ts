@@ -7,7 +7,7 @@
  */
 import { hash } from "node:crypto";
 import { basename, dirname, join, resolve } from "node:path";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { readableNames, userFolder } from "../../runtime/system/files.ts";
 import { isMissing, LocalError } from "../local_error.ts";
 import { readPrivateFile, writePrivateFile } from "./write_file.ts";
@@ -32,7 +32,7 @@ export function assertDiskMounted(path: string, configuration = userFolder("conf
   for (let above = folder; isEmpty && above !== mountPoint; above = dirname(above)) {
     if (!usedOn(above).includes(folder)) continue;
     throw new LocalError(
-      `Cannot use ${quoteText(path)}: it was on a disk at ${quoteText(above)}, which is not mounted ` +
+      `Cannot use ${quotePath(path)}: it was on a disk at ${quotePath(above)}, which is not mounted ` +
         `now. Mount that disk; or if it is gone for good, delete ${noteOf(above)}`,
     );
   }

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { basename, resolve, sep } from "node:path";
 import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
 import { type ExclusionReason, exclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
-import { foldersAbove, isHeadersFile, nameError, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, isHeadersFile, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { compareText } from "../../ring/membership/member.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
 import { ArgumentError, LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
@@ -150,7 +150,7 @@ export async function findLocalFiles(paths: readonly string[], options: FindOpti
       await addPath({ path, name, top: prefix, prefix: prefix + folder }, search);
     } catch (cause) {
       if (cause instanceof ArgumentError) throw cause;
-      search.wrong.push({ path, error: localFailure(cause, `put ${quoteText(path)}`) });
+      search.wrong.push({ path, error: localFailure(cause, `put ${quotePath(path)}`) });
     }
   }
   await addPublished(search, findPublished);
@@ -203,7 +203,7 @@ async function addPath(
   if (!search.all) assertNoPasswords(path, [...folders, basename(given ?? "")]);
   if (info.isDirectory) {
     if (given !== undefined) {
-      const text = `--as works only with a file, and ${quoteText(path)} is a folder: use ` +
+      const text = `--as works only with a file, and ${quotePath(path)} is a folder: use ` +
         "ring put FOLDER/ --to NAME/";
       throw new ArgumentError(text);
     }
@@ -283,7 +283,7 @@ async function addEntry(found: FoundEntry, search: Search): Promise<void> {
     await addFolder({ folder: path, prefix: name, selection, published: inside }, search);
   } catch (cause) {
     if (cause instanceof ArgumentError) throw cause;
-    search.failures.push({ path, error: localFailure(cause, `put ${quoteText(path)}`) });
+    search.failures.push({ path, error: localFailure(cause, `put ${quotePath(path)}`) });
   }
 }
 
@@ -310,7 +310,7 @@ function addFile({ path, name, entry: { isSymlink }, selection }: FoundEntry, se
   const what = isSymlink
     ? (info === undefined ? "the link is broken" : "the link does not lead to a file")
     : (info === undefined ? "it was removed" : "it is not a file");
-  search.skipped.push(`Skipped ${quoteText(path)}: ${what}`);
+  search.skipped.push(`Skipped ${quotePath(path)}: ${what}`);
 }
 
 /**
@@ -337,7 +337,7 @@ function examine(
 }
 
 function cannotPut(path: string, reason: string): LocalError {
-  return new LocalError(`Cannot put ${quoteText(path)}: ${reason}`);
+  return new LocalError(`Cannot put ${quotePath(path)}: ${reason}`);
 }
 
 /**
@@ -356,7 +356,7 @@ function withoutDoubles(
     const other = others.get(name);
     if (other === undefined) others.set(name, file);
     else if (other.name === file.name) {
-      const both = `${quoteText(other.path)} and ${quoteText(file.path)}`;
+      const both = `${quotePath(other.path)} and ${quotePath(file.path)}`;
       throw new ArgumentError(`${both} would both be stored as ${quoteText(name)}`);
     } else {
       const reason = "the name of another file differs only in how the accents are encoded";

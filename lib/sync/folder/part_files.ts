@@ -9,7 +9,7 @@ import { hash, randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
 import { RingError } from "../../client/ring_error.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/disk/data_directory.ts";
 import { assertSyncUnsupported } from "../../runtime/system/files.ts";
 import { interruptedExitCode, LocalError, localFailure } from "../local_error.ts";
@@ -170,7 +170,7 @@ async function replaceFile(
     if (kept !== undefined) removeIfExists(kept);
   } catch (error) {
     removePart(temporary, error instanceof RingError ? kept : undefined);
-    throw localFailure(error, `write ${quoteText(path)}`);
+    throw localFailure(error, `write ${quotePath(path)}`);
   }
 }
 

@@ -17,7 +17,7 @@
  * them with a password: at any other place they become private.
  */
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
-import { foldersAbove, foldersOf, isWithin, nameError, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, isWithin, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { LeftPasswords } from "../backup/backup_readers.ts";
 import { LocalError } from "../local_error.ts";
 import { readTextFile } from "./read_file.ts";
@@ -152,7 +152,7 @@ async function readList(path: string): Promise<PrivateList> {
   }
   const text = await readTextFile(path, "private list");
   if (text.includes("\ufffd") || text.includes("\0")) {
-    throw new LocalError(`Cannot read the private list in ${quoteText(path)}: save it as UTF-8`);
+    throw new LocalError(`Cannot read the private list in ${quotePath(path)}: save it as UTF-8`);
   }
   const lines = text.normalize().split(/\r\n?|\n/);
   const reader = new LineReader(dirname(path));

@@ -11,7 +11,7 @@
  *    had all these bytes at one moment, and the new bytes are left out. Any other change is an error.
  */
 import { crc32 } from "node:zlib";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import type { ByteRange } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
 
@@ -103,7 +103,7 @@ export class SteadyFile {
   }
 
   #changed(): LocalError {
-    return new LocalError(`Cannot put ${quoteText(this.#path)}: it has changed in the meantime; try again`);
+    return new LocalError(`Cannot put ${quotePath(this.#path)}: it has changed in the meantime; try again`);
   }
 }
 

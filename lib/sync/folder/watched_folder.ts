@@ -3,7 +3,7 @@
  * another one. `folder_watcher.ts` has the events, and decides when all files are scanned.
  */
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { realPath } from "../../runtime/system/files.ts";
 import { type Clock, systemClock } from "../../runtime/clock.ts";
 import { LocalError } from "../local_error.ts";
@@ -93,7 +93,7 @@ export class WatchedFolder implements Disposable {
     const path = `${this.#path.replace(/\/+$/, "")}/${ignoreFileName}`;
     if (exists(path)) this.#hadRules = true;
     else if (this.#hadRules) {
-      throw new LocalError(`Nothing was synced, as ${quoteText(path)} is gone: put it back, or create an empty one`);
+      throw new LocalError(`Nothing was synced, as ${quotePath(path)} is gone: put it back, or create an empty one`);
     }
   }
 

@@ -1,7 +1,7 @@
 /** Writes local files. A file is written under a temporary name and then renamed, so it is never incomplete. */
 import { randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { pathOn, systemRules } from "./disk_paths.ts";
 
@@ -28,7 +28,7 @@ export async function findOutput(path: string, name: string): Promise<string> {
     try {
       await Deno.mkdir(path, { recursive: true });
     } catch (error) {
-      throw localFailure(error, `write ${quoteText(output)}`);
+      throw localFailure(error, `write ${quotePath(output)}`);
     }
   }
   return output;
@@ -51,13 +51,13 @@ async function isFolder(path: string): Promise<boolean> {
 export async function findTarget(path: string): Promise<{ path: string; replace: boolean }> {
   try {
     const info = await Deno.stat(path);
-    if (info.isDirectory) throw new LocalError(`Cannot write ${quoteText(path)}: it is a folder`);
+    if (info.isDirectory) throw new LocalError(`Cannot write ${quotePath(path)}: it is a folder`);
     if (!info.isFile) return { path, replace: false };
     // Replaces the file that a link leads to, not the link.
     return { path: await Deno.realPath(path), replace: true };
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return { path, replace: true };
-    throw localFailure(error, `write ${quoteText(path)}`);
+    throw localFailure(error, `write ${quotePath(path)}`);
   }
 }
 
@@ -101,7 +101,7 @@ export function writePrivateFile(path: string, text: string): void {
     }
     Deno.renameSync(temporary, path);
   } catch (error) {
-    throw localFailure(error, `write ${quoteText(path)}`);
+    throw localFailure(error, `write ${quotePath(path)}`);
   }
 }
 
@@ -118,6 +118,6 @@ export function readPrivateFile(path: string): string | undefined {
     return Deno.readTextFileSync(path);
   } catch (error) {
     if (missingErrors.some((missing) => error instanceof missing)) return undefined;
-    throw localFailure(error, `read ${quoteText(path)}`);
+    throw localFailure(error, `read ${quotePath(path)}`);
   }
 }

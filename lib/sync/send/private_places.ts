@@ -4,7 +4,7 @@ import type { Remote } from "../../client/remote.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { foldersAbove, isHeadersFile, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, isHeadersFile, isWithin, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import type { ListedFile, Readers, StatusAnswer } from "../../ring/request.ts";
 import { findMeantAmong } from "../access/meant_place.ts";
@@ -125,7 +125,7 @@ export async function closeFolders(remote: Remote, { folders }: PrivateParts): P
 /** The error for a private file that only a single PUT could upload. */
 export function cannotHide({ path }: Pick<LocalFile, "path">): LocalError {
   return new LocalError(
-    `Cannot put ${quoteText(path)}: it is private by the list in ${privateListName}, and everybody could read it in ` +
+    `Cannot put ${quotePath(path)}: it is private by the list in ${privateListName}, and everybody could read it in ` +
       "this folder of a bucket",
   );
 }

@@ -6,7 +6,7 @@ import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import type { FileAnswer } from "../../ring/request.ts";
 import type { BucketTags } from "../folder/bucket_tags.ts";
 import { BucketHash, hashFile, openFile, type UploadSource } from "../folder/read_file.ts";
@@ -50,7 +50,7 @@ export async function putFile(
       }
     }
   } catch (cause) {
-    if (isUnchanged()) throw localFailure(cause, `read ${quoteText(path)}`);
+    if (isUnchanged()) throw localFailure(cause, `read ${quotePath(path)}`);
   }
   throw new FileChangedError(name);
 }
@@ -68,7 +68,7 @@ export async function findStaged(client: RingClient, step: Upload): Promise<Stag
     const answer = await client.keep(name, expected?.sha256 ?? await hashFile(path));
     return answer && { ...answer, size: source.size, ...optional("modified", source.modified) };
   } catch (cause) {
-    throw localFailure(cause, `read ${quoteText(path)}`);
+    throw localFailure(cause, `read ${quotePath(path)}`);
   }
 }
 

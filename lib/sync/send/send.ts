@@ -13,7 +13,7 @@ import { UploadLimit, uploadsMax } from "../../client/upload_limit.ts";
 import { listedFilesMax, type PreviewFacts } from "../../protocol/change_list.ts";
 import { orderChanges } from "../../protocol/change_order.ts";
 import { optional } from "../../protocol/field.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { quotePath, quoteText } from "../../protocol/records/name.ts";
 import { SharedTexts } from "../../protocol/wire/shared_texts.ts";
 import { describeAbsence, releasesWithout } from "../../ring/abilities.ts";
 import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
@@ -82,7 +82,7 @@ type Failure = Result & { readonly type: "failed" };
 /** The ring has refused a list because of this file. The list is sent again without it, unless the caller stops. */
 export class LeftOutError extends RingError {
   constructor(readonly file: string, readonly reason: string) {
-    super("conflict", `${quoteText(file)} stays as it is: ${reason}`);
+    super("conflict", `${quotePath(file)} stays as it is: ${reason}`);
   }
 }
 

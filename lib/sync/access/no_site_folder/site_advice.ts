@@ -1,5 +1,5 @@
 /** Tells the owner what a plan of `ring site` does, and what needs a change afterwards. */
-import { foldersOf, isWithin, quoteText, topOf } from "../../../protocol/records/name.ts";
+import { foldersOf, isWithin, quotePath, quoteText, topOf } from "../../../protocol/records/name.ts";
 import { deployDepthOf } from "../../../protocol/records/origin.ts";
 import type { StatusAnswer } from "../../../ring/request.ts";
 import { countText } from "../../../runtime/counts.ts";
@@ -59,7 +59,7 @@ function* describeDeploys({ site, moved, copied, published }: SitePlan, { files 
   }
   for (const { folder } of published) {
     if (!files.some((file) => isWithin(file.name, folder) && deployedFolderOf(file) === "")) continue;
-    yield `${quoteText(folder)} is outside the site's folder: deploy it by itself, with \`--to ${shellWord(folder)}\``;
+    yield `${quotePath(folder)} is outside the site's folder: deploy it by itself, with \`--to ${shellWord(folder)}\``;
   }
   const moving = new Set(leaving);
   const closed = files.filter((file) =>

@@ -27,6 +27,7 @@ import {
   isHeadersFile,
   isWithin,
   nameError,
+  quotePath,
   quoteText,
   topOf,
 } from "../../../protocol/records/name.ts";
@@ -207,7 +208,7 @@ function* findObstacles(
   }
   const user = used.find(({ folder, user }) => topOf(folder) === site && user !== "a program");
   if (!isShown && user !== undefined) {
-    yield `${quoteText(user.folder)} is the folder of ${user.user}, so the site cannot move there: ${otherName}`;
+    yield `${quotePath(user.folder)} is the folder of ${user.user}, so the site cannot move there: ${otherName}`;
   }
   if (files.some((file) => `${file.name}/` === site && !moved.includes(file))) {
     yield `There is a file ${quoteText(site.slice(0, -1))}: rename it with \`ring move\`, or ${otherName}`;
@@ -226,7 +227,7 @@ function* findObstacles(
   }
   for (const { folder } of isShown ? published : []) {
     if (!files.some(({ name }) => `${name}/`.startsWith(site + folder))) continue;
-    yield `${quoteText(folder)} and ${quoteText(site + folder)} would have the same address: ` +
+    yield `${quotePath(folder)} and ${quoteText(site + folder)} would have the same address: ` +
       `rename one with \`ring move\`, or type ${typed("private", [folder])}`;
   }
   const tooLong = leaving.map(({ name }) => name).filter((name) => nameError(site + name) !== undefined);

@@ -12,7 +12,7 @@
  *
  * The state keeps the evidence until the doubted files were dealt with, so a restart finds the same doubts.
  */
-import { quoteText } from "../../../protocol/records/name.ts";
+import { quotePath } from "../../../protocol/records/name.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
 import { ifFound } from "../../../storage/disk/data_directory.ts";
@@ -108,7 +108,7 @@ export class Evidence {
     const isCopy = this.#seen.stateFile !== this.#stateFile;
     if (isCopy && this.#seen.hasIgnoreFile && !hasIgnoreFile) {
       throw new LocalError(
-        `Nothing is mirrored, as ${quoteText(path)} is a copy that lacks its ${ignoreFileName}: ` +
+        `Nothing is mirrored, as ${quotePath(path)} is a copy that lacks its ${ignoreFileName}: ` +
           "copy that file, too, or create an empty one",
       );
     }

@@ -6,7 +6,7 @@
  * than this check, the ring is recognized by a version of a file that the folder has had.
  */
 import type { RingClient } from "../../../client/client.ts";
-import { quoteText } from "../../../protocol/records/name.ts";
+import { quotePath } from "../../../protocol/records/name.ts";
 import type { Address } from "../../../ring/address.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import type { StatusAnswer } from "../../../ring/request.ts";
@@ -77,7 +77,7 @@ export async function checkRing(client: RingClient, check: RingCheck): Promise<"
     ? ""
     : `: its server was ${address}`;
   throw new LocalError(
-    `Nothing is mirrored, as ${quoteText(path)} belongs to another ring than that of ` +
+    `Nothing is mirrored, as ${quotePath(path)} belongs to another ring than that of ` +
       `${client.address}${former}. ` +
       "To send all its files to this ring, close their private folders there with `ring private`, " +
       "and start once with --new-ring",

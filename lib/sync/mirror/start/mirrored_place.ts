@@ -13,7 +13,7 @@ import { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
 import { RingError } from "../../../client/ring_error.ts";
 import { markerLine } from "../../../protocol/own_files/marker.ts";
-import { isOwnFile, nameError, quoteText } from "../../../protocol/records/name.ts";
+import { isOwnFile, nameError, quotePath } from "../../../protocol/records/name.ts";
 import type { StatusAnswer, Visitors } from "../../../ring/request.ts";
 import { reportKeys } from "../../access/readers_report.ts";
 import { isInSite } from "../../deploy/spared_files.ts";
@@ -95,7 +95,7 @@ export function assertSamePlace(
 ): void {
   if (before === undefined || before.prefix.normalize() === prefix.normalize()) return;
   throw new LocalError(
-    `${quoteText(folder)} is a mirror of ${before.prefix || "/"}: use another folder for ${prefix || "/"}`,
+    `${quotePath(folder)} is a mirror of ${before.prefix || "/"}: use another folder for ${prefix || "/"}`,
   );
 }
 

@@ -3,7 +3,7 @@
  * the private files of the other, and two mirrors of one place would copy it into itself without end.
  */
 import { dirname, relative, resolve } from "node:path";
-import { foldersAbove, quoteText } from "../../../protocol/records/name.ts";
+import { foldersAbove, quotePath, quoteText } from "../../../protocol/records/name.ts";
 import { ignoring } from "../../../runtime/errors.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { ignoreFileName } from "../../folder/excluded_files.ts";
@@ -28,7 +28,7 @@ export async function assertNotNested(folder: string): Promise<void> {
     const name = `${system.portablePath(relative(outer, root)).normalize()}/`;
     const selection = await readSelection(outer);
     if (foldersAbove(name).some((part) => selection.isIgnored(part))) continue;
-    throw nestedError(folder, { outer, name, relation: `is inside the mirror ${quoteText(outer)}` });
+    throw nestedError(folder, { outer, name, relation: `is inside the mirror ${quotePath(outer)}` });
   }
   if (!exists(root)) return;
   const name = findInner(root, { folder: "", selection: await readSelection(root) });
@@ -41,7 +41,7 @@ function nestedError(
   { outer, name, relation }: { outer: string; name: string; relation: string },
 ): LocalError {
   return new LocalError(
-    `Cannot mirror ${quoteText(folder)}: it ${relation}. ` +
+    `Cannot mirror ${quotePath(folder)}: it ${relation}. ` +
       `To mirror both, add the line /${name} to ${outer}/${ignoreFileName}`,
   );
 }
