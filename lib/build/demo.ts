@@ -3,9 +3,10 @@
  * All other files are in a temporary directory, which is removed at the end. On a terminal the ring keeps running until
  * Ctrl-C, so that the user can open its status page.
  */
-import { join } from "node:path";
+import { join, resolve as absolute } from "node:path";
 import { fileURLToPath } from "node:url";
 import { compileRing } from "./compile.ts";
+import { getDirectly, withoutSettings } from "./local_ring.ts";
 import { BuildError } from "./run_deno.ts";
 
 /** How long a server may take to start, in milliseconds. The first start unpacks `./ring`. */
@@ -118,9 +119,9 @@ async function getSame(demo: Demo, { port }: Listening, name: string): Promise<v
 /** Downloads a sample file over HTTP, and compares it with the original. */
 async function getOverHttp({ port, web }: Listening, name: string): Promise<void> {
   console.log(`GET ${web}${name}`);
-  const answer = await fetch(web + name);
-  indent(`${answer.status} ${answer.headers.get("Content-Type")}`);
-  await compare(await answer.bytes(), { port, name });
+  const answer = await getDirectly(web + name);
+  indent(`${answer.status} ${answer.contentType}`);
+  await compare(answer.body, { port, name });
 }
 
 async function compare(
@@ -174,6 +175,10 @@ async function showRingAndCleanUp(): Promise<number> {
   const { promise: interrupted, resolve } = Promise.withResolvers<void>();
   for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, resolve);
   const directory = await Deno.makeTempDir({ prefix: "ring-demo-" });
+  // The current folder may have the `ring-data/` of another ring, whose address and secret a client would use.
+  for (const name of [ring, sampleFiles]) await Deno.symlink(absolute(name), absolute(directory, name));
+  Deno.chdir(directory);
+  for (const [name, value] of Object.entries(withoutSettings(directory))) Deno.env.set(name, value);
   const demo: Demo = { directory, servers: [], interrupted, isOver: false };
   try {
     return await Promise.race([

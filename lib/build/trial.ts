@@ -1,6 +1,7 @@
 /** Tries a new executable once, before the build calls it done: a server, a file, a small picture, and the page. */
 import { join } from "node:path";
 import { system } from "../runtime/system/system.ts";
+import { getDirectly, withoutSettings } from "./local_ring.ts";
 import { BuildError } from "./run_deno.ts";
 
 /** After this time the build fails, in milliseconds. It does not make another form: the machine may only be slow. */
@@ -82,8 +83,7 @@ async function tryServer(trial: Trial): Promise<void> {
 /** Starts `ring` without the settings of the user. */
 function spawn(args: readonly string[], { command, directory, signal }: Trial): Deno.ChildProcess {
   const [program = "", ...words] = command;
-  const names = Object.keys(Deno.env.toObject()).filter((name) => name.startsWith("RING_"));
-  const env = { ...Object.fromEntries(names.map((name) => [name, ""])), XDG_CONFIG_HOME: directory };
+  const env = withoutSettings(directory);
   const streams = { stdin: "null", stdout: "piped", stderr: "piped" } as const;
   const options = { args: [...words, ...args], cwd: directory, env, signal, ...streams };
   try {
@@ -108,12 +108,11 @@ async function assertServed(
   { text, signal }: { readonly text: string; readonly signal: AbortSignal },
 ): Promise<Uint8Array> {
   const { pathname } = new URL(url);
-  const response = await fetch(url, { signal }).catch((cause) => {
+  const { status, body } = await getDirectly(url, signal).catch((cause) => {
     throw new TrialError(`its server does not answer at ${pathname}`, { cause });
   });
-  const body = await response.bytes();
-  if (new TextDecoder().decode(body).includes(text) && response.ok) return body;
-  throw new TrialError(`its server has a wrong answer at ${pathname} (status ${response.status})`);
+  if (new TextDecoder().decode(body).includes(text) && status === 200) return body;
+  throw new TrialError(`its server has a wrong answer at ${pathname} (status ${status})`);
 }
 
 function lastLine(text: string): string {
