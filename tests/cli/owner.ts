@@ -197,6 +197,7 @@ type OwnerTest = (owner: Owner) => Promise<void>;
 
 /** The options for the ring of a test. */
 interface OwnerOptions {
+  readonly ignore?: boolean;
   readonly hasSecret?: boolean;
   readonly onDisk?: boolean;
   readonly web?: Partial<ServerOptions["web"]>;
@@ -217,9 +218,9 @@ export function testWithoutSite(name: string, body: OwnerTest, options: OwnerOpt
 function defineTest(
   name: string,
   body: OwnerTest,
-  { hasSecret = true, onDisk = false, web = {}, server = {} }: OwnerOptions,
+  { ignore = false, hasSecret = true, onDisk = false, web = {}, server = {} }: OwnerOptions,
 ): void {
-  Deno.test(name, needs("net", "read", "write", "env"), async () => {
+  Deno.test(name, ignore ? { ignore } : needs("net", "read", "write", "env"), async () => {
     using stack = new DisposableStack();
     const home = stack.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path, { recursive: true }));
     const secret = hasSecret ? new Secret(Secret.generate()) : undefined;

@@ -1,10 +1,10 @@
 /** Uploads with the client library. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { setTimeout as delay } from "node:timers/promises";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import { testWithNet } from "../support/permission.ts";
+import { TestClock } from "../support/test_clock.ts";
 import { answering, type Script } from "./fake_server.ts";
-import { bytes, failure, fileAnswer, hashOf, hasty, swallow, text, withClient } from "./scripted_client.ts";
+import { bytes, failure, fileAnswer, hashOf, swallow, text, withClient } from "./scripted_client.ts";
 
 testWithNet("put() sends a body from an array or an iterable", async () => {
   const got: string[] = [];
@@ -107,30 +107,33 @@ testWithNet("put() fails if the source does not have the announced size", async 
   }
 });
 
+const usual = { timeoutMs: 10_000 };
+
 testWithNet("put() times out if the server does not read", async () => {
+  using clock = new TestClock();
   const givenUp = Promise.withResolvers<void>();
   const script: Script = async (connection) => {
     await connection.receive();
     await givenUp.promise;
   };
   await withClient(script, async (client) => {
-    const error = await failure(client.put("a", { size: 1e12, body: endless() }));
+    const error = await clock.advanceDuring(failure(client.put("a", { size: 1e12, body: endless() })));
     assertEquals(error.kind, "unavailable");
     givenUp.resolve();
-  }, hasty);
+  }, usual);
 });
 
 testWithNet("put() does not time out because of a slow source", async () => {
+  using clock = new TestClock();
   async function* source() {
     yield bytes("He");
-    // Takes longer than the timeout of the client. No event could replace this pause.
-    await delay(1.5 * hasty.timeoutMs);
+    await clock.advanceUntil(() => clock.aheadMs > 1.5 * usual.timeoutMs, { what: "the end of the pause" });
     yield bytes("llo");
   }
   const script = answering((request) => fileAnswer("PUT", request.item, { status: 201 }));
   await withClient(script, async (client) => {
     assertEquals((await client.put("a", { size: 5, body: source() })).status, 201);
-  }, hasty);
+  }, usual);
 });
 
 async function* chunks(...parts: string[]): AsyncGenerator<Uint8Array, void, void> {

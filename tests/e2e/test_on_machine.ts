@@ -1,12 +1,10 @@
 /** Declares tests with real processes. */
 import { RingClient } from "../../lib/client/client.ts";
-import { needs } from "../support/permission.ts";
+import { needsLinux } from "../support/system.ts";
 import { Machine, type ServerProcess } from "./ring_process.ts";
 
 /** Every test needs its own loopback address. Only Linux has more than one. */
-const needed: { ignore: boolean } = Deno.build.os === "linux"
-  ? needs("run", "read", "write", "net", "env")
-  : { ignore: true };
+const needed = needsLinux("servers at the default ports", "run", "read", "write", "net", "env");
 
 /** Whether tests of this file share a ring. Its servers may write to their logs during any test of the file. */
 let isRingShared = false;

@@ -64,8 +64,9 @@ export function needsProgram(...names: readonly string[]): { ignore: boolean } {
 /** Whether a program can be started. Its exit code is ignored, because not every program supports `--version`. */
 export function isInstalled(name: string): boolean {
   try {
-    new Deno.Command(name, { args: ["--version"], stdout: "null", stderr: "null" }).outputSync();
-    return true;
+    const { success } = new Deno.Command(name, { args: ["--version"], stdout: "null", stderr: "null" }).outputSync();
+    // macOS has a python3 that only offers to install Python.
+    return success || name !== "python3";
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return false;
     throw error;

@@ -4,7 +4,20 @@
  *
  * Importing this file replaces functions of `Deno` for good.
  */
+import { existsSync, statfsSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { enlargeDisk } from "../support/large_disk.ts";
+
+/** The free bytes that the histories need in memory. Docker gives /dev/shm only 64 MB. */
+const memoryBytesMin = 500e6;
+
+const memory = existsSync("/dev/shm") ? statfsSync("/dev/shm") : { bavail: 0, bsize: 0 };
+
+/** The folder for the files of all histories. */
+export const historiesFolder = memory.bavail * memory.bsize >= memoryBytesMin ? "/dev/shm" : tmpdir();
+
+if (historiesFolder !== "/dev/shm") enlargeDisk(historiesFolder);
 
 /** Replaces asynchronous methods by their synchronous twins. Each still returns in a later turn of the event loop. */
 function useTwins(owner: object, names: readonly string[]): void {

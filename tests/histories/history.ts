@@ -20,13 +20,13 @@
  * A seed fixes the choices, but not the order of events within a server, its IDs or the time of day. So a history
  * repeats exactly unless its result depends on a race.
  */
-import { existsSync } from "node:fs";
 import { Random } from "../../lib/simulator/random.ts";
 import { Actor } from "./actor.ts";
 import { findWrongReports } from "./backup_reports.ts";
 import { tryBrowsers } from "./browsers.ts";
 import { hurry, resetClock, skip, withDeadline } from "./clock.ts";
 import { type ComputerVisit, tryComputers } from "./computers.ts";
+import { historiesFolder } from "./disk.ts";
 import { isShadowed, type Sent, type Sightings, tryDoors } from "./doors.ts";
 import { foretoldKinds } from "./dry_runs.ts";
 import { applies, type Exception } from "./exceptions.ts";
@@ -527,8 +527,7 @@ class History implements AsyncDisposable {
 
 /** Makes a folder that is the current one and the home of commands, until `resources` are disposed of. */
 export function enterNewFolder(resources: AsyncDisposableStack): string {
-  const memory = existsSync("/dev/shm") && { dir: "/dev/shm" };
-  const folder = Deno.makeTempDirSync({ prefix: "ring-history-", ...memory });
+  const folder = Deno.makeTempDirSync({ prefix: "ring-history-", dir: historiesFolder });
   resources.defer(() => Deno.removeSync(folder, { recursive: true }));
   resources.adopt(Deno.cwd(), Deno.chdir);
   Deno.chdir(folder);

@@ -16,6 +16,9 @@ import { startServer } from "../../lib/server/server.ts";
 import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import type { Domain } from "../../lib/web/web_options.ts";
+import { useOwnPorts } from "../support/free_port.ts";
+import { isGranted } from "../support/permission.ts";
+import { hasManyLoopbacks } from "../support/system.ts";
 import { hurry, skip, waitUntil } from "./clock.ts";
 import { noteRequest } from "./coverage.ts";
 import { Faults, KilledError, type Stall } from "./faults.ts";
@@ -28,11 +31,12 @@ import { WebService } from "./web_service.ts";
 
 /**
  * Each player has an address of its own, so no other process takes the port of a server that is away. macOS has only
- * one.
+ * one, so it gets its own ports there.
  */
-const ip = Deno.build.os === "linux"
+const ip = isGranted("net") && hasManyLoopbacks()
   ? `127.${128 + (Deno.pid >> 15)}.${(Deno.pid >> 7) & 255}.${1 + (Deno.pid & 127)}`
   : "127.0.0.1";
+if (ip === "127.0.0.1") useOwnPorts();
 
 /** How long a server is off at least, in milliseconds. After a shorter time, it would wait in real time. */
 const restartMs = 1100;

@@ -9,6 +9,7 @@ import { startServer } from "../../lib/server/server.ts";
 import { memberMessages } from "../protocol/sample.ts";
 import { bytesOf } from "../storage/sample.ts";
 import { needs } from "../support/permission.ts";
+import { TestClock } from "../support/test_clock.ts";
 import { refused } from "./metric.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
 import { Wire } from "./wire.ts";
@@ -141,9 +142,11 @@ Deno.test({
     using listener = Deno.listen({ hostname: ip, port: 0 });
     const accepted = listener.accept();
     const address = `${ip}:${listener.addr.port}`;
-    const connecting = RingClient.connect(address, { timeoutMs: 200, secret });
-    const error = await assertRejects(() => connecting, RingError, "no answer within 0.2 s");
+    using clock = new TestClock();
+    const connecting = RingClient.connect(address, { timeoutMs: 10_000, secret });
+    using connection = await accepted;
+    await connection.read(new Uint8Array(1));
+    const error = await assertRejects(() => clock.advanceDuring(connecting), RingError, "no answer within 10 s");
     assert(error instanceof RingError && error.kind === "unavailable");
-    (await accepted).close();
   },
 });

@@ -54,8 +54,7 @@ Deno.test({
   name: "stop() answers pending requests, then closes every connection and the port",
   ...needs("net"),
   fn: async () => {
-    // Uses a separate address: another test could soon use a released port.
-    await using ring = await Ring.start({ size: 3, server: { ...patient, ip: "127.0.66.1" } });
+    await using ring = await Ring.start({ size: 3, server: patient });
     using wire = await ring.connect();
     using idle = await ring.connect();
     const count = 100;

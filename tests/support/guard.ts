@@ -7,9 +7,15 @@
  * - the internal errors of its servers (`internal_errors.ts`).
  * - a time limit, which also ends an endless loop.
  * - for a quick test that does not say what it `needs`: no permission, as in `deno test` without flags.
+ *
+ * It also gives the process its own ports, and enough free disk space.
  */
+import { tmpdir } from "node:os";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { useOwnPorts } from "./free_port.ts";
+import { enlargeDisk } from "./large_disk.ts";
+import { isGranted } from "./permission.ts";
 import "./internal_errors.ts";
 
 /** The time limits only end tests that hang: they leave room for a slow and busy machine. */
@@ -35,6 +41,9 @@ let latestPlace: string | undefined;
 
 // A command must not wait for an answer if the tests run at a terminal.
 Deno.stdin.isTerminal = Deno.stderr.isTerminal = () => false;
+
+useOwnPorts();
+if ((["read", "env", "sys"] as const).every(isGranted)) enlargeDisk(tmpdir());
 
 addEventListener("error", (event) => noteUncaught(event, event.error));
 addEventListener("unhandledrejection", (event) => noteUncaught(event, event.reason));

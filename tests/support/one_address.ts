@@ -2,7 +2,9 @@
  * Runs programs on a simulated machine with a single address, so that tests can use a loopback address that the
  * machine does not have.
  */
-import { needs } from "./permission.ts";
+import { ignoring } from "../../lib/runtime/errors.ts";
+import { skip } from "./permission.ts";
+import { needsLinux } from "./system.ts";
 
 /** A shell script that gives the loopback interface only the address $0, and then runs the command in its arguments. */
 const script = 'ip link set lo up && ip addr flush dev lo && ip addr add "$0/32" dev lo && exec "$@"';
@@ -17,17 +19,11 @@ export function withOneAddress(ip: string): readonly string[] {
  * is ignored, and the reason is printed.
  */
 export function needsOneAddress(): { ignore: boolean } {
-  const { ignore } = needs("run", "net");
-  if (ignore || Deno.build.os !== "linux") return { ignore: true };
+  if (needsLinux("missing addresses", "run", "net").ignore) return { ignore: true };
   const [command = "", ...args] = withOneAddress("127.0.0.1");
-  try {
-    const isAllowed = new Deno.Command(command, { args: [...args, "true"], stderr: "null" }).outputSync().success;
-    if (!isAllowed) {
-      console.info("Tests of missing addresses are ignored: no network namespace can be made.");
-    }
-    return { ignore: !isAllowed };
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return { ignore: true };
-    throw error;
-  }
+  const result = ignoring(
+    [Deno.errors.NotFound],
+    () => new Deno.Command(command, { args: [...args, "true"] }).outputSync(),
+  );
+  return result?.success ? { ignore: false } : skip("Tests of missing addresses", "no network namespace can be made");
 }

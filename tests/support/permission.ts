@@ -19,8 +19,14 @@ export function needs(...names: Deno.PermissionName[]): { ignore: boolean } {
   if (missing.length === 0) return { ignore: false };
   if (hasNoPermission()) return { ignore: true };
   const flags = missing.map((name) => `--allow-${name}`).join(" ");
-  if (!reported.has(flags)) console.info(`Some tests are ignored: they need ${flags}.`);
-  reported.add(flags);
+  return skip("Some tests", `they need ${flags}`);
+}
+
+/** Returns the options for tests that this machine cannot run, and prints the reason once. */
+export function skip(tests: string, reason: string): { ignore: boolean } {
+  const line = `${tests} are ignored: ${reason}.`;
+  if (!reported.has(line)) console.info(line);
+  reported.add(line);
   return { ignore: true };
 }
 
@@ -29,7 +35,8 @@ export function hasNoPermission(): boolean {
   return !(["read", "write", "net", "env", "run", "sys"] as const).some(isGranted);
 }
 
-function isGranted(name: Deno.PermissionName): boolean {
+/** Whether this process has a permission; for `net`, to use loopback. */
+export function isGranted(name: Deno.PermissionName): boolean {
   const descriptor: Deno.PermissionDescriptor = name === "net" ? { name, host: "127.0.0.1" } : { name };
   return Deno.permissions.querySync(descriptor).state === "granted";
 }

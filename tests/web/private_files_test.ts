@@ -69,7 +69,7 @@ const ways: readonly (readonly [string, HttpRequest["headers"]?, WebOptions?])[]
   ["/vault/gone.3f9a2c1b.png"],
   ["/vault/a.txt", { "Cookie": `ring_preview=${preview}` }],
   ["/open/instead", { "Cookie": `ring_preview=${preview}` }],
-  ["/_ring/at/2030-01-01/vault/a.txt"],
+  ["/_ring/at/2300-01-01/vault/a.txt"],
 ];
 
 function basic(user: string, password: string): Record<string, string> {
@@ -166,7 +166,7 @@ const lists: readonly HttpRequest[] = [
   { target: "/_ring/folder.json?name=vault/" },
   { target: "/_ring/locks.json" },
   { target: "/_ring/log.json" },
-  { target: "/_ring/at/2030-01-01/vault/" },
+  { target: "/_ring/at/2300-01-01/vault/" },
 ];
 
 for (const isPrivate of [true, false]) {

@@ -22,7 +22,7 @@
  * the file system would also have to sync the new size and the new blocks.
  */
 import { randomBytes } from "node:crypto";
-import { statfsSync } from "node:fs";
+import fs from "node:fs";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { isGranted } from "../../runtime/permissions.ts";
 import { ifFound, syncDirectory } from "../disk/data_directory.ts";
@@ -369,7 +369,7 @@ export function freeBytes(directory: string): number | undefined {
 function sizesOf(directory: string): { readonly free: number; readonly inAll: number } | undefined {
   // Without the permission Deno would ask at the terminal, and block the server.
   if (!isGranted({ name: "sys", kind: "statfs" })) return undefined;
-  const { blocks, bavail, bsize } = statfsSync(directory);
+  const { blocks, bavail, bsize } = fs.statfsSync(directory);
   // Some file systems in user space report no size at all.
   return blocks === 0 ? undefined : { free: bavail * bsize, inAll: blocks * bsize };
 }

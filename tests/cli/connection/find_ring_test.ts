@@ -11,7 +11,8 @@ import { needs } from "../../support/permission.ts";
 import { testWithoutSite } from "../owner.ts";
 
 const [kept, last, earlier] = ["kept", "last", "earlier"].map((name) => `the-secret-of-${name}`);
-const loopback = ["127.0.1.1:4043", "127.0.0.1:4043"];
+const hosts = Deno.build.os === "darwin" ? ["127.0.0.1"] : ["127.0.1.1", "127.0.0.1"];
+const loopback = hosts.map((host) => `${host}:4043`);
 
 const joined: readonly JoinedRing[] = [
   { addresses: ["203.0.113.1:4043", "203.0.113.2:4043"], secret: new Secret(last ?? ""), joinedAt: 2 },
@@ -41,7 +42,7 @@ function secretsOf({ secret }: FoundRing): readonly string[] {
 
 const cases: [string, Target, KnownRings, readonly string[], readonly (string | undefined)[]][] = [
   ["uses this machine if it knows no ring", {}, nothing, loopback, []],
-  ["uses the given port", { port: 5 }, nothing, ["127.0.1.1:5", "127.0.0.1:5"], []],
+  ["uses the given port", { port: 5 }, nothing, hosts.map((host) => `${host}:5`), []],
   ["uses the given address", { ip: "10.0.0.1" }, nothing, ["10.0.0.1:4043"], []],
   ["uses the given address and port", { ip: "::1", port: 7 }, nothing, ["[::1]:7"], []],
   [
@@ -76,7 +77,7 @@ const cases: [string, Target, KnownRings, readonly string[], readonly (string | 
     "uses the server whose data is in the current folder, on loopback",
     { port: 4050 },
     served,
-    ["127.0.1.1:4050", "127.0.0.1:4050"],
+    hosts.map((host) => `${host}:4050`),
     [],
   ],
   ["in other folders uses the ring that was joined last", {}, elsewhere, joined[0]?.addresses ?? [], [last]],

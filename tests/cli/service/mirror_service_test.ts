@@ -3,6 +3,7 @@ import { UsageError } from "../../../lib/cli/errors.ts";
 import { mirrorUnit } from "../../../lib/cli/service/mirror_service.ts";
 import { mirrorTemplateUnit } from "../../../lib/cli/service/systemd_units.ts";
 import { needs } from "../../support/permission.ts";
+import { needsLinux } from "../../support/system.ts";
 
 const place = { program: "/usr/bin/ring", folder: "/home/ada", os: "linux" } as const;
 
@@ -40,7 +41,7 @@ Deno.test("the service of each folder has a name of its own", needs("env"), () =
 
 Deno.test({
   name: "the unit ring-mirror@ finds the folder that its name means",
-  ignore: needs("read", "write", "run").ignore || Deno.build.os !== "linux",
+  ...needsLinux("systemd's units", "read", "write", "run"),
   fn: async () => {
     const [, quoted = ""] = /^ExecStart=\/bin\/sh -c (".*") "%h" "%I" "%i" echo$/m.exec(mirrorTemplateUnit("echo")) ??
       [];

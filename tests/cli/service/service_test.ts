@@ -36,11 +36,13 @@ Deno.test({
   name: "privatePartOf() finds the folder that other users, such as a service, may not enter",
   ...needs("read", "write"),
   fn: async () => {
-    const folder = await Deno.makeTempDir();
+    // The folder of TMPDIR may be private itself.
+    const folder = await Deno.makeTempDir({ dir: "/tmp" });
     try {
       const program = `${folder}/bin/ring`;
       await Deno.mkdir(`${folder}/bin`);
-      await Deno.writeTextFile(program, "", { mode: 0o755 });
+      await Deno.writeTextFile(program, "");
+      for (const path of [`${folder}/bin`, program]) await Deno.chmod(path, 0o755);
       await Deno.chmod(folder, 0o700);
       assertEquals(privatePartOf(program), folder);
       await Deno.chmod(folder, 0o755);

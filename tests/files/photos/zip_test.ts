@@ -1,11 +1,11 @@
 /** ZIP archives, and ranges of them. `unzip` reads them where it is installed. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { Buffer } from "node:buffer";
-import { existsSync } from "node:fs";
 import { crc32 } from "node:zlib";
 import { Zip, type ZipContents, type ZipEntry } from "../../../lib/files/photos/zip.ts";
-import { needs } from "../../support/permission.ts";
+import { needsProgram } from "../../e2e/web_front.ts";
 import fc from "../../support/property.ts";
+import { needsLinux } from "../../support/system.ts";
 
 /** Each file has its size as every byte. */
 const contents: ZipContents<ZipEntry> = {
@@ -42,7 +42,7 @@ Deno.test("the date for Windows is in the zone of the person, and not before 198
 
 Deno.test({
   name: "unzip finds the files with their dates, also after one of 5 GB",
-  ignore: needs("read", "write", "run").ignore || !existsSync("/usr/bin/unzip"),
+  ignore: needsLinux("Info-ZIP", "read", "write", "run").ignore || needsProgram("unzip").ignore,
   async fn() {
     const large = { name: "film", size: 5e9, modified: 0 };
     const zip = new Zip([large, ...small], { zone: "UTC" });
@@ -55,7 +55,7 @@ Deno.test({
     await file.seek(large.size, Deno.SeekMode.Start);
     await file.write(await bytesOf(zip, large.size));
     const unzip = (...args: string[]) =>
-      new Deno.Command("/usr/bin/unzip", { args, cwd: folder, env: { LC_ALL: "C.UTF-8" } }).output();
+      new Deno.Command("unzip", { args, cwd: folder, env: { LC_ALL: "C.UTF-8", TZ: "UTC" } }).output();
     assertStringIncludes(new TextDecoder().decode((await unzip("-l", "a.zip")).stdout), "5000000000");
     assertEquals((await unzip("a.zip", "trip/*")).code, 0);
     for (const { name, size, modified } of small) {

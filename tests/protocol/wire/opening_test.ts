@@ -11,7 +11,8 @@ testWithNet("connectTcp() leaves no connection open if the signal aborts while i
   const outcomes = new Set<string>();
   const attempt = async (delayMs: number) => {
     const abort = new AbortController();
-    const timer = setTimeout(() => abort.abort(), delayMs);
+    const timer = setTimeout(() => abort.abort(), Math.max(0, delayMs));
+    if (delayMs < 0) queueMicrotask(() => abort.abort());
     try {
       (await connectTcp({ host, port, signal: abort.signal })).close();
       outcomes.add("open");
@@ -24,6 +25,8 @@ testWithNet("connectTcp() leaves no connection open if the signal aborts while i
   for (let round = 0; round < 20; round++) {
     await Promise.all(Array.from({ length: 50 }, (_, index) => attempt(index % 5)));
   }
+  // These two end in the same way at any speed.
+  for (const delayMs of [-1, 60_000]) await attempt(delayMs);
   listener.close();
   await accepting;
   // The sanitizer of `deno test` reports connections that are still open.

@@ -14,7 +14,7 @@ import { freePort } from "../../support/free_port.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 
-const ip = "127.0.77.2";
+const ip = "127.0.0.1";
 
 /** The server `b`, and one that looks at it. The host in the URLs of `b` leads nowhere. */
 class Pair {

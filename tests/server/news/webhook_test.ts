@@ -92,7 +92,7 @@ Deno.test("a long message is cut before its signature, to what Discord accepts",
 });
 
 testWithNet("the error of a webhook has the reason, and not the token", async () => {
-  const ip = "127.0.77.1";
+  const ip = "127.0.0.1";
   const url = new URL(`http://${ip}:${freePort(ip)}/message?token=hidden`);
   const sending = postMessage(url, message, { signal: new AbortController().signal });
   const error = await assertRejects(() => sending, Error, "refused");

@@ -7,22 +7,31 @@ import { listen } from "../../../lib/server/port/ring_port.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
+import { freePort } from "../../support/free_port.ts";
 import { needsOneAddress, withOneAddress } from "../../support/one_address.ts";
 import { needs } from "../../support/permission.ts";
+import { replaceMethod } from "../double.ts";
 import { ip, Ring } from "../ring.ts";
 
-/** A loopback address that no other test uses; only Linux has all of 127.0.0.0/8. */
+/** An address that a machine with only 127.0.0.1 lacks. */
 const ownIp = "127.0.0.77";
-const ownIpNeeds = { ignore: needs("net").ignore || Deno.build.os !== "linux" };
 
 Deno.test({
   name: "servers that are started at once without a port get the default one and the next ones",
-  ...ownIpNeeds,
+  ...needs("net"),
   fn: async () => {
-    const servers = await Promise.all(Array.from({ length: 3 }, () => startServer({ ip: ownIp })));
+    // The user's own ring may have the default ports, so three others stand for them.
+    const ports = [0, 1, 2].map(() => freePort(ip));
+    const system: { listen(options: Deno.TcpListenOptions): Deno.TcpListener } = Deno;
+    using _ = replaceMethod(
+      system,
+      "listen",
+      (listen) => (options) => listen({ ...options, port: ports[(options.port ?? 0) - portDefault] ?? 0 }),
+    );
+    const servers = await Promise.all(ports.map(() => startServer({ ip })));
     const addresses = servers.map((server) => server.address).sort();
     await Promise.all(servers.map((server) => server.stop()));
-    assertEquals(addresses, [0, 1, 2].map((i) => `${ownIp}:${portDefault + i}`));
+    assertEquals(addresses, ports.map((port) => `${ip}:${port}`).sort());
   },
 });
 

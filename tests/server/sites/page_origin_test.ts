@@ -10,6 +10,7 @@ import { startServer } from "../../../lib/server/server.ts";
 import { loginsPerUserMax } from "../../../lib/web/auth/logins.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithNet } from "../../support/permission.ts";
+import { needsManyLoopbacks } from "../../support/system.ts";
 import { ask, type HttpAnswer, type HttpRequest } from "../../web/exchange.ts";
 
 const ip = "127.0.0.1";
@@ -216,17 +217,21 @@ testWithNet("a ring that exists keeps its logins until it switches, and can swit
   assertEquals(hints, 1);
 });
 
-testWithNet("the page gets a further port with --http-ip, and a proxy is told what to do", async () => {
-  await using server = await start({ ip: "127.0.0.2", web: { ip, port: 0 } });
-  assertMatch(await server.separate, /^http:\/\/127\.0\.0\.1:\d+\/_ring\/$/);
-  assertEquals((await server.page("GET /_ring/")).status, 200);
-  const proxied = { ...html, "X-Forwarded-For": "10.0.0.9" };
-  assertStringIncludes((await server.site("GET /_ring/", proxied)).text, "--page-url");
-  const pageUrl = "https://ring.example.org/";
-  await using named = await start({ web: { port: 0, pageUrl } });
-  assertEquals((await named.site("GET /_ring/", proxied)).header("location"), `${pageUrl}_ring/`);
-  assertEquals((await named.client.status()).page, pageUrl);
-});
+Deno.test(
+  "the page gets a further port with --http-ip, and a proxy is told what to do",
+  needsManyLoopbacks(),
+  async () => {
+    await using server = await start({ ip: "127.0.0.2", web: { ip, port: 0 } });
+    assertMatch(await server.separate, /^http:\/\/127\.0\.0\.1:\d+\/_ring\/$/);
+    assertEquals((await server.page("GET /_ring/")).status, 200);
+    const proxied = { ...html, "X-Forwarded-For": "10.0.0.9" };
+    assertStringIncludes((await server.site("GET /_ring/", proxied)).text, "--page-url");
+    const pageUrl = "https://ring.example.org/";
+    await using named = await start({ web: { port: 0, pageUrl } });
+    assertEquals((await named.site("GET /_ring/", proxied)).header("location"), `${pageUrl}_ring/`);
+    assertEquals((await named.client.status()).page, pageUrl);
+  },
+);
 
 testWithNet("a code works once, and an ended login gets neither files nor events", async () => {
   await using server = await startWithFiles();

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { hash } from "node:crypto";
 import { BucketError } from "../../../lib/storage/bucket/bucket_error.ts";
 import { endpointIn } from "../../../lib/storage/bucket/store_client.ts";
+import { eventually } from "../../support/eventually.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { TestClock } from "../../support/test_clock.ts";
 import { errorXml, type MockAnswer, patience, startMockStore } from "./mock_store.ts";
@@ -67,10 +68,19 @@ testWithNet("a request that can never succeed is not repeated", async () => {
 });
 
 testWithNet("a store that does not answer is reported in time", async () => {
-  const limits = { idleMs: 200, silentMs: 400 };
+  using clock = new TestClock();
+  const limits = { idleMs: 10_000, silentMs: 20_000 };
   await using store = await startMockStore(Array.from({ length: 9 }, () => () => {}), limits);
-  const failure = "unavailable: The store at HOST does not answer: no answer within 0.2 s";
-  assertEquals(await failureOf(() => store.bucket.list()), failure);
+  const failure = "unavailable: The store at HOST does not answer: no answer within 10 s";
+  const failing = failureOf(() => store.bucket.list());
+  let isOver = false;
+  void failing.finally(() => isOver = true);
+  // Time passes only while the store has a request, and not while a connection is opened.
+  for (let count = 1; !isOver; count++) {
+    await eventually(() => isOver || store.requests.length >= count);
+    clock.advance(limits.idleMs);
+  }
+  assertEquals(await failing, failure);
   assert(store.requests.length < 4);
 });
 

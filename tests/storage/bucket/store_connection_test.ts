@@ -4,6 +4,7 @@ import { BucketError } from "../../../lib/storage/bucket/bucket_error.ts";
 import { idleConnectionsMax, type StoreAnswer, StoreConnection } from "../../../lib/storage/bucket/store_connection.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithNet } from "../../support/permission.ts";
+import { TestClock } from "../../support/test_clock.ts";
 import { patience as longPatience } from "./mock_store.ts";
 
 const request = { method: "GET", target: "/films/a", headers: { host: "store" } };
@@ -76,13 +77,14 @@ testWithNet("some idle connections are kept for later requests, and others close
 });
 
 testWithNet("an empty body that is read late does not disturb the next request", async () => {
-  await using store = new RawStore([emptyAnswer], { ...longPatience, idleMs: 1000 });
+  using clock = new TestClock();
+  await using store = new RawStore([emptyAnswer], { ...longPatience, idleMs: 20_000 });
   const first = await store.connection.send(request);
   const second = store.connection.send(request);
-  const failure = assertRejects(() => second, BucketError, "no answer within 1 s");
+  const failure = assertRejects(() => second, BucketError, "no answer within 20 s");
   await eventually(() => store.received === 2, { what: "the second request" });
   assertEquals(await textOf(first), "");
-  await failure;
+  await clock.advanceDuring(failure);
   assertEquals(store.accepted, 1);
 });
 

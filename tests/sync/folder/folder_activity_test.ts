@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { FolderActivity } from "../../../lib/sync/folder/folder_activity.ts";
+import { needsLinux } from "../../support/system.ts";
 
 /**
  * The events that Linux sends while a program writes a film for two minutes, with pauses of 30 s, and sets its date.
@@ -26,7 +27,7 @@ function changesOf(
   }).map(({ at }) => at);
 }
 
-const onLinux = { ignore: Deno.build.os !== "linux" };
+const onLinux = needsLinux("inotify");
 
 Deno.test({
   name: "a file that is written slowly changes its folder once, when it is complete",

@@ -6,6 +6,7 @@ import { singleWatchesMax } from "../../../lib/sync/folder/watched_tree.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
+import { needsLinux } from "../../support/system.ts";
 
 const onDisk = needs("read", "write");
 
@@ -95,7 +96,7 @@ class Watched implements Disposable {
   }
 }
 
-const onLinux = { ignore: onDisk.ignore || Deno.build.os !== "linux" };
+const onLinux = onDisk.ignore ? onDisk : needsLinux("inotify");
 
 Deno.test("a watch that may stop is replaced after events, and only then", onLinux, async () => {
   using _ = replaceMethod(system, "watcher", (rules) => ({ ...rules, mayStop: true }));

@@ -11,6 +11,7 @@ import { saveFile } from "../../../lib/sync/folder/part_files.ts";
 import { findOutput } from "../../../lib/sync/folder/write_file.ts";
 import { ArgumentError, LocalError } from "../../../lib/sync/local_error.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
+import { needsExactNames } from "../../support/system.ts";
 
 const privateKey = generateKeyPairSync("ed25519").privateKey.export({ type: "pkcs8", format: "pem" }).toString();
 
@@ -105,7 +106,7 @@ testInDirectory("findLocalFiles() reports a file whose name is not UTF-8, and co
     );
   }
   assertEquals([failure, given].includes(undefined), false);
-});
+}, needsExactNames());
 
 testInDirectory("findLocalFiles() separates wrong paths from problems in folders", async (folder) => {
   await Deno.mkdir(`${folder}/site`);
@@ -253,7 +254,7 @@ testInDirectory("findLocalFiles() returns the other files if one cannot be uploa
   // The paths that a shell passes for `*`.
   const named = await findLocalFiles([`${folder}/Icon\r`, `${folder}/a\\b`, `${folder}/z.html`]);
   assertEquals([named.files.length, named.wrong.length, named.excluded.length], [1, 1, 1]);
-});
+}, needsExactNames());
 
 testInDirectory(
   "findLocalFiles() compares the rules of .ringignore with case, as git does on Linux",
@@ -265,6 +266,7 @@ testInDirectory(
     const { files } = await findLocalFiles([folder]);
     assertEquals(files.map(({ name }) => name), ["Draft", "a.tmp"]);
   },
+  needsExactNames(),
 );
 
 for (const size of [0, 10, 64 * 1024, 64 * 1024 + 1, 600_000]) {

@@ -2,6 +2,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { findPrivate, privateListName, writePrivateList } from "../../../lib/sync/folder/private_list.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
+import { needsExactNames } from "../../support/system.ts";
 
 async function placesIn(path: string, isFolder: boolean): Promise<readonly string[]> {
   return (await findPrivate(path, { to: isFolder ? "new/" : "new" })).map(({ place }) => place);
@@ -79,7 +80,7 @@ testInDirectory("a slip in a line of a private list opens nothing", async (folde
   }
   await assertRejects(() => placesOf("*.txt"), Error, "name each file or folder");
   await assertRejects(() => placesOf(Uint8Array.of(0x4c, 0xf6, 0x68)), Error, "save it as UTF-8");
-});
+}, needsExactNames());
 
 testInDirectory("a damaged list of a backup stops an upload only if a _headers needs it", async (folder) => {
   await Deno.writeTextFile(`${folder}/.ringbackup`, "damaged");

@@ -4,6 +4,7 @@ import { DatabaseSync } from "node:sqlite";
 import { systemClock } from "../../../lib/runtime/clock.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
+import { needsExactNames } from "../../support/system.ts";
 
 async function untilStatus(owner: Owner, text: RegExp): Promise<void> {
   await eventually(async () => text.test((await owner.run("status")).output), { what: `${text}` });
@@ -17,7 +18,7 @@ testWithoutSite("a name in a second encoding replaces and deletes nothing", asyn
   owner.save({ [`a/${decomposed}/b.txt`]: "second", [`a/${decomposed}.txt`]: "second" });
   const { json } = await owner.run("mirror ~/a --dry-run");
   assertEquals([json.put, json.deletedInRing], [[], []]);
-});
+}, needsExactNames());
 
 testWithoutSite("stuck files are named until the user has decided about each", async (owner) => {
   owner.save({ [`a/${composed}/a.txt`]: "1", [`a/${decomposed}/b.txt`]: "2", "a/engine.part": "3", "a/a\tb": "4" });
@@ -45,7 +46,7 @@ testWithoutSite("stuck files are named until the user has decided about each", a
   owner.save({ "a/a\tb": undefined, "a/.ringignore": "videos/\n!engine.part\n*.kdbx\n" });
   await mirror.says(/3 files, equal with the ring$/m);
   await untilStatus(owner, /: up to date$/m);
-});
+}, needsExactNames());
 
 testWithoutSite("a file that a program keeps writing is stuck until it is closed", async (owner) => {
   let skipped = 0;

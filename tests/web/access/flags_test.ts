@@ -65,7 +65,7 @@ Deno.test("with --append-only, nobody replaces or deletes a file", async () => {
     [nobody, 204, "DELETE /team/"],
     [nobody, 201, "COPY /team/budget.html", to("/team/new.html")],
     [nobody, 201, "MOVE /team/budget.html", to("/team/new.html")],
-    [nobody, 200, "POST /_ring/restore?at=2030-01-01"],
+    [nobody, 200, "POST /_ring/restore?at=2300-01-01"],
     [nobody, 200, "POST /_ring/undo?id=0000000000"],
     [nobody, 200, `POST /_ring/publish?id=${"b".repeat(64)}`],
   ], { isAppendOnly: true });

@@ -4,13 +4,14 @@ import { listenersMax } from "../../../lib/web/api/event_stream.ts";
 import { Client } from "../../server/crowd.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
+import { needsManyLoopbacks } from "../../support/system.ts";
 import { encodeRequest, HttpConnection } from "../exchange.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 
 const note: RingEvent = { type: "note", level: "info", text: "Something\nhappened" };
 
 /** Options of tests with many client addresses: only Linux has all of 127.0.0.0/8 on loopback. */
-const crowd = { ignore: needs("net").ignore || Deno.build.os !== "linux" };
+const crowd = needsManyLoopbacks();
 
 /** A client that listens to events, and the text that it has received. */
 class Listener implements Disposable {

@@ -55,11 +55,11 @@ testWithNet("invalid times and names get 400, the ring's own files 404", async (
   }
   const key = "_ring/certificates/a.example/key";
   site.backend.put(key, "secret");
-  assertEquals((await site.ask(`/_ring/at/2030-01-01/${key}`)).status, 404);
+  assertEquals((await site.ask(`/_ring/at/2300-01-01/${key}`)).status, 404);
   assertEquals((await site.ask(`/_ring/versions.json?name=${key}`)).status, 404);
   const restore = { method: "POST", target: `/_ring/restore?name=${key}&stamp=${stampLast}` };
   assertEquals((await site.ask(restore)).status, 404);
-  const { entries } = JSON.parse((await site.ask("/_ring/at/2030-01-01/")).text);
+  const { entries } = JSON.parse((await site.ask("/_ring/at/2300-01-01/")).text);
   assertEquals(entries, []);
   assertEquals((await site.ask("/_ring/versions.json")).status, 400);
   assertEquals((await site.ask("/_ring/versions.json?name=b")).status, 404);
@@ -84,7 +84,7 @@ testWithNet("/_ring/log.json and versions.json say what was done", async () => {
 testWithNet("older versions are only for clients that may write", async () => {
   const secret = new Secret("a-secret-of-tests");
   await using site = await openPast({ secret });
-  for (const path of ["log.json", "versions.json?name=a", "at/2030-01-01/page/a.html"]) {
+  for (const path of ["log.json", "versions.json?name=a", "at/2300-01-01/page/a.html"]) {
     assertEquals((await site.ask(`/_ring/${path}`)).status, 401, path);
   }
   await using open = await openPast();

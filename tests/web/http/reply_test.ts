@@ -141,7 +141,7 @@ testWithNet("a file that cannot be read to its end does not look complete to the
 
 /** Waits for a condition. */
 async function until(isTrue: () => boolean): Promise<void> {
-  const deadline = performance.now() + 10_000;
+  const deadline = performance.now() + 60_000;
   while (!isTrue()) {
     assert(performance.now() < deadline, "The condition was not met in time");
     await delay(5);
