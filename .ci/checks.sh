@@ -98,13 +98,16 @@ end_processes() {
 # Prints the results of the check $1, which has ended with the exit code $2. Each test of Deno counts; a check without
 # tests counts as one.
 results_of() {
-  local name=$1 code=$2 log=$logs/$1.log passed failed
+  local name=$1 code=$2 log=$logs/$1.log passed failed skipped
   if [[ $code -eq $skipped_code ]]; then
     echo "skipped 1 $name: $(tail -n 1 "$log")"
     return
   fi
   # Deno's last line is like "ok | 12 passed (3 steps) | 0 failed | 1 ignored".
   read -r passed failed < <(sed -nE 's/^(ok|FAILED) \| ([0-9]+) passed.* \| ([0-9]+) failed.*/\2 \3/p' "$log" | tail -n 1)
+  # That of `deno task test` is like "12 passed, 0 failed, 1 skipped".
+  [[ -n $passed ]] || read -r passed failed skipped < <(sed -nE 's/^([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\1 \2 \3/p' "$log")
+  if [[ ${skipped:-0} -gt 0 ]]; then echo "skipped $skipped $name: $skipped of its tests"; fi
   echo "passed ${passed:-$((code == 0))}"
   if [[ $code -ne 0 || $failed -gt 0 ]]; then echo "failed $((failed > 0 ? failed : 1)) $name: exit code $code"; fi
   sed -nE "s/^ *(.*) \.\.\. ignored \(.*/skipped 1 $name: \1/p" "$log"
@@ -122,7 +125,7 @@ verdict() {
       echo "failed 1 $name: not all of it ran. To allow that: CI_MAY_SKIP=$name" >>"$logs/results"
   done
   # Often only the end of the output is kept, so the errors are repeated, and the reasons for skipping tests.
-  find "$logs" -name '*.log' -exec sed -n '/^ ERRORS/,/^FAILED |/p' {} + | cut -c 1-300 | head -n 100
+  find "$logs" -name '*.log' -exec sed -n '/^ ERRORS/,/^FAILED |/p; /^FAILED: /,/^To repeat it: /p' {} + | cut -c 1-300 | head -n 100
   find "$logs" -name '*.log' -exec grep -aHE '^seed [0-9]+, step ' {} + | cut -c 1-300 | head -n 20
   find "$logs" -name '*.log' -exec grep -ahE '^[A-Z].* (is|are) ignored[:.] ' {} + | grep -vF ' ... ' | sort -u
   sed -n 's/^skipped [0-9]* /SKIPPED /p' "$logs/results"

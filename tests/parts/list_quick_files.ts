@@ -1,23 +1,13 @@
 /**
- * Writes `quick_files.ts`, which `deno task test` does before it runs them. `deno test` without flags needs this list,
- * because it may not read folders. With `--check`, only fails if the list is out of date.
+ * Writes `quick_files.ts`. Plain `deno test` needs this list, because it may not read folders. With `--check`, only
+ * fails if the list is out of date.
  */
-import { globSync } from "node:fs";
-import { fileURLToPath } from "node:url";
-import config from "../../deno.json" with { type: "json" };
+import { findTestFiles, sourceOfPart } from "./test_files.ts";
 
-const cwd = fileURLToPath(new URL("../", import.meta.url));
-const paths = globSync("**/*_test.ts", { cwd, exclude: ["e2e/**", "**/*_slow_test.ts"] }).map((path) =>
-  path.replaceAll("\\", "/")
-) // The files that `deno.json` names have processes of their own.
-  .filter((path) => !config.test.include.includes(`tests/${path}`)).sort();
 const text = `\
 // deno-fmt-ignore-file
-/** The quick test files that \`parts/\` loads. Do not edit: \`deno task test:list\` writes this file. */
-export const quickFiles = {
-${paths.map((path) => `  "${path}": () => import("../${path}"),`).join("\n")}
-};
-`;
+/** The quick tests, for plain \`deno test\`. Do not edit: \`deno task test:list\` writes this file. */
+${sourceOfPart(findTestFiles(), (path) => path.replace("tests/", "../"))}`;
 
 const list = new URL("./quick_files.ts", import.meta.url);
 if (Deno.readTextFileSync(list) !== text) {

@@ -2,10 +2,10 @@
 import { assertEquals } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { eventually } from "../../support/eventually.ts";
-import { needs } from "../../support/permission.ts";
+import { needsLinux } from "../../support/system.ts";
 import { TempDirectory } from "../../support/temp_directory.ts";
 
-const options = { ignore: Deno.build.os !== "linux" || needs("run", "read", "write").ignore };
+const options = needsLinux(".ci/run", "run", "read", "write");
 const runner = fileURLToPath(new URL("../../../.ci/checks.sh", import.meta.url));
 
 /** Runs the lines of a list of checks, and returns the exit code and the lines of the verdict. */
@@ -116,5 +116,14 @@ Deno.test("CI takes --all beside names, and refuses other flags", options, async
     0,
     1,
     2,
+  ]);
+});
+
+Deno.test("CI counts the tests of deno task test, and fails if that has skipped some", options, async () => {
+  const { code, verdict } = await runChecks("check quick 5 echo '12 passed, 0 failed, 2 skipped'");
+  assertEquals([code, verdict[0], verdict.at(-1)], [
+    1,
+    "SKIPPED quick: 2 of its tests",
+    "12 passed, 1 failed, 2 skipped",
   ]);
 });

@@ -2,16 +2,8 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { needs } from "../support/permission.ts";
 import { TempDirectory } from "../support/temp_directory.ts";
-import { partCount } from "./load_part.ts";
 
 const tests = new URL("../", import.meta.url);
-
-Deno.test("each share of the test files has a file in tests/parts/", needs("read"), () => {
-  for (let part = 1; part <= partCount; part++) {
-    const text = Deno.readTextFileSync(new URL(`parts/${part}.ts`, tests));
-    assertMatch(text, new RegExp(`loadPart\\(quickFiles, ${part}\\)`));
-  }
-});
 
 const sanitizers = ["--sanitize-ops", "--sanitize-resources", "--v8-flags=--expose-gc"];
 
@@ -48,7 +40,7 @@ Deno.test("a failure names its test file, and takes no other test with it", need
   for (const [name, text] of Object.entries(sources)) {
     Deno.writeTextFileSync(`${directory.path}/${name}`, text);
   }
-  const loads = Object.keys(sources).map((name) => `await loadPart({ "${name}": () => import("./${name}") }, 1);`);
+  const loads = Object.keys(sources).map((name) => `await loadPart({ "${name}": () => import("./${name}") });`);
   const part = [`import { loadPart } from "${tests}parts/load_part.ts";`, ...loads].join("\n");
   Deno.writeTextFileSync(`${directory.path}/part.ts`, part);
   const { stdout } = await new Deno.Command(Deno.execPath(), {
