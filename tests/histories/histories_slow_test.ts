@@ -17,7 +17,7 @@ Deno.test("the histories that once failed hold", permissions, async (test) => {
   }
 });
 
-Deno.test("further random histories hold", permissions, async (test) => {
+Deno.test("random histories of the whole product hold", permissions, async (test) => {
   await using player = new Player();
-  for (const seed of [2, 3]) await assertSeedHolds(seed, { player, test });
+  for (const seed of [1, 2, 3]) await assertSeedHolds(seed, { player, test });
 });

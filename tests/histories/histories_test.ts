@@ -1,14 +1,14 @@
-/** Plays the tour, and the first seed. `histories_slow_test.ts` and `deno task histories` play more. */
+/** Plays the short tour. `tour_slow_test.ts`, `histories_slow_test.ts` and `deno task histories` play more. */
 import { assertEquals } from "@std/assert";
 import { applyMutant } from "../simulator/mutants/mutant.ts";
 import { needs } from "../support/permission.ts";
-import { assertComplete, assertHolds, assertSeedHolds } from "./assert_holds.ts";
-import { exemptions, listFeatures, listUnused } from "./features.ts";
+import { assertComplete, assertHolds } from "./assert_holds.ts";
+import { listUnused } from "./features.ts";
 import { plantedBugs } from "./planted_bugs.ts";
 import { Player } from "./players.ts";
 import { rules } from "./rules.ts";
+import { shortTour } from "./short_tour.ts";
 import { smallBounds, withConstants } from "./small_bounds.ts";
-import { tour } from "./tour.ts";
 
 const permissions = needs("read", "env", "run");
 
@@ -25,20 +25,11 @@ Deno.test("every small bound is a constant of the product", needs("read"), () =>
   }
 });
 
-Deno.test("histories of the whole product hold", permissions, async (test) => {
+Deno.test("a short history with every command holds", permissions, async () => {
   await using player = new Player();
-
-  await test.step("every command, method, route and operation of S3 has a step", async () => {
-    const { played, used } = await player.run({ type: "replay", script: tour, isQuick: true });
-    assertHolds(played);
-    assertComplete(played, tour);
-    const advice = "each of these needs a step in tests/histories/steps/ and in tour.ts: see docs/contributing.md";
-    assertEquals(listUnused(used), [], advice);
-    const needless = Object.keys(exemptions).filter((feature) =>
-      used.includes(feature) || !listFeatures().includes(feature)
-    );
-    assertEquals(needless, []);
-  });
-
-  await assertSeedHolds(1, { player, test });
+  const { played, used } = await player.run({ type: "replay", script: shortTour, isQuick: true });
+  assertHolds(played);
+  assertComplete(played, shortTour);
+  const commands = listUnused(used).filter((feature) => feature.startsWith("ring "));
+  assertEquals(commands, [], "each of these needs a step in short_tour.ts: see docs/contributing.md");
 });

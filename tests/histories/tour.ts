@@ -1,5 +1,5 @@
 /**
- * The tour: one history with every kind of step, through every door. `histories_test.ts` plays it, and compares what it
+ * The tour: one history with every kind of step, through every door. `tour_slow_test.ts` plays it, and compares what it
  * has sent with the features of the product. If that test fails, give the new feature a step, and add the step here.
  */
 import type { Script } from "./script.ts";

@@ -5,6 +5,9 @@ import { simulate } from "../../lib/simulator/simulation.ts";
 /** A trace costs time, and only a seed that fails needs one. */
 export const untraced = { isTraced: false };
 
+/** The kinds that the quick tests play. */
+export const quickKinds: readonly SeedKind[] = ["plain", "hidden", "site"];
+
 /** Runs a seed; if it fails, the error says why, and which command runs it again. */
 export function assertHolds(seed: number, kind: SeedKind = "plain"): void {
   const { failure } = simulate(seed, { ...optionsOf(kind), ...untraced });

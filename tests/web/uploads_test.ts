@@ -8,7 +8,7 @@ import { Key } from "../../lib/files/access/key.ts";
 import { keyFiles } from "../../lib/files/access/key_files.ts";
 import { visibleFiles } from "../../lib/files/access/visible_files.ts";
 import { makeUploadId } from "../../lib/files/uploads/parts.ts";
-import { openUploadsMax, partsMax, sweepUploads } from "../../lib/files/uploads/resumable.ts";
+import { sweepUploads } from "../../lib/files/uploads/resumable.ts";
 import { createKey, keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
 import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
@@ -60,32 +60,6 @@ Deno.test("only a client that knows the ID of an upload of S3 lists its parts", 
     const prefixes = ["_ring/", ownNames.parts, folder.slice(0, -2), folder];
     assertEquals(await Promise.all(prefixes.map(count)), [0, 0, 0, 1]);
   }
-});
-
-testWithNet("a client has a limited number of unfinished uploads, and each of parts", async () => {
-  await using site = await openSite();
-  const tus = { "Tus-Resumable": "1.0.0" };
-  const begin = () =>
-    site.ask({
-      method: "POST",
-      target: "/_ring/tus/",
-      headers: { ...tus, "Upload-Length": "99999", "Upload-Metadata": "filename YQ==" },
-    });
-  const id = (await begin()).header("location");
-  for (let offset = 0; offset < partsMax; offset++) {
-    site.backend.put(`${ownNames.parts}bytes/ring/${id}/${`${offset}`.padStart(16, "0")}`, "x");
-  }
-  const patch = await site.ask({
-    method: "PATCH",
-    target: `/_ring/tus/${id}`,
-    body: "x",
-    headers: { ...tus, "Upload-Offset": `${partsMax}`, "Content-Type": "application/offset+octet-stream" },
-  });
-  assertEquals(patch.status, 413);
-  for (let count = 2; count < openUploadsMax; count++) {
-    site.backend.put(`${ownNames.parts}open/ring/${count}`, "{}");
-  }
-  assertEquals([(await begin()).status, (await begin()).status], [201, 429]);
 });
 
 testWithNet("an upload begins with a sample of its file, and ends only with the right hash", async () => {

@@ -1,4 +1,4 @@
-/** `ring site` at a server. `tests/sync/access/site_plan_test.ts` has the cases of its plan. */
+/** `ring site` at a server. `tests/sync/access/site_plan_slow_test.ts` has the cases of its plan. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { endSite, setSite } from "../../../lib/cli/access/site.ts";
 import { RingClient } from "../../../lib/client/client.ts";

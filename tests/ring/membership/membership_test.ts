@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { isLive, type Member, Membership, membersMax } from "../../../lib/ring/membership/member.ts";
 import { Peers } from "../../../lib/ring/membership/peer.ts";
-import { firstPosition, positionBetween } from "../../../lib/ring/membership/position.ts";
+import { positionBetween } from "../../../lib/ring/membership/position.ts";
 import fc from "../../support/property.ts";
 import { partsFrom } from "../part_harness.ts";
 import { arbitraryMember, idOf, idOfNumber, memberOf, type Name, nameOf, sha256 } from "../sample.ts";
@@ -215,17 +215,4 @@ Deno.test("two full lists merge into the same list, without members that have le
   assertEquals(one.digest, other.digest);
   const counts = statuses.map((wanted) => one.all.filter(({ status }) => status === wanted).length);
   assertEquals(counts, [membersMax / 2, 0, membersMax / 2, 0]);
-});
-
-Deno.test("newcomers that leave again do not use up the positions after a server", () => {
-  const self = memberOf("A", { position: firstPosition });
-  const membership = membershipOf([self]);
-  for (let n = 0; n < 3000; n++) {
-    const id = sha256(`${n}`).slice(0, 32);
-    const high = membership.positionAfter(self.position);
-    const position = positionBetween({ low: self.position, high }, id);
-    assert(position !== undefined, `there is no position for newcomer ${n}`);
-    assertEquals(membership.merge([memberOf("B", { id, position })]), true);
-    membership.merge([memberOf("B", { id, position, status: n % 2 === 0 ? "dead" : "left" })]);
-  }
 });

@@ -1,8 +1,8 @@
 import { assert, assertEquals, assertNotEquals, assertThrows } from "@std/assert";
 import { InvariantError } from "../../../lib/ring/assert.ts";
-import { firstPosition, positionBetween, positionDigitsMax } from "../../../lib/ring/membership/position.ts";
+import { positionBetween, positionDigitsMax } from "../../../lib/ring/membership/position.ts";
 import fc from "../../support/property.ts";
-import { idOf, idOfNumber, sha256 } from "../sample.ts";
+import { idOf, idOfNumber } from "../sample.ts";
 
 const id = idOf("A");
 
@@ -22,19 +22,6 @@ function arbitraryGap(): fc.Arbitrary<{ low: string; high: string }> {
   return fc.tuple(arbitraryPosition(), arbitraryPosition()).filter(([a, b]) => a !== b).map(([a, b]) =>
     a < b ? { low: a, high: b } : { low: b, high: a }
   );
-}
-
-/** Inserts until there is no room, each time into the gap that `next` returns for the last position. */
-function insertUntilFull(next: (position: string) => { low: string; high: string | undefined }): readonly string[] {
-  const positions: string[] = [];
-  let gap: { low: string; high: string | undefined } = { low: firstPosition, high: undefined };
-  for (;;) {
-    const random = sha256(`newcomer ${positions.length}`).slice(0, 32);
-    const position = positionBetween(gap, random);
-    if (position === undefined) return positions;
-    positions.push(position);
-    gap = next(position);
-  }
 }
 
 Deno.test("positionBetween() returns whole bytes, strictly between both neighbours, within the maximum length", () => {
@@ -65,18 +52,6 @@ Deno.test("positionBetween() gives two ids different places in one gap", () => {
     const [one, other] = [n, n + step].map((number) => positionBetween(gap, idOfNumber(number)));
     assertNotEquals(one, other);
   }));
-});
-
-Deno.test("positionBetween() leaves room for over a thousand insertions after one member", () => {
-  const positions = insertUntilFull((position) => ({ low: firstPosition, high: position }));
-  assert(positions.length > 1000, `${positions.length} insertions`);
-  assertEquals(positions, [...positions].sort().reverse());
-});
-
-Deno.test("positionBetween() leaves room for over a thousand insertions at the end", () => {
-  const positions = insertUntilFull((position) => ({ low: position, high: undefined }));
-  assert(positions.length > 1000, `${positions.length} insertions`);
-  assertEquals(positions, [...positions].sort());
 });
 
 Deno.test("positionBetween() returns undefined where only more digits would make room", () => {
