@@ -4,9 +4,11 @@ import { manualOf } from "../../lib/cli/command.ts";
 import { commands } from "../../lib/cli/commands.ts";
 import { flagText } from "../../lib/cli/flags/help.ts";
 import { flagsOf } from "../../lib/cli/flags/parse_flags.ts";
-import { needs } from "../support/permission.ts";
+import { needsLinux } from "../support/system.ts";
 
-Deno.test("the reference of commands is up to date: otherwise type `deno task reference`", needs("read"), async () => {
+const onLinux = needsLinux("the default addresses in the manual", "read");
+
+Deno.test("the reference of commands is up to date: otherwise type `deno task reference`", onLinux, async () => {
   assertEquals(await Deno.readTextFile(referenceUrl), await makeReference());
 });
 

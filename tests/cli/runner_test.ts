@@ -180,5 +180,5 @@ Deno.test("the commands without a ring have --json and --quiet, too", needs("rea
   }
   assertEquals((await run("grade --tasks --quiet")).stdout, "");
   const { stdout: unit } = await run("service --quiet");
-  assert(unit.includes(" server") && !unit.includes("--quiet"), unit);
+  assert(/[ >]server\b/.test(unit) && !unit.includes("--quiet"), unit);
 });

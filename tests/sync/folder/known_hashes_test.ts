@@ -8,12 +8,16 @@ const permissions = needs("read", "write");
 class Scene implements Disposable {
   readonly root = Deno.makeTempDirSync({ prefix: "ring-known-" });
   readonly hashes = `${this.root}/cache/ring/known-hashes`;
+  /** The time of the last write, by the clock of the file system. */
+  #writtenAt = 0;
 
   /** Writes a file, always with the same date. Returns what the system knows of it. */
   write(name: string, text = "a"): Deno.FileInfo {
     Deno.writeTextFileSync(`${this.root}/${name}`, text);
     Deno.utimeSync(`${this.root}/${name}`, 1, 1);
-    return Deno.statSync(`${this.root}/${name}`);
+    const info = Deno.statSync(`${this.root}/${name}`);
+    this.#writtenAt = Number(info.ctime);
+    return info;
   }
 
   /** A sync that runs some time after the last write, and notes `sha256` for new files. Returns the known hashes. */
@@ -21,7 +25,7 @@ class Scene implements Disposable {
     files: readonly Deno.FileInfo[],
     { folder = "site", sha256 = "1", laterMs = 60_000, cache = `${this.root}/cache` } = {},
   ): readonly (string | undefined)[] {
-    const known = new KnownHashes(folder, { cache, now: () => Date.now() + laterMs });
+    const known = new KnownHashes(folder, { cache, now: () => this.#writtenAt + laterMs });
     const found = files.map((file) => known.hashOf(file));
     for (const [index, file] of files.entries()) if (!found[index]) known.noteHash(file, sha256);
     known.save();
@@ -30,7 +34,7 @@ class Scene implements Disposable {
 
   /** A sync that wants a hash of the large file `film`. Returns the known one, or else `found`. */
   async syncLarge(found: string, { kind = "sha256", laterMs = 60_000, readMs = 0 } = {}): Promise<string> {
-    const known = new KnownHashes("site", { cache: `${this.root}/cache`, now: () => Date.now() + laterMs });
+    const known = new KnownHashes("site", { cache: `${this.root}/cache`, now: () => this.#writtenAt + laterMs });
     const read = () => {
       laterMs += readMs;
       return Promise.resolve(found);
