@@ -160,7 +160,8 @@ export class Pipe {
     if (!inner.write(chunk.subarray(0, length))) this.#client.pause();
     if (chunk.length <= length) return;
     this.#client.pause().unshift(chunk.subarray(length));
-    setTimeout(() => inner.writableNeedDrain || this.#client.resume(), 1);
+    // On a busy machine, one timer can expire before Deno has polled its sockets. Two slices would then arrive together.
+    setTimeout(() => setTimeout(() => inner.writableNeedDrain || this.#client.resume(), 1), 1);
   }
 
   #admit(): void {
