@@ -53,7 +53,7 @@ async function main(args: readonly string[]): Promise<number> {
   return isOk ? 0 : 1;
 }
 
-/** Runs the parts, and prints a line for each. Returns `undefined` after a signal. Leaves no process and no file. */
+/** Runs the parts, and prints a line for each. Returns `undefined` after a signal. Leaves no process. */
 async function runParts(shares: readonly Share[], flags: readonly string[]): Promise<PartResult[] | undefined> {
   const parts: Part[] = [];
   let isEnded = false;

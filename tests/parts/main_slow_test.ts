@@ -13,7 +13,7 @@ const main = fileURLToPath(new URL("./main.ts", import.meta.url));
 
 /** A folder with one test file. */
 class Sample extends TempDirectory {
-  readonly file = `${this.path}/sample_test.ts`;
+  readonly file = `${this.path}/a sample_test.ts`;
   readonly temporary = `${this.path}/tmp`;
 
   constructor(source: string) {
@@ -23,7 +23,7 @@ class Sample extends TempDirectory {
   }
 
   /** Starts the runner. The shell reads `words`. */
-  start(words = this.file): Deno.ChildProcess {
+  start(words = `'${this.file}'`): Deno.ChildProcess {
     return new Deno.Command("sh", {
       args: ["-c", `umask 077; exec "$0" run -A "$1" ${words}`, Deno.execPath(), main],
       cwd: root,
@@ -67,8 +67,8 @@ Deno.test("a run fails if a process crashes, no test matches, or an argument is 
   using sample = new Sample(`Deno.test("crashes", { ignore: false }, () => Deno.kill(Deno.pid, "SIGKILL"));`);
   for (
     const [words, code, part] of [
-      [sample.file, 1, "FAILED: a process of the tests has ended with SIGKILL"],
-      [`${sample.file} --filter other`, 1, "No test matches."],
+      [undefined, 1, "FAILED: a process of the tests has ended with SIGKILL"],
+      [`'${sample.file}' --filter other`, 1, "No test matches."],
       ["tests/missing/", 2, "There is no file tests/missing/"],
       ["--verbos", 2, "There is no flag --verbos"],
     ] as const

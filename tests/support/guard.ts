@@ -68,7 +68,7 @@ type Argument = string | Deno.TestDefinition["fn"] | Partial<Deno.TestDefinition
 
 function defineGuarded(...args: readonly Argument[]): void {
   const { fn, ...options }: Deno.TestDefinition = Object.assign({}, ...args.map(optionsOf));
-  const place = new Error().stack?.match(/file:\S+_test\.ts:\d+:\d+/g)?.at(-1);
+  const place = new Error().stack?.match(/file:.+_test\.ts:\d+:\d+/g)?.at(-1);
   const isQuick = place !== undefined && !/_slow_test\.ts:|\/tests\/e2e\//.test(place);
 
   async function guarded(context: Deno.TestContext): Promise<void> {
