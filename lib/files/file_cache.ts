@@ -180,8 +180,8 @@ export class FileCache<Form> {
       : this.#backend.look(name);
   }
 
-  isCurrentFor(name: string): boolean {
-    return this.#backend.isCurrentFor(name);
+  knowsNewest(name: string): boolean {
+    return this.#backend.knowsNewest(name);
   }
 
   folderOf(name: string): Folder {
@@ -190,7 +190,7 @@ export class FileCache<Form> {
 
   #getNewest(name: string, options?: LookOptions): Entry<Form> | "missing" | "unknown" {
     const valid = this.#getValid(name);
-    if (valid !== undefined && this.isCurrentFor(name)) return valid;
+    if (valid !== undefined && this.knowsNewest(name)) return valid;
     const record = lookHere(this, name, options);
     if (record === "missing") this.#entries.delete(name);
     return typeof record === "string" ? record : this.#entryOf(name, record);

@@ -39,8 +39,8 @@ export function folderOf(backend: HasFolders, name: string): Folder {
 }
 
 /** Whether this server's disk has the newest record of a file, as far as it knows. */
-export function isOnDisk(backend: HasFolders & Pick<FileBackend, "isCurrentFor">, name: string): boolean {
-  return backend.isCurrentFor(name) && folderOf(backend, name).hasRecords;
+export function isOnDisk(backend: HasFolders & Pick<FileBackend, "knowsNewest">, name: string): boolean {
+  return backend.knowsNewest(name) && folderOf(backend, name).hasRecords;
 }
 
 /** Sorts after every name in a folder, except the few that begin with this character themselves. */

@@ -28,6 +28,7 @@ import type { ClientFile, FileBackend } from "./backend.ts";
 import type { ChangeOptions, ChangeResult, FileChange, Refused } from "./change.ts";
 import type { Folder } from "./folder.ts";
 import type { History } from "./history/history.ts";
+import type { SiteState } from "../ring/repair/first_files.ts";
 
 /** Which files to list: those whose names start with `prefix` and come after the name `after`. */
 export interface ListQuery extends Omit<ScanOptions, "tombstones"> {
@@ -126,19 +127,17 @@ export interface Backend extends FileBackend {
   readonly isStopping: boolean;
   /** The new requests that the server accepts over HTTP. They get fewer during a stop (`lib/server/last_requests.ts`). */
   readonly accepts: "all" | "reads" | "visits";
+  /** Whether the server is current, and is not stopping. Then its jobs may write, and `/_ring/ready` says 200. */
+  readonly isReady: boolean;
+  /** The state of the files that visitors need. Without a site folder, these are all files. */
+  readonly siteState: SiteState;
   /**
-   * The state of the files that visitors need. Without a site folder, these are all files.
-   *
-   * - `here`: this server has the newest ones, as far as it knows.
-   * - `behind`: it may have missed a write, and has to ask the other servers.
-   * - `lacking`: it is new, and the server that has them is gone. So a file without a record may exist.
-   */
-  readonly siteState: "here" | "behind" | "lacking";
-  /**
-   * Waits for a moment if `siteState` has just become `behind`, as when two servers meet again. To compare the site
-   * takes one or two round trips. To ask the others about a single page takes a dozen.
+   * Waits while `siteState` is `comparing`, as when two servers meet again. To compare the site takes one or two round
+   * trips. To ask the others about a single page takes a dozen.
    */
   waitForSite?(): Promise<unknown> | undefined;
+  /** Whether a load balancer can send visitors to another server, which has the whole site. */
+  readonly hasOtherForVisitors?: boolean;
   /** Tells which host names belong to sites that only other servers show. */
   readonly domains?: { refuses(name: string): boolean };
   /** Whether this server may tell a visitor, without asking the others, that a file without a record is missing. */

@@ -16,6 +16,7 @@ import type { ServerBackend } from "./backend.ts";
 import type { Driver } from "./driver.ts";
 import type { RingPort } from "./port/ring_port.ts";
 import type { WebFront } from "./web_front.ts";
+import type { Freshness } from "./freshness.ts";
 
 /** A download is not awaited after so many milliseconds without progress, as in a paused film. */
 const stalledMsMax = 10_000;
@@ -43,7 +44,7 @@ export interface StopLimits {
 export interface BusyParts {
   readonly webFront: Pick<WebFront, "openRequests" | "confirmDownloads" | "endConnections" | "drain"> | undefined;
   readonly ringPort: Pick<RingPort, "isBusy">;
-  readonly driver: Pick<Driver, "requestsUnderWay" | "hasFirstFiles">;
+  readonly driver: Pick<Driver, "requestsUnderWay"> & { readonly freshness: Pick<Freshness, "siteState"> };
   readonly backend: Pick<ServerBackend, "accepts">;
 }
 
@@ -70,7 +71,7 @@ export class LastRequests {
       request.begunAt <= refusedAt && (request.kind === "other" || (request.kind === "expected" && isNew(request)));
     await this.#waitWhile(() => ringPort.isBusy || this.#count(isEarlier) > 0, end);
     // A server that lacks the site needs the ring for each visitor. At a closed port, browsers try another server.
-    if (!driver.hasFirstFiles) await this.drain(limits);
+    if (driver.freshness.siteState !== "whole") await this.drain(limits);
     backend.accepts = "visits";
     await this.#waitWhile(() => ringPort.isBusy || driver.requestsUnderWay > 0, end);
   }

@@ -235,6 +235,7 @@ export class ServerParts {
       onFatal,
       domains: options.web?.domains ?? [],
       hasSiteUrl: options.web?.siteUrl !== undefined,
+      isForVisitors: (member) => this.#health.siteLooks.isForVisitors(member),
       authority: options.authority?.directory,
       jobs,
       driver: this.driver,

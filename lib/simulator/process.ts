@@ -62,7 +62,7 @@ export interface Core {
   /** Absent if the core makes no such claim. */
   completenessAt?(now: Now): CompletenessReport;
   hasFirstFilesAt?(now: Now): boolean;
-  isCurrentFor?(name: string, now: Now): boolean;
+  knowsNewestAt?(name: string, now: Now): boolean;
 }
 
 /** Why a core stops itself. */
@@ -185,7 +185,7 @@ export class Process implements Endpoint {
   /** Whether it runs, and answers for a file from its disk. */
   isAliveFor(name: string): boolean {
     const { world, clock } = this.#options;
-    return this.isAlive || (this.hasFirstFiles && this.#core.isCurrentFor?.(name, clock.now(world.now)) === true);
+    return this.isAlive || (this.hasFirstFiles && this.#core.knowsNewestAt?.(name, clock.now(world.now)) === true);
   }
 
   /** The core's own report of what it may lack. */

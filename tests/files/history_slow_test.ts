@@ -356,7 +356,7 @@ Deno.test("neither undo nor restore deletes files that an older version has move
   const past = new Past();
   past.run(alice, { a: "1" });
   const bucket = {
-    isCurrentFor: () => true,
+    knowsNewest: () => true,
     look: () => undefined,
     folderOf: (name: string) => ({ hasRecords: !name.startsWith("films/") }),
     request: () => Promise.reject(new Error("no request was expected")),

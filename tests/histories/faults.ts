@@ -83,7 +83,7 @@ function shifted(node: Node, now: Now): Now {
   return ms ? { ...now, wall: now.wall + ms } : now;
 }
 
-const { step, isCurrentAt, hasFirstFilesAt, isCurrentFor, completenessAt } = Node.prototype;
+const { step, isCurrentAt, siteStateAt, knowsNewestAt, completenessAt } = Node.prototype;
 
 Node.prototype.step = function (input, now) {
   return step.call(this, input, shifted(this, now));
@@ -93,12 +93,12 @@ Node.prototype.isCurrentAt = function (now) {
   return isCurrentAt.call(this, shifted(this, now));
 };
 
-Node.prototype.hasFirstFilesAt = function (now) {
-  return hasFirstFilesAt.call(this, shifted(this, now));
+Node.prototype.siteStateAt = function (now) {
+  return siteStateAt.call(this, shifted(this, now));
 };
 
-Node.prototype.isCurrentFor = function (name, now) {
-  return isCurrentFor.call(this, name, shifted(this, now));
+Node.prototype.knowsNewestAt = function (name, now) {
+  return knowsNewestAt.call(this, name, shifted(this, now));
 };
 
 Node.prototype.completenessAt = function (now) {

@@ -172,7 +172,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a server that is catching up takes passwords from its own disk",
     rule: "privacy",
     file: "lib/files/access/site_rules.ts",
-    find: "if (this.#backend.isCurrentFor(name)) {",
+    find: "if (this.#backend.knowsNewest(name)) {",
     replace: "if (true) {",
   },
   {

@@ -119,7 +119,7 @@ export const siteBugs: readonly PlantedBug[] = [
     name: "a visitor's missing page goes round the ring",
     rule: "visitors",
     file: "lib/server/backend.ts",
-    find: "this.#driver.knowsAbsence(name)",
+    find: "this.#driver.freshness.knowsAbsence(name)",
     replace: "false",
   },
   {
@@ -203,7 +203,7 @@ export const siteBugs: readonly PlantedBug[] = [
     name: "a preview trusts a server that has only the site",
     rule: "visitors",
     file: "lib/files/access/previewed_files.ts",
-    find: "isCurrentFor: () => backend.isCurrent,",
+    find: "knowsNewest: () => backend.isCurrent,",
     replace: "",
   },
   {
@@ -258,15 +258,15 @@ export const siteBugs: readonly PlantedBug[] = [
   {
     name: "a server that stops sends visitors to a hidden one",
     rule: "visitors",
-    file: "lib/web/api/control.ts",
-    find: " && !isHidden(one.address)",
+    file: "lib/server/backend.ts",
+    find: " && this.#options.isForVisitors(member)",
     replace: "",
   },
   {
     name: "a server that stops keeps the visitors of a load balancer",
     rule: "visitors",
     file: "lib/web/api/control.ts",
-    find: "isStopping && this.#hasOtherForVisitors",
+    find: "isStopping && this.#backend.hasOtherForVisitors",
     replace: "false",
   },
   {

@@ -33,7 +33,7 @@ class Server implements AsyncDisposable {
       patienceMs: 0,
       pollMs,
       driver: {
-        isCurrentOrFull: true,
+        freshness: { isCurrentOrFull: true },
         node: { circle: [{ id: backend.id }] },
         handleError: (_, error) => {
           throw error;

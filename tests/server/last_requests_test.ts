@@ -38,7 +38,7 @@ async function playStop(planned: readonly Planned[], shorter: Partial<StopLimits
     endConnections() {},
     drain: () => Promise.resolve(void (drainedAt = now)),
   };
-  const driver = { requestsUnderWay: 0, hasFirstFiles: true };
+  const driver = { requestsUnderWay: 0, freshness: { siteState: "whole" } as const };
   const requests = new LastRequests({ webFront, ringPort: { isBusy: false }, driver, backend: { accepts: "all" } });
   const limits = { requestsMs: 5000, downloadsMs: 30_000, ...shorter };
   await requests.finish(limits);

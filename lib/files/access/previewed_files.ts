@@ -35,7 +35,7 @@ export function previewedFiles(
   };
   return withMembers(backend, {
     // A preview also depends on the marks of purges, which a server does not get first.
-    isCurrentFor: () => backend.isCurrent,
+    knowsNewest: () => backend.isCurrent,
     look: (name) => look(name) ?? backend.look(name),
     hasChanged: (name, version) =>
       backend.hasChanged(name, version) || backend.hasChanged(purgedFolder + name, version),

@@ -135,7 +135,7 @@ export class PrivateFolders {
   find(name: string): string | undefined | Promise<string | Problem | undefined> {
     const backend = this.#backend;
     const isHere = backend.isCurrent ||
-      [name, ...foldersAbove(name).map(markerNameOf)].every((one) => backend.isCurrentFor(one));
+      [name, ...foldersAbove(name).map(markerNameOf)].every((one) => backend.knowsNewest(one));
     return isHere ? this.findHere(name) : this.#findElsewhere(name);
   }
 

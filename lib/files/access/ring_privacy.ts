@@ -97,7 +97,7 @@ export class RingPrivacy {
   }
 
   get #isHere(): boolean {
-    return this.#backend.isCurrentFor(ownNames.privacy);
+    return this.#backend.knowsNewest(ownNames.privacy);
   }
 
   /** A list only tells which places may be published. Each record that counts comes from all servers. */

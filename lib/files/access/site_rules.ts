@@ -364,7 +364,7 @@ export class SiteRules {
 
   #newestHeaders(folder: string): FoundHeaders | Promise<FoundHeaders> {
     const name = folder + headersName;
-    if (this.#backend.isCurrentFor(name)) {
+    if (this.#backend.knowsNewest(name)) {
       const file = this.#files.getRuleFromDisk(name);
       if (file !== undefined) return this.#parseHeaders(file) ?? this.#read(file);
       if (!this.#files.isDamaged(name)) return undefined;

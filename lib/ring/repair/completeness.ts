@@ -141,7 +141,7 @@ export class Completeness {
     const { firstFiles, membership } = this.#parts;
     if (!this.#firstFilesAt.some((id) => this.#mayReturn(id))) return false;
     // Until its first round has ended, this server asks the members that are left.
-    return firstFiles.areHere || !membership.others.some(({ id }) => this.#firstFilesAt.includes(id));
+    return firstFiles.areListed || !membership.others.some(({ id }) => this.#firstFilesAt.includes(id));
   }
 
   /** This server begins to pull the first files. A new one may have joined a ring, or have started one that others join. */
@@ -164,7 +164,7 @@ export class Completeness {
 
   /** The whole site was deployed. That counts only after the first round: a deploy leaves out unchanged files. */
   noteDeployed(): void {
-    if (this.#parts.firstFiles.areHere) this.#expectFirstFilesAt([]);
+    if (this.#parts.firstFiles.areListed) this.#expectFirstFilesAt([]);
   }
 
   #expectFirstFilesAt(ids: readonly MemberId[]): void {

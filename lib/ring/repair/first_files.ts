@@ -10,13 +10,28 @@ import type { Parts } from "../parts.ts";
 import { findTimeoutMs } from "../replication/reads.ts";
 import { writeMovingMsMax } from "../replication/writes.ts";
 import type { Stamp } from "../stamp.ts";
-import type { Input } from "../step.ts";
+import type { Input, Now } from "../step.ts";
 
 /** How many claimed changes are remembered. A forgotten one counts as a change of first files. */
 const changesMax = 64;
 
 /** How long a first round usually takes at most if nothing has changed, in milliseconds: a few round trips. */
 const roundMsMax = 1500;
+
+/**
+ * The state of a server's first files.
+ *
+ * - `unlisted`: it may have missed a write to one, and asks the other servers.
+ * - `comparing`: the same, but it knew them a moment ago, and will probably know them again in a few round trips.
+ * - `lacking`: it is new, and the servers that have them are gone. So a file without a record may exist.
+ * - `whole`: it has the newest ones.
+ */
+export type SiteState = "unlisted" | "comparing" | "lacking" | "whole";
+
+/** Whether a server in this state knows the newest record of every first file. */
+export function isListed(state: SiteState): boolean {
+  return state === "whole";
+}
 
 /** A change of many files whose claim has reached this server. */
 interface ClaimedChange {
@@ -54,12 +69,12 @@ export class FirstFiles {
   }
 
   /** Whether this server's disk has the newest record of every first file. */
-  get areHere(): boolean {
+  get areListed(): boolean {
     const status = this.#parts.membership.self?.status;
     return status === "alive" || (status === "joining" && this.#hasCaughtUp && this.areChosen);
   }
 
-  /** How often {@linkcode areHere} has ended while this server was joining. The list does not show that. */
+  /** How often {@linkcode areListed} has ended while this server was joining. The list does not show that. */
   get lapses(): number {
     return this.#lapses;
   }
@@ -83,8 +98,8 @@ export class FirstFiles {
   }
 
   /** Whether this server's disk has the newest record of a file, or of all files in a folder. */
-  isCurrentFor(name: string): boolean {
-    return this.#parts.membership.self?.status === "alive" || (this.areHere && this.has(name));
+  knowsNewest(name: string): boolean {
+    return this.#parts.membership.self?.status === "alive" || (this.areListed && this.has(name));
   }
 
   noteCaughtUp(): void {
@@ -101,9 +116,11 @@ export class FirstFiles {
     this.#hasCaughtUp = false;
   }
 
-  /** Whether this server had the first files a moment ago, and is checking that it still has. */
-  areAlmostHereAt(monotonic: number): boolean {
-    return !this.areHere && monotonic < this.#lapsedAt + roundMsMax && !this.#parts.repair.isFirstRoundPaused;
+  stateAt(now: Now): SiteState {
+    const { ownDelays, repair } = this.#parts;
+    if (repair.completeness.lacksFirstFiles) return "lacking";
+    if (this.areListed) return ownDelays.isDelayedAt(now) ? "unlisted" : "whole";
+    return now.monotonic < this.#lapsedAt + roundMsMax && !repair.isFirstRoundPaused ? "comparing" : "unlisted";
   }
 
   /** Whether a write may change a first file. */

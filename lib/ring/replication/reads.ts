@@ -62,7 +62,7 @@ export class Reads {
       answer(200, describeFile(record));
     };
     effects.look(item, (own) => {
-      const isCurrent = own !== undefined && firstFiles.isCurrentFor(item);
+      const isCurrent = own !== undefined && firstFiles.knowsNewest(item);
       if (isCurrent && bodyLost !== true && asksAll !== true) return answerWith(own);
       this.lookUp(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
@@ -81,7 +81,7 @@ export class Reads {
           return answerWith(find?.record);
         }
         // The holder has just returned, and its MISSED is still on the way. It may also have the file's permission.
-        const isUnannounced = own === undefined && firstFiles.isCurrentFor(item) &&
+        const isUnannounced = own === undefined && firstFiles.knowsNewest(item) &&
           membership.get(find.holder)?.status === "joining";
         if (isUnannounced) repair.requireSyncFrom(find.holder);
         fileRecovery.fetch(find, (fetched) => {

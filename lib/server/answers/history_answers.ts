@@ -61,7 +61,7 @@ export class HistoryAnswers {
       return this.#options.missedVersions.list(ask.after);
     }
     // If this server lacks files, it may also lack versions.
-    if (!await waitUntil(() => this.#driver.isCurrent)) return incomplete;
+    if (!await waitUntil(() => this.#driver.freshness.isCurrent)) return incomplete;
     // Clients ask for lost files after each deploy. With enough room, they need not wait until its records are applied.
     const isKnown = "undo" in ask && this.#backend.past.isNoneLost(ask) && this.#store.keepsAllReplaced;
     const needsAll = ["LOG", "DELETED", "EMPTY"].includes(ask.type) || (ask.type === "PLAN" && !isKnown);

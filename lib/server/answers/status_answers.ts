@@ -65,7 +65,7 @@ export class StatusAnswers {
       ...(page === undefined ? {} : { page }),
       ...(this.#isFull ? { readOnly: true } : {}),
       ...(compared === undefined ? {} : { compared }),
-      completeness: this.#driver.completeness,
+      completeness: this.#driver.freshness.completeness,
       ...(canUndo ? { undoBytes: Number.MAX_SAFE_INTEGER } : {}),
       ...(this.#driver.node.allServersKeepFacts ? { changes: true } : {}),
       ...this.#backend.privacyKeeper.status,

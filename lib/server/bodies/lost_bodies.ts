@@ -21,6 +21,7 @@ import { nextTurn } from "../../runtime/turn.ts";
 import type { Driver } from "../driver.ts";
 import { DamageLog, type VersionOutcome } from "./damage_log.ts";
 import type { Fetcher } from "./fetcher.ts";
+import type { Freshness } from "../freshness.ts";
 
 /** How many files are repaired at a time. */
 const repairNamesMax = 64;
@@ -50,7 +51,9 @@ export interface LostBodiesOptions {
     Store,
     ("id" | "look" | "hasBody" | "keepVersions") | ("findLost" | "checkBody" | "mayRecover" | "dropLost")
   >;
-  readonly driver: Pick<Driver, "repair" | "members" | "isCurrent" | "handleError">;
+  readonly driver: Pick<Driver, "repair" | "members" | "handleError"> & {
+    readonly freshness: Pick<Freshness, "isCurrent">;
+  };
   readonly fetcher: Pick<Fetcher, "fetch" | "isMissingAt">;
   /** Called for a damaged file that no server has sent. `sha256` is absent if its record is lost, too. */
   readonly onLost?: (name: string, sha256: string | undefined) => Promise<void>;
@@ -241,7 +244,7 @@ export class LostBodies {
   async #isMissingEverywhere(record: FileRecord): Promise<boolean> {
     const { driver, fetcher } = this.#options;
     const others = this.#others;
-    if (!driver.isCurrent || !others.every(isLive)) return false;
+    if (!driver.freshness.isCurrent || !others.every(isLive)) return false;
     const answers = await Promise.all(others.map(({ address }) => fetcher.isMissingAt(address, record)));
     return answers.every((isMissing) => isMissing);
   }

@@ -22,6 +22,7 @@ import { nextTurn } from "../../runtime/turn.ts";
 import type { Driver } from "../driver.ts";
 import type { WriteQueue } from "../write_queue.ts";
 import type { LostBodies } from "./lost_bodies.ts";
+import type { Freshness } from "../freshness.ts";
 
 /** The default for the shortest time from the start of one pass to the next, in milliseconds. */
 const scrubIntervalDefaultMs = 30_000;
@@ -60,7 +61,8 @@ const log = logger("scrub");
 /** Dependencies and settings of {@linkcode Scrub}. */
 export interface ScrubOptions {
   readonly store: Pick<Store, "scan" | "scrub" | "versions">;
-  readonly driver: Pick<Driver, "handleError" | "isCurrentOrFull"> & {
+  readonly driver: Pick<Driver, "handleError"> & {
+    readonly freshness: Pick<Freshness, "isCurrentOrFull">;
     readonly writes: Pick<WriteQueue, "finishSteps">;
   };
   readonly lost: LostBodies;
@@ -131,7 +133,7 @@ export class Scrub {
    */
   start(): void {
     this.#stopWaiting = every(joinedLookMs, () => {
-      if (!this.#options.driver.isCurrentOrFull) return;
+      if (!this.#options.driver.freshness.isCurrentOrFull) return;
       this.#stopWaiting();
       void this.#inTurn(() => this.#search());
     });

@@ -124,7 +124,7 @@ export class Folders {
   }
 
   get #areMountsHere(): boolean {
-    return this.#options.driver.isCurrentFor(ownNames.mounts);
+    return this.#options.driver.knowsNewest(ownNames.mounts);
   }
 
   get #current(): ReadonlyMap<Stamp, MountedFolder> {
@@ -275,12 +275,12 @@ export class RingFiles implements ServedFolder {
 
   countBytes(prefix: string): number | undefined {
     const { driver } = this.#options;
-    return driver.isCurrent ? driver.read((store) => store.count(prefix))?.bytes : undefined;
+    return driver.freshness.isCurrent ? driver.read((store) => store.count(prefix))?.bytes : undefined;
   }
 
   search(options: SearchOptions): SearchPage | undefined {
     const { driver } = this.#options;
-    const page = driver.isCurrent ? driver.read((store) => store.search(options)) : undefined;
+    const page = driver.freshness.isCurrent ? driver.read((store) => store.search(options)) : undefined;
     return page && { ...page, files: shownIn(page.files, options) };
   }
 
@@ -311,7 +311,7 @@ export class RingFiles implements ServedFolder {
   }
 
   #canList({ prefix = "", isName }: ListQuery): boolean {
-    return this.#options.driver.isCurrentFor(isName ? prefix : prefix.slice(0, prefix.lastIndexOf("/") + 1));
+    return this.#options.driver.knowsNewest(isName ? prefix : prefix.slice(0, prefix.lastIndexOf("/") + 1));
   }
 
   async #skipTombstones(query: ListQuery): Promise<readonly FileRecord[]> {

@@ -118,7 +118,7 @@ export class OwnCondition implements Job {
     const { driver, store, flags, backend, minCopies = 1 } = this.#options;
     flags.endDismissed((flag) => isDismissedAt(backend, idOfMissingFlag(store.id, flag)));
     store.protection.ms = flags.keepAtLeastMs ?? 0;
-    const { isCurrent, node } = driver;
+    const { freshness: { isCurrent }, node } = driver;
     const { since: dates, rebuiltAt } = this.#notes;
     const [lost, port] = [this.#readLost(), this.#readPort()];
     const certificates = findCertificateProblems(this.#readNames(), Date.now());

@@ -76,7 +76,10 @@ export class SiteLooks implements Job {
     return { ...optional("site", site), siteLooks };
   }
 
-  /** Whether visitors are meant to reach a member. A hidden one needs a proxy or a tunnel, which `--site-url` names. */
+  /**
+   * Whether visitors are meant to reach a member. A hidden one needs a proxy or a tunnel, which `--site-url` names. All
+   * parts of a server use this decision.
+   */
   isForVisitors({ id, address, web }: Member): boolean {
     const { self, site, notes } = this.#options;
     const hasSiteUrl = id === self ? site?.siteUrl !== undefined : notes.sites.get(id)?.hasSiteUrl === true;

@@ -56,8 +56,8 @@ export class LegacyObjectMigration implements Job {
   }
 
   isDue(): boolean {
-    const { activity, isWorking } = this.#options.backend;
-    return isWorking && (activity.ownFiles !== this.#version || performance.now() - this.#lookedAt > repeatMs);
+    const { activity, isReady } = this.#options.backend;
+    return isReady && (activity.ownFiles !== this.#version || performance.now() - this.#lookedAt > repeatMs);
   }
 
   async run(signal: AbortSignal): Promise<void> {

@@ -39,6 +39,7 @@ import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
 import type { Driver } from "../driver.ts";
 import type { WriteQueue } from "../write_queue.ts";
 import { askOn, type Dialler } from "./dialler.ts";
+import type { Freshness } from "../freshness.ts";
 
 /** How often to check whether versions may be missing, in milliseconds: normally, and until all are here. */
 const lookMs = 1000;
@@ -70,7 +71,8 @@ const log = logger("fetch");
 /** Dependencies and settings of {@linkcode MissedVersions}. */
 export interface MissedVersionsOptions {
   readonly store: Store;
-  readonly driver: Pick<Driver, "isCurrent" | "read"> & {
+  readonly driver: Pick<Driver, "read"> & {
+    readonly freshness: Pick<Freshness, "isCurrent">;
     readonly node: Pick<Node, "circle" | "allServersKeepFacts">;
     readonly writes: Pick<WriteQueue, "finishSteps">;
   };
@@ -153,11 +155,11 @@ export class MissedVersions {
   }
 
   /** Whether this server has the older versions that the others have, as far as it has room for them. */
-  get isComplete(): boolean {
+  get hasAllVersions(): boolean {
     if (this.#keepMs === 0 || !this.#options.driver.node.allServersKeepFacts) return true;
     if (this.#absence !== undefined) return false;
     // While all other servers are joining, none of them can send versions.
-    return !this.#isAway || (this.#options.driver.isCurrent && this.#others.length === 0);
+    return !this.#isAway || (this.#options.driver.freshness.isCurrent && this.#others.length === 0);
   }
 
   /** Why this server cannot say yet which older versions there are. */
@@ -181,13 +183,13 @@ export class MissedVersions {
   list(after: string): EndedAnswer {
     const answer = this.#use((store) => listEnded(store, after));
     // The other server may have been away at the same time, and need only what this one had before.
-    const before = (this.isComplete ? undefined : this.#absence?.before) ?? new Gaps({ until: Infinity });
+    const before = (this.hasAllVersions ? undefined : this.#absence?.before) ?? new Gaps({ until: Infinity });
     const gaps = answer.versions.length > 0 ? undefined : this.#use((store) => store.versionGaps).sharedWith(before);
     return {
       ...answer,
       keptFrom: Math.min(answer.keptFrom, Math.floor(before.completeFrom)),
       ...(gaps && { gaps: listGaps(gaps) }),
-      ...(!this.isComplete && { partial: true }),
+      ...(!this.hasAllVersions && { partial: true }),
     };
   }
 
@@ -234,7 +236,7 @@ export class MissedVersions {
 
   #sleep(): void {
     if (this.#isClosed) return;
-    const cancel = every(this.isComplete ? lookMs : lookMsMin, () => {
+    const cancel = every(this.hasAllVersions ? lookMs : lookMsMin, () => {
       cancel();
       this.#last = this.#look().finally(() => this.#sleep());
     });
@@ -243,7 +245,7 @@ export class MissedVersions {
 
   async #look(): Promise<void> {
     const { driver } = this.#options;
-    if (!driver.isCurrent) {
+    if (!driver.freshness.isCurrent) {
       this.#isAway = true;
       return;
     }
@@ -413,7 +415,7 @@ export class MissedVersions {
   /** Stores versions of another server, with their bodies. */
   async #keep(versions: readonly EndedVersion[], { address, progress }: Origin): Promise<void> {
     for (let wanted = versions; wanted.length > 0;) {
-      if (!this.#options.driver.isCurrent) throw new Error("This server lacks files again");
+      if (!this.#options.driver.freshness.isCurrent) throw new Error("This server lacks files again");
       const began = performance.now();
       const next = this.#batchOf(wanted);
       wanted = wanted.slice(next.length);

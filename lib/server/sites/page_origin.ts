@@ -25,7 +25,7 @@ export const separatePageLine: ListedFile = { name: ownNames.separatePage, conte
 /** Dependencies of {@linkcode PageOrigin}. */
 export interface PageOriginOptions extends Pick<ServerOptions, "onPage" | "onSharedPage" | "onSharedOrigin"> {
   readonly front: WebFront;
-  readonly driver: Pick<Driver, "isCurrent" | "read">;
+  readonly driver: Pick<Driver, "freshness" | "read">;
   readonly activity: Activity;
   readonly backend: Pick<Backend, "privacy" | "request">;
 }
@@ -102,7 +102,7 @@ export class PageOrigin implements Job {
     }
     this.#isSeparate = this.#isChosen || this.#isRequested || backend.privacy.now.site !== undefined;
     if (this.#isSeparate) this.#opening ??= this.#open();
-    if (this.#isSharedReported || this.#isSeparate || !driver.isCurrent) return;
+    if (this.#isSharedReported || this.#isSeparate || !driver.freshness.isCurrent) return;
     this.#isSharedReported = true;
     onSharedPage?.(`${front.urls.ring}_ring/`);
     if (this.#isHintDue) onSharedOrigin?.();

@@ -20,6 +20,7 @@ import type { Member, MemberId } from "../../ring/membership/member.ts";
 import { logger } from "../../runtime/log.ts";
 import type { Domain } from "../../web/web_options.ts";
 import type { Job } from "../jobs.ts";
+import type { Freshness } from "../freshness.ts";
 
 /** The format of the files. */
 const version = 1;
@@ -64,7 +65,7 @@ export interface RingDomainsOptions {
   /** Whether the server has `--site-url`. */
   readonly hasSiteUrl?: boolean;
   readonly driver: {
-    readonly isCurrentOrFull: boolean;
+    readonly freshness: Pick<Freshness, "isCurrentOrFull">;
     readonly members: readonly Pick<Member, "id" | "address" | "status" | "web">[];
   };
 }
@@ -143,7 +144,7 @@ export class RingDomains implements Job {
   isDue(): boolean {
     const backend = this.#backend;
     return this.#checkedVersion !== backend.activity.ownFiles && !backend.isStopping &&
-      (backend.isCurrentFor(ownNames.domains) || this.#options.driver.isCurrentOrFull);
+      (backend.knowsNewest(ownNames.domains) || this.#options.driver.freshness.isCurrentOrFull);
   }
 
   async run(): Promise<void> {

@@ -44,6 +44,7 @@ import type { NameState } from "../health/certificate_problems.ts";
 import type { Job } from "../jobs.ts";
 import { type CertificateBackend, CertificateFiles, type Kept, withNote, type Write } from "./certificate_files.ts";
 import type { RingDomains } from "./ring_domains.ts";
+import type { Freshness } from "../freshness.ts";
 
 /** How often to check whether the ring has a new certificate, or needs one, in milliseconds. */
 const lookMsDefault = 1_000;
@@ -97,7 +98,8 @@ export interface SiteCertificateOptions extends AuthorityOptions {
   readonly folder: string | undefined;
   readonly self: MemberId;
   readonly backend: CertificateBackend;
-  readonly driver: Pick<Driver, "handleError" | "isCurrentOrFull"> & {
+  readonly driver: Pick<Driver, "handleError"> & {
+    readonly freshness: Pick<Freshness, "isCurrentOrFull">;
     readonly node: { readonly circle: readonly { readonly id: MemberId }[] };
   };
   /** The part that this one replaces after a change of the secret. */
@@ -185,7 +187,7 @@ export class SiteCertificate {
 
   get #hasCaughtUp(): boolean {
     const { backend, driver } = this.#options;
-    return backend.isCurrentFor(ownNames.certificates) || driver.isCurrentOrFull;
+    return backend.knowsNewest(ownNames.certificates) || driver.freshness.isCurrentOrFull;
   }
 
   /** Chooses the certificates, and does the work that is due, unless an earlier call still does. */

@@ -19,6 +19,7 @@ import type { RecordWrite, StoredRing } from "../../ring/step.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Driver } from "../driver.ts";
 import { decodeDeploys } from "./deploys.ts";
+import { isListed } from "../../ring/repair/first_files.ts";
 
 /** The visited files and folders. A ring without a site folder has none: any of its files may be public. */
 export function visitedPlaces({ site, published = [] }: Privacy): readonly string[] {
@@ -54,18 +55,19 @@ export class VisitedFiles {
 
   /** Looks for the end of the first round. Called after each step of the core. */
   noteStep(): void {
-    const driver = this.#driver;
-    if (this.#isNew && !driver.node.isCurrent && driver.hasFirstFiles && !driver.node.lacksFirstFiles) this.#endNew();
+    const { node, freshness } = this.#driver;
+    if (this.#isNew && !node.isCurrent && isListed(freshness.siteState)) this.#endNew();
   }
 
   /** Called before the core learns that a write is stored, so that no first round ends with too few places. */
   noteStored({ record, listed }: RecordWrite): void {
     const records = listed ?? [record];
-    const { isCurrent, lacksFirstFiles } = this.#driver.node;
+    const { node: { isCurrent }, freshness } = this.#driver;
+    const isLacking = freshness.siteState === "lacking";
     if (records.some(({ name }) => name.startsWith(ownNames.privacy))) this.choose();
-    if (this.#isNew && isCurrent && !lacksFirstFiles && records.some(({ name }) => !isOwnFile(name))) this.#endNew();
+    if (this.#isNew && isCurrent && !isLacking && records.some(({ name }) => !isOwnFile(name))) this.#endNew();
     // Moves and deletions of folders are in the file of deploys, too.
-    const isAwaited = lacksFirstFiles && commandKindOf(originOf(record)).type === "deploy";
+    const isAwaited = isLacking && commandKindOf(originOf(record)).type === "deploy";
     const deploys = isAwaited && listed?.find(({ name }) => name === ownNames.deploys);
     if (deploys && this.#isSiteLastIn(deploys)) this.#driver.handle({ type: "deployed" });
   }

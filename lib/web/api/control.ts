@@ -17,7 +17,6 @@ import {
   isTicket,
   isVisitorTicket,
 } from "../../protocol/wire/token.ts";
-import { isHidden } from "../../ring/address.ts";
 import { modifiedAt } from "../../ring/file_record.ts";
 import { Locks } from "../dav/locks.ts";
 import { FileTree } from "../files/file_tree.ts";
@@ -39,8 +38,9 @@ const locksMax = 1000;
 const textType = "text/plain; charset=utf-8";
 
 const servingTexts = {
-  here: "serving\n",
-  behind: "This server may lack the newest files of the site\n",
+  whole: "serving\n",
+  comparing: "This server may lack the newest files of the site\n",
+  unlisted: "This server may lack the newest files of the site\n",
   lacking: "This server was left alone before it had the site: start the other server, forget it, or deploy again\n",
   stopping: "This server is stopping\n",
 };
@@ -101,15 +101,8 @@ export class Control {
     return textReply(metricsType, metricsText(this.#backend, performance.now(), reports));
   }
 
-  /** Whether this server holds every file. */
-  get #isReady(): boolean {
-    const { members, id } = this.#backend.status();
-    const isAlive = members.some((member) => member.id === id && member.status === "alive");
-    return isAlive && !this.#backend.isStopping;
-  }
-
   ready(): Reply {
-    const isReady = this.#isReady;
+    const { isReady } = this.#backend;
     const text = isReady
       ? "ready\n"
       : this.#backend.status().readOnly
@@ -123,14 +116,8 @@ export class Control {
     await this.#backend.waitForSite?.();
     const { privacy, siteState, isStopping } = this.#backend;
     if (privacy.now.site === undefined) return this.ready();
-    const state = isStopping && this.#hasOtherForVisitors ? "stopping" : siteState;
-    return { ...textReply(textType, servingTexts[state]), status: state === "here" ? 200 : 503 };
-  }
-
-  /** Whether a load balancer can send visitors to another server. */
-  get #hasOtherForVisitors(): boolean {
-    const { members, id } = this.#backend.status();
-    return members.some((one) => one.id !== id && one.status === "alive" && one.web && !isHidden(one.address));
+    const state = isStopping && this.#backend.hasOtherForVisitors ? "stopping" : siteState;
+    return { ...textReply(textType, servingTexts[state]), status: state === "whole" ? 200 : 503 };
   }
 
   /** @param own The login of the client, and its computer: the page calls their changes the user's own. */
@@ -138,7 +125,7 @@ export class Control {
     const { web, activity } = this.#backend;
     const { requests, puts } = activity.traffic;
     const uptimeSeconds = Math.floor((performance.now() - activity.begunAt) / 1000);
-    const isReady = this.#isReady;
+    const { isReady } = this.#backend;
     const secret = this.#secret;
     // Here, `changes` are those of the members.
     const { changes: _, ...status } = this.#backend.status();

@@ -77,8 +77,8 @@ export class World implements AsyncDisposable {
       },
       node: { circle: this.#servers },
       handleError: () => {},
-      get isCurrentOrFull() {
-        return backend.isCurrent;
+      get freshness() {
+        return { isCurrentOrFull: backend.isCurrent };
       },
     };
     const keys = { secret, folder, former: folder === undefined ? former : undefined };

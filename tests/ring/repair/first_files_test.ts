@@ -26,7 +26,7 @@ function withSite(): Server {
 }
 
 function hasSite({ node, now }: Server): boolean {
-  return node.isCurrentFor("www/a", now);
+  return node.knowsNewestAt("www/a", now);
 }
 
 /** The places of the last COMPARE. */
@@ -64,7 +64,7 @@ Deno.test("the first round asks every member, and stores only first files, also 
   page(server, "C", { records: [known(server, "photo"), known(server, "www/a")] });
   assertEquals([hasSite(server), pulled(server)], [false, "www/"]);
   page(server, "B");
-  assertEquals([hasSite(server), server.node.isCurrentFor("photo", server.now)], [true, false]);
+  assertEquals([hasSite(server), server.node.knowsNewestAt("photo", server.now)], [true, false]);
   assertEquals([[...server.disk.records.keys()], server.own?.status], [["www/a"], "joining"]);
   assertEquals(server.node.completenessAt(server.now).uncompared.length, 2);
 });

@@ -109,8 +109,7 @@ class Fixture implements AsyncDisposable {
         return Promise.resolve(names.filter((name) => this.lost.has(name)));
       },
       handleError: (_: string, error: unknown) => this.failures.push(error),
-      isCurrent: true,
-      isCurrentOrFull: true,
+      freshness: { isCurrent: true, isCurrentOrFull: true },
       writes: { finishSteps: () => Promise.resolve() },
       members: [],
     };
@@ -158,8 +157,7 @@ testInDirectory("verify() counts every file once, and no versions", async (direc
     const driver = {
       repair: () => Promise.resolve([]),
       handleError: () => {},
-      isCurrent: true,
-      isCurrentOrFull: true,
+      freshness: { isCurrent: true, isCurrentOrFull: true },
       writes: { finishSteps: () => Promise.resolve() },
       members: [],
     };
@@ -177,7 +175,12 @@ testInDirectory("a file that is deleted or replaced during its repair is not los
       store.write([tombstone("deleted", 2), inline("replaced", { stamp: 2, body: bytesOf(10) })]);
       return Promise.resolve(names);
     };
-    const driver = { repair, handleError: () => {}, isCurrent: true, isCurrentOrFull: true, members: [] };
+    const driver = {
+      repair,
+      handleError: () => {},
+      freshness: { isCurrent: true, isCurrentOrFull: true },
+      members: [],
+    };
     const reported: string[] = [];
     const lost = new LostBodies({
       store,

@@ -149,7 +149,7 @@ Deno.test({
       store,
       driver: {
         writes: { finishSteps: () => Promise.resolve() },
-        isCurrent: true,
+        freshness: { isCurrent: true },
         node: { allServersKeepFacts: true, circle: [memberOf("A"), { ...memberOf("B"), address }] },
         read: (read) => read(store),
       },
@@ -200,7 +200,7 @@ Deno.test({
         store,
         driver: {
           writes: { finishSteps: () => Promise.resolve() },
-          isCurrent: true,
+          freshness: { isCurrent: true },
           node: { allServersKeepFacts: true, circle: [memberOf("A"), { ...memberOf("B"), address }] },
           read: (read) => read(store),
         },
@@ -210,7 +210,7 @@ Deno.test({
       // This write arrives while the server catches up. Others may have come before it.
       if (hasChanged) store.write([inline("a", { stamp: created + 2 * hourMs, body: bytesOf(9) })]);
       versions.start();
-      await eventually(() => versions.isComplete, { what: "all versions" });
+      await eventually(() => versions.hasAllVersions, { what: "all versions" });
       await versions.close();
       assertEquals(store.versionsFrom, hasChanged ? keptFrom : created);
     }
@@ -226,9 +226,9 @@ Deno.test("a server that is alive before the other one still fetches the version
     store,
     driver: {
       writes: { finishSteps: () => Promise.resolve() },
-      get isCurrent() {
+      get freshness() {
         looks += 1;
-        return node.circle[0]?.status === "alive";
+        return { isCurrent: node.circle[0]?.status === "alive" };
       },
       node,
       read: (read) => read(store),
@@ -248,11 +248,11 @@ Deno.test("a server that is alive before the other one still fetches the version
     versions.handleList();
     node.circle = [memberOf("A"), memberOf("B", { status: "joining" })];
     await afterLooks();
-    assert(versions.isComplete, "A waits for B, which may be full and never finish");
+    assert(versions.hasAllVersions, "A waits for B, which may be full and never finish");
     node.circle = [memberOf("A"), memberOf("B")];
-    assert(!versions.isComplete, "A plans restores without the versions of B");
+    assert(!versions.hasAllVersions, "A plans restores without the versions of B");
     await afterLooks();
-    assert(!versions.isComplete, "A plans restores before B has answered");
+    assert(!versions.hasAllVersions, "A plans restores before B has answered");
   } finally {
     await versions.close();
   }

@@ -47,13 +47,13 @@ const bugs: readonly Mutant[] = [
   {
     name: "the first files outlast a pause",
     file: "lib/ring/node.ts",
-    find: "firstFiles.isCurrentFor(name) && !this.#parts.ownDelays.isDelayedAt(now)",
-    replace: "firstFiles.isCurrentFor(name)",
+    find: "firstFiles.knowsNewest(name) && !this.#parts.ownDelays.isDelayedAt(now)",
+    replace: "firstFiles.knowsNewest(name)",
   },
   {
     name: "the first files outlast MISSED",
     file: "lib/ring/repair/repair.ts",
-    find: "if (firstFiles.areHere) this.#beginSync();",
+    find: "if (firstFiles.areListed) this.#beginSync();",
     replace: 'if (this.#parts.membership.self?.status === "alive") this.#beginSync();',
   },
   {
