@@ -239,9 +239,11 @@ export class FileCache<Form> {
     let body: BodyReader | undefined;
     try {
       body = this.#backend.openBody(entry.record.sha256);
-      const start = body && await readStart(body);
+      const start = await (body && readStart(body));
       entry.stored = this.#represent(entry.record, start);
-      entry.isInspected = true;
+      // The body of a due file arrives later.
+      if (body === undefined) delete entry.inspection;
+      else entry.isInspected = true;
     } catch (error) {
       // The damage is found again when the body is read to be sent.
       if (error instanceof BodyDamagedError) return;

@@ -29,6 +29,8 @@ import type { ChangeOptions, ChangeResult, FileChange, Refused } from "./change.
 import type { Folder } from "./folder.ts";
 import type { History } from "./history/history.ts";
 import type { SiteState } from "../ring/repair/first_files.ts";
+import type { DueView } from "../ring/repair/due_records.ts";
+import type { Member } from "../ring/membership/member.ts";
 
 /** Which files to list: those whose names start with `prefix` and come after the name `after`. */
 export interface ListQuery extends Omit<ScanOptions, "tombstones"> {
@@ -136,8 +138,14 @@ export interface Backend extends FileBackend {
    * trips. To ask the others about a single page takes a dozen.
    */
   waitForSite?(): Promise<unknown> | undefined;
-  /** Whether a load balancer can send visitors to another server, which has the whole site. */
-  readonly hasOtherForVisitors?: boolean;
+  /** The other live servers for visitors that have the whole site. A load balancer can send visitors there. */
+  readonly othersWithSite?: readonly Member[];
+  /** Which bodies of due files are not here. With `startPages`, no site has a start page that this server can get. */
+  readonly lackingBodies?: "none" | "some" | "startPages";
+  /** The records that this server knows of, but has not stored. {@linkcode look} returns them like stored ones. */
+  readonly due?: Pick<DueView, "has" | "hasUnconfirmed" | "isUnconfirmed">;
+  /** As {@linkcode look}, but ignores the due records that may be stored nowhere. */
+  lookConfirmed?(name: string): FileRecord | undefined;
   /** Tells which host names belong to sites that only other servers show. */
   readonly domains?: { refuses(name: string): boolean };
   /** Whether this server may tell a visitor, without asking the others, that a file without a record is missing. */

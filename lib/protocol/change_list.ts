@@ -44,6 +44,7 @@ import { isLongerThan } from "./records/name.ts";
 import { factsWithoutOrigin, originOf } from "./records/origin.ts";
 import { ProtocolError } from "./wire/protocol_error.ts";
 import { SharedTexts } from "./wire/shared_texts.ts";
+import type { DueView } from "../ring/repair/due_records.ts";
 
 /** Facts about a preview: a change that is not made yet. */
 export interface PreviewFacts {
@@ -311,4 +312,17 @@ export function hasChanged(
   if (stored.stamp <= file.replaces) return false;
   // A file that others have deleted may be deleted again.
   return stored.deleted !== true || isNeeded;
+}
+
+/**
+ * As {@linkcode hasChanged}, at a server with due records. A list may expect an unconfirmed record, as clients see it, or
+ * the confirmed one, as its write may be stored nowhere.
+ */
+export function hasChangedWithDue(
+  stored: FileRecord | undefined,
+  { due, ...options }: Parameters<typeof hasChanged>[1] & { readonly due: DueView | undefined },
+): boolean {
+  const { name } = options.file;
+  if (!due?.has(name)) return hasChanged(stored, options);
+  return hasChanged(due.newest(name, stored), options) && hasChanged(due.newestConfirmed(name, stored), options);
 }

@@ -14,7 +14,6 @@ import { unpack } from "./pack.ts";
 import type { CollectAnswer, FileAnswer } from "./request.ts";
 import type { Stamp } from "./stamp.ts";
 import type {
-  BodyName,
   CoreBound,
   Effect,
   Elsewhere,
@@ -99,7 +98,7 @@ export class Effects {
   }
 
   check(
-    what: { list: BodyName; sources: readonly Address[]; after?: string },
+    what: Omit<EffectOf<"check">, "type" | "token">,
     then: (result: ListCheck) => void,
   ): void {
     const token = this.#expect("checked", then);
@@ -133,6 +132,7 @@ export class Effects {
       record: FileRecord;
       sources: readonly Address[];
       upload?: string | undefined;
+      isSpare?: true | undefined;
       onMoving?: (() => void) | undefined;
     },
     then: (fetched: AnswerOf<"fetched">) => void,
@@ -141,9 +141,10 @@ export class Effects {
       this.#onMoving.delete(token);
       then(answer);
     });
-    const { record, sources, upload, onMoving } = what;
+    const { record, sources, upload, isSpare, onMoving } = what;
     if (onMoving !== undefined) this.#onMoving.set(token, onMoving);
-    this.#effects.push({ type: "fetch", token, record, sources, ...(upload === undefined ? {} : { upload }) });
+    const more = { ...(upload !== undefined && { upload }), ...(isSpare && { isSpare }) };
+    this.#effects.push({ type: "fetch", token, record, sources, ...more });
     return token;
   }
 

@@ -9,7 +9,16 @@ export const lostNamesMax = 10;
 export const problemsMax = 100;
 
 /** The states of a server that last for a while, and whose beginning it remembers. */
-export const lastingStates = ["behind", "full", "clock", "copies", "certificate", "port", "webhook"] as const;
+export const lastingStates = [
+  "behind",
+  "full",
+  "unserved",
+  "clock",
+  "copies",
+  "certificate",
+  "port",
+  "webhook",
+] as const;
 
 export type LastingState = typeof lastingStates[number];
 
@@ -139,6 +148,15 @@ export interface Condition {
     readonly names: readonly string[];
   };
   readonly dropped?: DroppedFiles;
+  /**
+   * Present if visitors get 503: for these files, whose bodies no live server has. `names` has the first few. A `count`
+   * of 0 says that the server has no list of the site, so that it is unknown which files it lacks.
+   */
+  readonly unserved?: { readonly count: number; readonly names: readonly string[] };
+  /** Present, and true, if its disk has no room for the due records. */
+  readonly hasUnsavedRecords?: true;
+  /** The reserve of the site in bytes, if it has refused private files for that. */
+  readonly siteReserveBytes?: number;
   /** The bytes of the copies that `--keep-at-least` protects, if there are any. */
   readonly protectedBytes?: number;
   /** When its database was last found to be damaged, and rebuilt from what was left. */
@@ -176,10 +194,12 @@ export interface Condition {
  */
 export const problemKinds = [
   "lost",
+  "unserved",
   "gone",
   "left",
   "closed",
   "missing",
+  "unsaved",
   "full",
   "clock",
   "copies",

@@ -144,7 +144,7 @@ export interface StatusAnswer extends Privacy {
    * there was none. Absent if the server is of an older release, or may lack it.
    */
   readonly deployed?: Replaceable;
-  /** Present, and true, if the server is new, and was left alone before it had the site. A deploy ends that. */
+  /** Present, and true, if the server was left alone without a list of the site. A deploy ends that. */
   readonly lacksSite?: true;
   /**
    * The folders whose files are in buckets. Absent if the server is of an older release, which cannot mount buckets.

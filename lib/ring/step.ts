@@ -10,6 +10,7 @@ import type { FileRecord } from "./file_record.ts";
 import type { Member, MemberId } from "./membership/member.ts";
 import type { MemberMessage, Within } from "./message.ts";
 import type { SavedCompleteness } from "./repair/completeness.ts";
+import type { SavedDue } from "./repair/due_records.ts";
 import type { CollectAnswer, FileAnswer, Replaceable } from "./request.ts";
 import type { Stamp } from "./stamp.ts";
 
@@ -79,6 +80,8 @@ export interface RecordWrite {
   readonly body?: Uint8Array;
   /** For a change (`changeName`): the records that its list has. The shell adds them. */
   readonly listed?: readonly FileRecord[];
+  /** Present if enough other servers have the record. The shell may answer `full` to keep room for the site. */
+  readonly isSpare?: true;
 }
 
 /** The result of a {@linkcode RecordWrite}. */
@@ -98,6 +101,8 @@ export interface ListCheck {
   readonly changed: readonly string[];
   /** All names in the list; absent if it cannot be read here yet. */
   readonly names?: ReadonlySet<string>;
+  /** For a `check` with `refused`: the records of first files in that change that are newer than the store's. */
+  readonly records?: readonly FileRecord[];
 }
 
 /** The records in some places whose names come after one. */
@@ -120,12 +125,19 @@ export type Input =
   | { readonly type: "start" }
   /**
    * The files, and the folders with a slash at their end, to pull before all others (`repair/first_files.ts`).
-   * `isNew` says that this server has never had them. Without this input, a host gets no `cancel`, and no `digest`
-   * with a range.
+   * `closing` has the beginnings of the names of those that end an access when they are written. `isNew` says that this
+   * server has never had them. Without this input, a host gets no `cancel`, and no `digest` with a range.
    */
-  | { readonly type: "first"; readonly places: readonly string[]; readonly isNew?: boolean }
+  | {
+    readonly type: "first";
+    readonly places: readonly string[];
+    readonly closing?: readonly string[];
+    readonly isNew?: boolean;
+  }
   /** This server has stored a deploy of the whole site. */
   | { readonly type: "deployed" }
+  /** These due files are new, and all servers that had their bodies are forgotten. */
+  | { readonly type: "abandon"; readonly names: readonly string[] }
   | MessageInput
   /**
    * The messages to `address` that are not answered yet may be lost. `refused`: the host runs and refuses connections,
@@ -194,7 +206,7 @@ export type Input =
 /** The limits of the core: open requests, searches on other servers, and the time of a circle. */
 export type CoreBound = "requests" | "look_ups" | "circle_time";
 
-/** A file for which there is no room here: the shell passes its body on from the first source that has it. */
+/** A file that is not stored here, as for lack of room: the shell passes its body on from the first source that has it. */
 export interface Elsewhere {
   readonly record: FileRecord;
   readonly sources: readonly Address[];
@@ -219,6 +231,8 @@ export type Effect =
     readonly sources: readonly Address[];
     /** Present while this server may lack files: only records with greater stamps count. */
     readonly after?: string;
+    /** The record of the change, if this server could not store it. Then nothing is compared: `records` are needed. */
+    readonly refused?: FileRecord;
   }
   /** Compute the digests of all buckets, and of the next pages in `range`; answered by `digested`. */
   | { readonly type: "digest"; readonly token: Token; readonly range?: PlaceRange }
@@ -247,6 +261,8 @@ export type Effect =
     readonly record: FileRecord;
     readonly sources: readonly Address[];
     readonly upload?: string;
+    /** See {@linkcode RecordWrite}. */
+    readonly isSpare?: true;
   }
   /** End the `fetch` with this token early, if possible. It is still answered by `fetched`. */
   | { readonly type: "cancel"; readonly fetch: Token }
@@ -282,6 +298,7 @@ export interface SavedRing {
   /** A stamp above all that this server has made. */
   readonly stampCeiling: Stamp;
   readonly completeness?: SavedCompleteness;
+  readonly due?: SavedDue;
 }
 
 /** The saved state, as a server gets it when it is started. */

@@ -54,6 +54,7 @@ import { PageOrigin } from "./sites/page_origin.ts";
 import { ExpiryWarning } from "./sites/site_certificate.ts";
 import { Staging } from "./sites/staging.ts";
 import type { WebFront } from "./web_front.ts";
+import type { Member } from "../ring/membership/member.ts";
 
 /** How often idle connections to other servers are looked for, in milliseconds. */
 const sweepIntervalMs = 5000;
@@ -166,6 +167,7 @@ export class ServerParts {
     const { previous, checkIntervalMs, minCopies } = options;
     // New servers may all wait for each other. The one whose first circle has no other member has started the ring.
     let mayStartRing = previous !== undefined && isUnused(store);
+    const isForVisitors = (member: Member) => this.#health.siteLooks.isForVisitors(member);
     this.driver = new Driver({
       node: {
         id: store.id,
@@ -183,6 +185,8 @@ export class ServerParts {
       peers: this.peers,
       fetcher: this.fetcher,
       activity,
+      reserveBytes: options.siteReserveBytes,
+      isForVisitors,
       onCircle: (members) => {
         if (mayStartRing && members.length === 1) this.#noteNewRing();
         if (mayStartRing && members.length > 1 && options.lastingFlags) {
@@ -235,7 +239,7 @@ export class ServerParts {
       onFatal,
       domains: options.web?.domains ?? [],
       hasSiteUrl: options.web?.siteUrl !== undefined,
-      isForVisitors: (member) => this.#health.siteLooks.isForVisitors(member),
+      isForVisitors,
       authority: options.authority?.directory,
       jobs,
       driver: this.driver,
@@ -351,6 +355,7 @@ export class ServerParts {
     const { computerKeeper } = this.backend;
     return [
       new BlockedLoop(),
+      ...this.driver.jobs,
       this.backend.privacyKeeper,
       this.#olderGuestFiles,
       this.backend.domains,

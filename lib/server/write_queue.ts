@@ -5,7 +5,7 @@
 import { isOwnFile } from "../protocol/records/name.ts";
 import { setImmediate } from "node:timers";
 import type { EffectOf, ResultOf } from "../ring/effects.ts";
-import { changeName, isChangeList, purgedFolder } from "../ring/file_record.ts";
+import { changeName, hasLargeBody, isChangeList, purgedFolder } from "../ring/file_record.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
 import { isStaged } from "../storage/versions/version_rules.ts";
 import { giveWay, nextTurn, StepSize } from "../runtime/turn.ts";
@@ -13,6 +13,8 @@ import type { Driver, DriverOptions } from "./driver.ts";
 import type { FileVersions } from "./file_versions.ts";
 import type { ChangeLists, PreparedChange } from "./sites/change_lists.ts";
 import type { VisitedFiles } from "./sites/visited_files.ts";
+import { StoreFullError } from "../storage/store.ts";
+import { GrowingBody } from "./bodies/growing_body.ts";
 
 /** How many writes share one transaction at most: it blocks the event loop while it runs. */
 export const batchWritesMax = 256;
@@ -94,8 +96,45 @@ export class WriteQueue {
   /** Queues a write. Calls `then` when it is durable. */
   add(write: RecordWrite, then: QueuedWrite["then"]): void {
     if (write.record.name === changeName) return this.#prepare(write, then);
-    const body = write.body ?? this.#options.fetcher.arrived.bodyOf(write.record);
-    this.#queue({ write: body === undefined ? write : { ...write, body }, then });
+    const { fetcher, store } = this.#options;
+    const { record } = write;
+    const release = write.isSpare ? this.#driver.reserve.admit(record) : undefined;
+    if (write.isSpare && release === undefined) {
+      store.discardBody(record);
+      return this.#refuse(write, then);
+    }
+    const end: QueuedWrite["then"] = release === undefined ? then : (result) => {
+      release();
+      then(result);
+    };
+    const kept = this.#driver.dueBodies.get(record.sha256);
+    if (kept !== undefined && hasLargeBody(record)) return this.#queueWithKept({ write, then: end }, kept);
+    const body = write.body ?? fetcher.arrived.bodyOf(record) ?? kept;
+    this.#queue({ write: body === undefined ? write : { ...write, body }, then: end });
+  }
+
+  /** Queues a write whose large body is among the due bodies. It is copied into the store if that lacks it. */
+  #queueWithKept({ write, then }: QueuedWrite, kept: Uint8Array): void {
+    const copy = async () => {
+      const body = new GrowingBody(this.#options.store, { size: kept.length });
+      await body.add(ReadableStream.from([kept]));
+      await body.commit();
+    };
+    const afterFirstTry: QueuedWrite["then"] = (result) => {
+      if (result.outcome.outcome !== "bodyMissing") return then(result);
+      copy().then(() => this.#isClosed || this.#queue({ write, then }), (error) => {
+        if (error instanceof StoreFullError) this.#refuse(write, then);
+        else this.#driver.fail(error);
+      });
+    };
+    this.#queue({ write, then: afterFirstTry });
+  }
+
+  /** Ends a write for which there is no room, or only in the reserve of the site. */
+  #refuse(write: RecordWrite, then: QueuedWrite["then"]): void {
+    this.#driver.noteLack(write);
+    this.#options.activity.refusals.note("room");
+    then({ outcome: { outcome: "full" }, files: this.#options.store.summary().digest });
   }
 
   /** Compares a list with the store, after all earlier writes. */
@@ -140,8 +179,10 @@ export class WriteQueue {
         return { outcome: "bodyMissing" };
       });
       if (this.#isClosed) return;
-      if (!("outcome" in prepared)) return this.#queue({ write: prepared, then: end });
-      end({ outcome: prepared, files: this.#options.store.summary().digest });
+      if ("outcome" in prepared) return end({ outcome: prepared, files: this.#options.store.summary().digest });
+      if (write.isSpare && !this.#driver.reserve.admitsChange(prepared.listed, prepared.bytes)) {
+        this.#refuse(write, end);
+      } else this.#queue({ write: prepared, then: end });
     };
     prepare().catch((error) => this.#driver.fail(error));
   }
@@ -210,7 +251,7 @@ export class WriteQueue {
       const outcome = outcomes[index];
       if (outcome === undefined) continue;
       if (outcome.outcome === "full") {
-        this.#driver.noteLack(write.record.name);
+        this.#driver.noteLack(write);
         this.#options.activity.refusals.note("room");
       } else this.#driver.noteRoom(write.record.name);
       if (outcome.outcome === "stored") {

@@ -1,18 +1,30 @@
 /** The lists of changes on a simulated disk, as `lib/server/sites/change_lists.ts` reads them on a real one. */
-import { decodeList, hasChanged, recordOfListed } from "../protocol/change_list.ts";
+import { decodeList, hasChangedWithDue, recordOfListed } from "../protocol/change_list.ts";
 import type { FileRecord } from "../ring/file_record.ts";
+import type { DueView } from "../ring/repair/due_records.ts";
 import type { ListedFile } from "../ring/request.ts";
 import type { BodyName, ListCheck } from "../ring/step.ts";
 import type { Disk } from "./disk.ts";
 
 /** Finds the files of a list that others have changed. */
-export function checkList(disk: Disk, { list, after }: { list: BodyName; after?: string }): ListCheck {
+export function checkList(
+  disk: Disk,
+  { list, after, due }: { list: BodyName; after?: string; due: DueView | undefined },
+): ListCheck {
   const files = readList(disk, list);
   if (files === undefined) return { changed: [] };
-  return {
-    changed: files.filter((file) => hasChanged(disk.look(file.name), { file, after })).map(({ name }) => name),
-    names: new Set(files.map(({ name }) => name)),
-  };
+  const isChanged = (file: ListedFile) => hasChangedWithDue(disk.look(file.name), { file, after, due });
+  return { changed: files.filter(isChanged).map(({ name }) => name), names: new Set(files.map(({ name }) => name)) };
+}
+
+/** The records in some places of a change that a disk could not store. */
+export function readRefused(
+  disk: Disk,
+  { refused, places }: { refused: FileRecord; places: readonly string[] },
+): ListCheck {
+  if (!disk.hasBody(refused.sha256)) return { changed: [] };
+  const files = newFiles(disk, refused).filter(({ name }) => places.includes(name));
+  return { changed: [], records: files.map((file) => recordOfListed(file, refused)) };
 }
 
 /** The records of a change; `undefined` if a body is missing. */

@@ -151,7 +151,8 @@ class ChangingClient {
   }
 }
 
-function fileOf(content: string | Uint8Array): PackedFile {
+/** A body with its hash and size. */
+export function fileOf(content: string | Uint8Array): PackedFile {
   const body = typeof content === "string" ? new TextEncoder().encode(content) : content;
   return { sha256: sha256(body), size: body.length, body };
 }

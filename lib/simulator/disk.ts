@@ -15,6 +15,7 @@ import { createHash } from "node:crypto";
 import type { EffectOf, ResultOf } from "../ring/effects.ts";
 import { changeName, emptySha256, type FileRecord } from "../ring/file_record.ts";
 import type { MemberId } from "../ring/membership/member.ts";
+import { type DueEntry, mergeDue } from "../ring/repair/due_records.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import type { PlaceRange, RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../ring/step.ts";
 import { BodyCleaner } from "../storage/body.ts";
@@ -38,12 +39,14 @@ export class Disk {
   /** A simulation is too short for a version to expire. */
   readonly #versions = new MemoryVersions({ date: () => 0 });
   readonly #records = new MemoryRecords(undefined, this.#versions);
-  readonly #compared: ComparedStore = {
+  /** The part of a store that a comparison reads. */
+  readonly compared: ComparedStore = {
     look: (name) => this.look(name),
     scan: (options) => this.#records.scan(options),
     digests: () => this.digests,
     compare: (options) => this.#records.compare(options),
   };
+  readonly #due = new Map<string, DueEntry>();
   readonly #bodies = new Map<string, Uint8Array>();
   readonly #cleaner = new BodyCleaner({
     isNeeded: (sha256) => this.#records.needsBody(sha256),
@@ -57,6 +60,10 @@ export class Disk {
   isFull = false;
   /** Present if a full disk has room for some files. */
   stillFits: ((name: string) => boolean) | undefined;
+  /** Whether a full disk refuses a change if one of its files does not fit. Otherwise one that fits is enough. */
+  needsAllToFit = false;
+  /** Whether it keeps the rest of its room for the site, and so refuses spare copies. */
+  keepsReserve = false;
   /** The names that a scrub would report as damaged. */
   readonly damaged = new Set<string>();
   wasDamaged = false;
@@ -98,10 +105,12 @@ export class Disk {
 
   load(): StoredRing {
     const { stampCeiling, ...saved } = this.#ring;
-    return { ...saved, highestStamp: higherStamp(stampCeiling, this.highestStamp) };
+    const due = this.#due.size > 0 && { due: { entries: [...this.#due.values()], omittedAt: [] } };
+    return { ...saved, ...due, highestStamp: higherStamp(stampCeiling, this.highestStamp) };
   }
 
-  save(ring: SavedRing): void {
+  save({ due, ...ring }: SavedRing): void {
+    mergeDue(this.#due, due?.entries ?? []);
     this.#ring = ring;
     this.sync();
   }
@@ -132,13 +141,18 @@ export class Disk {
   }
 
   /** Returns one page of the records that differ. A quarter of the servers ignore `within`, as older releases do. */
-  compare({ within, ...range }: Omit<EffectOf<"compare">, "type" | "token">): ResultOf<"compared"> {
+  compare(
+    { within, ...range }: Omit<EffectOf<"compare">, "type" | "token">,
+    listed = this.compared,
+  ): ResultOf<"compared"> {
     const limit = Math.min(range.limit, pageMax);
-    return comparePage(this.#compared, { ...range, limit, ...(within && !/[0-3]$/.test(this.id) && { within }) });
+    // An older release has no due records.
+    const isOlder = /[0-3]$/.test(this.id) && listed === this.compared;
+    return comparePage(listed, { ...range, limit, ...(within && !isOlder && { within }) });
   }
 
-  pageDigests(range: PlaceRange): readonly string[] {
-    return pageDigests(this.#compared, { ...range, limit: pageMax });
+  pageDigests(range: PlaceRange, listed = this.compared): readonly string[] {
+    return pageDigests(listed, { ...range, limit: pageMax });
   }
 
   /** Drops tombstones durably, as in `Store`, and returns them in the order of their names. */
@@ -193,8 +207,11 @@ export class Disk {
     const replaced = new Set<string>();
     const writeOne = (write: RecordWrite, { isDecided = false } = {}): WriteOutcome => {
       const { record: { name, sha256 }, body, listed } = write;
+      const isHeldBack = this.keepsReserve && write.isSpare && (this.look(name)?.stamp ?? "") < write.record.stamp;
+      if (isHeldBack) return { outcome: "full" };
       if (listed !== undefined) {
-        if (this.isFull && !listed.some(({ name }) => this.stillFits?.(name))) return { outcome: "full" };
+        const fits = ({ name }: FileRecord) => this.stillFits?.(name);
+        if (this.isFull && !(this.needsAllToFit ? listed.every(fits) : listed.some(fits))) return { outcome: "full" };
         for (const record of listed) writeOne({ record }, { isDecided: true });
         return { outcome: "stored" };
       }

@@ -8,12 +8,13 @@
  * come on other connections.
  */
 import type { Address } from "../ring/address.ts";
-import { changeName, hasLargeBody, stagingFolder } from "../ring/file_record.ts";
+import { changeName, type FileRecord, hasLargeBody, stagingFolder } from "../ring/file_record.ts";
 import { type EffectOf, type Host, perform, type ResultOf } from "../ring/effects.ts";
 import { isLive, type Member, type MemberId } from "../ring/membership/member.ts";
 import type { MemberMessage } from "../ring/message.ts";
 import type { NodeOptions } from "../ring/node.ts";
 import type { CompletenessReport } from "../ring/repair/completeness.ts";
+import type { DueView } from "../ring/repair/due_records.ts";
 import type { FileAnswer } from "../ring/request.ts";
 import type {
   Effect,
@@ -27,7 +28,8 @@ import type {
   Token,
   WriteOutcome,
 } from "../ring/step.ts";
-import { checkList, listedRecords, missingBodies } from "./change_lists.ts";
+import { DueOverlay } from "../storage/due_overlay.ts";
+import { checkList, listedRecords, missingBodies, readRefused } from "./change_lists.ts";
 import type { Knowledge } from "./checks/history.ts";
 import { Bounds, sealed } from "./checks/step_checks.ts";
 import { sha256 } from "./disk.ts";
@@ -61,7 +63,7 @@ export interface Core {
   readonly members: readonly Member[];
   /** Absent if the core makes no such claim. */
   completenessAt?(now: Now): CompletenessReport;
-  hasFirstFilesAt?(now: Now): boolean;
+  readonly due?: DueView;
   knowsNewestAt?(name: string, now: Now): boolean;
 }
 
@@ -100,6 +102,7 @@ export class Process implements Endpoint {
   readonly remembered: readonly Member[];
   readonly #options: ProcessOptions;
   readonly #core: Core;
+  readonly #overlay: DueOverlay | undefined;
   readonly #host: Host = this.#createHost();
   readonly #writer: DiskWriter;
   readonly #inbox: Input[] = [];
@@ -163,6 +166,7 @@ export class Process implements Endpoint {
       },
     });
     this.#core = this.#guard(() => world.createCore(nodeOptions));
+    this.#overlay = this.#core.due && new DueOverlay(disk.compared, this.#core.due);
   }
 
   /** Every member that the core knows, in the order of the circle from this server on. */
@@ -176,16 +180,30 @@ export class Process implements Endpoint {
       this.members.some((member) => member.id === this.id && member.status === "alive");
   }
 
-  /** Whether it runs, and answers for the first files from its disk. */
+  /** Whether it runs, and answers for the first files without a search. */
   get hasFirstFiles(): boolean {
-    const { world, clock } = this.#options;
-    return this.state === "running" && !this.isLeaving && this.#core.hasFirstFilesAt?.(clock.now(world.now)) === true;
+    return this.#knowsNewest(this.#options.world.firstPlaces[0] ?? "");
   }
 
-  /** Whether it runs, and answers for a file from its disk. */
+  /** Whether it runs, and answers for a file without a search. */
   isAliveFor(name: string): boolean {
+    return this.isAlive || this.#knowsNewest(name);
+  }
+
+  #knowsNewest(name: string): boolean {
     const { world, clock } = this.#options;
-    return this.isAlive || (this.hasFirstFiles && this.#core.knowsNewestAt?.(name, clock.now(world.now)) === true);
+    return this.state === "running" && !this.isLeaving &&
+      this.#core.knowsNewestAt?.(name, clock.now(world.now)) === true;
+  }
+
+  get hasDueRecords(): boolean {
+    return this.#core.due?.isEmpty === false;
+  }
+
+  /** Whether it has a record, or a newer one of that name, as a due record. */
+  hasDue({ name, stamp }: Pick<FileRecord, "name" | "stamp">): boolean {
+    const { due } = this.#core;
+    return (due?.newestConfirmed(name, undefined)?.stamp ?? "") >= stamp || due?.isUnconfirmed(name, stamp) === true;
   }
 
   /** The core's own report of what it may lack. */
@@ -407,6 +425,7 @@ export class Process implements Endpoint {
     if (isComplete && !this.#wasComplete) world.checks.history.handleComplete(server);
     this.#wasComplete = isComplete;
     if (before) world.checks.firstFiles.handleStep(server, { input, effects, before });
+    if (before) world.checks.heard.handleStep(server, { input, effects });
     if (random.chance(spuriousWakeChance)) {
       world.schedule(random.between(1, 100), () => this.#enqueue({ type: "wake" }));
     }
@@ -427,18 +446,22 @@ export class Process implements Endpoint {
         return server.disk.look(item);
       },
       check: (what, then) => {
-        const { disk } = this.#options.server;
-        this.#writer.afterWrites(() => then(checkList(disk, what)));
+        const [{ world, server: { disk } }, { refused }] = [this.#options, what];
+        if (refused !== undefined) return then(readRefused(disk, { refused, places: world.firstPlaces }));
+        this.#writer.afterWrites(() => then(checkList(disk, { ...what, due: this.#core.due })));
       },
       digests: () => this.#options.server.disk.digests,
-      pageDigests: (range) => this.#options.server.disk.pageDigests(range),
+      pageDigests: (range) => this.#options.server.disk.pageDigests(range, this.#overlay?.listed),
       countFiles: () => this.#options.server.disk.fileCount,
-      compare: (range) => this.#options.server.disk.compare(range),
+      compare: (range) => this.#options.server.disk.compare(range, this.#overlay?.listed),
       collect: (range) => this.#collect(range),
       fetch: (wanted, then, onMoving) => {
         const end = (result: ResultOf<"fetched">) => this.#fetches.delete(wanted.token) && then(result);
         this.#fetches.set(wanted.token, () => end({ ok: false }));
-        this.#fetch(wanted, end, onMoving);
+        const { world } = this.#options;
+        const delayMs = world.fetchDelayMs?.() ?? 0;
+        if (delayMs <= 0) return this.#fetch(wanted, end, onMoving);
+        world.schedule(delayMs, () => this.state !== "ended" && this.#fetch(wanted, end, onMoving));
       },
       cancel: (fetch) => this.#fetches.get(fetch)?.(),
       send: (address, message) => {
@@ -469,10 +492,16 @@ export class Process implements Endpoint {
     };
   }
 
-  #save({ incarnation, members, stampCeiling, completeness }: SavedRing): void {
+  #save({ incarnation, members, stampCeiling, completeness, due }: SavedRing): void {
     const { world } = this.#options;
     this.#log(() => `save ${incarnation} [${world.trace.list(members)}]`);
-    this.#writer.save({ incarnation, members, stampCeiling, ...(completeness && { completeness }) });
+    this.#writer.save({
+      incarnation,
+      members,
+      stampCeiling,
+      ...(completeness && { completeness }),
+      ...(due && { due }),
+    });
   }
 
   #fetch(

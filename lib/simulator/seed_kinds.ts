@@ -13,6 +13,7 @@ export const seedKinds = [
   "packs",
   "hidden",
   "site",
+  "deploys",
 ] as const;
 
 /** One of {@linkcode seedKinds}. */
@@ -30,5 +31,6 @@ export function optionsOf(kind: SeedKind): SimulationOptions {
     hasPacks: kind === "packs",
     hasHomes: kind === "hidden",
     hasSite: kind === "site",
+    hasDeploys: kind === "deploys",
   };
 }

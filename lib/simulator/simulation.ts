@@ -6,6 +6,7 @@ import { Node, type NodeOptions } from "../ring/node.ts";
 import { startChanges } from "./changing_clients.ts";
 import { Client, purge, readAll } from "./client.ts";
 import { drawContest, startContest, startLocks } from "./conditional_clients.ts";
+import { forDeploys, planDeploys } from "./deploys.ts";
 import { SimulationFailure } from "./failure.ts";
 import { findsAt } from "./faults/fault.ts";
 import { planOldDisk } from "./faults/machine_faults.ts";
@@ -85,6 +86,8 @@ export interface SimulationOptions {
   readonly hasPacks?: boolean;
   /** Whether servers pull some files first. Then the seed also chooses one of {@linkcode siteVariants}. */
   readonly hasSite?: boolean;
+  /** Whether deploys of a site and faults are drawn from one list, and nothing heals in between. */
+  readonly hasDeploys?: boolean;
   /** Whether to keep a trace; true if absent. Without it the result has no hash and no lines. */
   readonly isTraced?: boolean;
   /** Called with every line of the trace. */
@@ -144,7 +147,9 @@ export function prepare(seed: number, given: SimulationOptions = {}): Stage {
     : drawScenario(random.fork("scenario"));
   const contest = hasContest || hasLocks || hasChanges ? drawContest(random.fork("contest"), drawn) : undefined;
   const contested = hasContest || hasLocks ? contest?.items ?? [] : [];
-  const scenario = keepFaults({ ...drawn, ...contest?.rule }, faults);
+  const scenario = options.hasDeploys
+    ? forDeploys(drawn, random.fork("deploys"))
+    : keepFaults({ ...drawn, ...contest?.rule }, faults);
   const trace = new Trace(onLine, { isKept: isTraced });
   const { quality, skewMsMax, syncMsMax, minCopies, items } = scenario;
   const world = new World({
@@ -163,6 +168,7 @@ export function prepare(seed: number, given: SimulationOptions = {}): Stage {
     planOldDisk({ world, random: world.random.fork("old disk"), until: scenario.until });
   }
   if (options.hasSite) planSite(world, scenario);
+  if (options.hasDeploys) planDeploys(world);
   if (hasChanges) startChanges(world, { until: scenario.until, hasPacks });
   if (hasLocks) startLocks(world, { until: Math.min(scenario.until, lockingMs) });
   else if (hasContest) startContest(world, { items: contested, until: scenario.until, hasLosers });

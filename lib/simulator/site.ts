@@ -16,7 +16,7 @@ const tight = { timesMax: 3, from: 6_000, msMax: 25_000, siteFitsChance: 0.75 };
 export function planSite(world: World, { until }: { readonly until: number }): void {
   const random = world.random.fork("site");
   const names = [...world.items, ...listedItems];
-  world.firstPlaces = ["www/", ...names.filter(() => random.chance(firstChance))];
+  world.firstPlaces = world.sitePlaces = ["www/", ...names.filter(() => random.chance(firstChance))];
   const later = random.pick(names.filter((name) => !world.firstPlaces.includes(name)));
   if (later !== undefined) world.schedule(random.integer(until), () => publish(world, later));
   // Seeds with slow links check that no byte is sent twice.

@@ -58,9 +58,10 @@ export const situations = [
   "a client tries again",
   "a change of several files is done",
   "a change of several files is refused",
+  "a server hears of a first file that it has not stored",
 ] as const;
 
-/** The situations that are reached only if clients use conditional writes. */
+/** The situations that are reached only if clients use conditional writes, or the ring has a site. */
 export const contestSituations: ReadonlySet<string> = new Set([
   "a conditional write is done",
   "a conditional write is refused",
@@ -68,6 +69,7 @@ export const contestSituations: ReadonlySet<string> = new Set([
   "a lock is taken",
   "a change of several files is done",
   "a change of several files is refused",
+  "a server hears of a first file that it has not stored",
 ]);
 
 /** One of {@linkcode situations}. */

@@ -110,6 +110,7 @@ export class Trace {
         return `fetched ${input.token} ${input.ok}`;
       case "moving":
         return `moving ${input.token}`;
+      case "abandon":
       case "deployed":
       case "start":
       case "wake":
@@ -139,7 +140,7 @@ export class Trace {
       case "ACK":
         return `ACK hop ${message.hop}`;
       case "REPORT":
-        return `REPORT ${this.#circleName(message.circle)} ${message.deed}`;
+        return `REPORT ${this.#circleName(message.circle)} ${message.outcomeOf ? "outcome " : ""}${message.deed}`;
       case "COMPARE":
         return `COMPARE ${message.sequence} after "${message.after}"${message.within ? ", first files" : ""}`;
       case "PAGE":

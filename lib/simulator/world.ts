@@ -56,6 +56,10 @@ export class World {
   readonly hasHomes: boolean;
   /** The places of the first files; none if the ring has no site. */
   firstPlaces: readonly string[] = [];
+  /** Those of them that were published from the start. */
+  sitePlaces: readonly string[] = [];
+  /** Present if a fetch may wait, as behind other bodies on a thin line: for how many milliseconds. */
+  fetchDelayMs: (() => number) | undefined;
   readonly servers: Server[] = [];
   /** Disks that were lost, each with the identity of its server. */
   readonly retired: Disk[] = [];

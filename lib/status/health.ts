@@ -28,7 +28,7 @@ import { type Found, hashOf, idOf, isAccepted, keyOf } from "./found_problem.ts"
 import { isLive } from "./members.ts";
 import * as words from "./problem_words.ts";
 import { nameOf } from "./problem_words.ts";
-import { describeSitePort, findClosedPort, withSiteDown } from "./site_problems.ts";
+import { describeSitePort, findClosedPort, findDueProblems, withSiteDown } from "./site_problems.ts";
 import { formatDuration } from "./units.ts";
 
 /**
@@ -78,7 +78,7 @@ export function healthOf(facts: HealthFacts): Health {
   const found = [
     ...servers.filter((server) => !hasAnswered(server)).map((server) => findGone(server, facts)),
     ...answered.flatMap((server) => [...findLacks(server, servers), ...findReportedProblems(server, facts)]),
-    ...answered.flatMap((server) => findClosedPort(server, facts)),
+    ...answered.flatMap((server) => [...findClosedPort(server, facts), ...findDueProblems(server)]),
     ...findDifference(facts),
     ...findUnwatched(servers),
     ...findFolderProblems(listed, facts),
@@ -278,7 +278,7 @@ function findReportedProblems(about: Answered, { servers, now }: HealthFacts): F
       kind: "full",
       about,
       since: since.full,
-      ...words.full({ name, withRoom, all: servers.length, protectedBytes }),
+      ...words.full({ name, withRoom, all: servers.length, protectedBytes, reserveBytes: condition?.siteReserveBytes }),
     });
   } else if (room !== undefined && isLittle(room, bytes)) {
     found.push({ kind: "room", about, mark: "", ...words.littleRoom(name, { ...room, protectedBytes }) });

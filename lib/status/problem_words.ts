@@ -143,14 +143,23 @@ function roomSteps(protectedBytes: number): readonly string[] {
 }
 
 export function full(
-  { name, withRoom, all, protectedBytes }: { name: string; withRoom: number; all: number; protectedBytes: number },
+  { name, withRoom, all, protectedBytes, reserveBytes = 0 }: {
+    name: string;
+    withRoom: number;
+    all: number;
+    protectedBytes: number;
+    reserveBytes?: number | undefined;
+  },
 ): Words {
+  const risk = withRoom === 0
+    ? "Nothing can be uploaded until there is room."
+    : `New files are on ${countText(withRoom, "server")} instead of ${all} until there is room.`;
+  const steps = [...roomSteps(protectedBytes), "If it has reached its `--max-files`, raise that limit"];
+  if (reserveBytes === 0) return { title: `${name} is full, and takes no new files`, risk, steps };
   return {
-    title: `${name} is full, and takes no new files`,
-    risk: withRoom === 0
-      ? "Nothing can be uploaded until there is room."
-      : `New files are on ${countText(withRoom, "server")} instead of ${all} until there is room.`,
-    steps: [...roomSteps(protectedBytes), "If it has reached its `--max-files`, raise that limit"],
+    title: `${name} is full, and takes no copies of new private files`,
+    risk: `${withRoom === 0 ? "" : `${risk} `}It keeps ${formatSize(reserveBytes)} in reserve for deploys of the site.`,
+    steps: [...roomSteps(protectedBytes), "Or let private files use the reserve: `--site-reserve 0`"],
   };
 }
 

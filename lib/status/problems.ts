@@ -5,7 +5,16 @@ import type { Part, State } from "./state.ts";
 import { formatMoment } from "./units.ts";
 
 /** The kinds of problems that put files at risk now. */
-const urgentKinds: readonly string[] = ["lost", "gone", "left", "closed", "missing", "apart", "certificate"];
+const urgentKinds: readonly string[] = [
+  "lost",
+  "unserved",
+  "gone",
+  "left",
+  "closed",
+  "missing",
+  "apart",
+  "certificate",
+];
 
 /** The lasting flags about visitors. A hidden server needs none, as the internet cannot reach it. */
 const visitorFlags = /^(domain|agree|email|acme(-ca)?|hsts|http2|http-ip|.*-port|.*-url)$/;

@@ -1,10 +1,11 @@
-/** The problems that visitors notice: a closed site port, and a site at which no server answers. */
+/** The problems that visitors notice: files that a server cannot send, a closed site port, and a site at which no server answers. */
 import { localAddressOf } from "../ring/address.ts";
 import type { Holding, SiteLook } from "../ring/health_answer.ts";
 import type { ListedMember } from "../ring/status_answer.ts";
 import { type Found, idOf } from "./found_problem.ts";
 import type { HealthFacts, SeenServer } from "./health.ts";
 import { nameOf } from "./problem_words.ts";
+import { countText } from "../runtime/counts.ts";
 
 /** The ID by which the owner dismisses a closed port. That ends all looks with this number of `dismissals`. */
 export function idOfClosedPort({ server, dismissals }: Pick<SiteLook, "server" | "dismissals">): string {
@@ -26,6 +27,42 @@ export function findClosedPort(about: SeenServer, facts: HealthFacts): Found[] {
     risk: "Visitors get the site at that port. No other server reaches it any more.",
     steps: [`Open TCP port ${first.port} in the firewall of that machine, and in that of its provider`],
   }];
+}
+
+/** The problems of a server that knows of files of the site which it has not stored. */
+export function findDueProblems(about: SeenServer): Found[] {
+  const { unserved, hasUnsavedRecords, since } = about.status?.condition ?? {};
+  const name = nameOf(about.member);
+  const found: Found[] = [];
+  if (about.status?.id !== about.member.id || !about.isForVisitors) return found;
+  if (unserved !== undefined) {
+    const { count, names } = unserved;
+    found.push({
+      kind: "unserved",
+      about,
+      since: since?.unserved,
+      ...(count > 0 && { names }),
+      title: `${name} answers 503 for ${
+        count === 0 ? "a part of the site" : `${countText(count, "file")} of the site`
+      }`,
+      risk: "No live server has the newest version. Visitors get an error, and never the replaced content.",
+      steps: [
+        "Start the server that has the files",
+        "Or deploy the site again: `ring sync site/`",
+        "If that does not fit: free disk space or raise `--max-bytes` there, or deploy the site without its large files",
+      ],
+    });
+  }
+  if (hasUnsavedRecords) {
+    found.push({
+      kind: "unsaved",
+      about,
+      title: `${name} has no room to save the latest changes of the site`,
+      risk: "If it restarts while the other servers are off, it may show replaced files, or close the site.",
+      steps: ["Free some megabytes on its disk"],
+    });
+  }
+  return found;
 }
 
 /** The evidence for the all-clear of a closed port. */

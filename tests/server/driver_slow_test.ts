@@ -54,6 +54,7 @@ class Fixture implements AsyncDisposable {
       others: () => [],
     });
     this.driver = new Driver({
+      isForVisitors: () => true,
       node: {
         id: store.id,
         address: "127.0.0.1:4043",

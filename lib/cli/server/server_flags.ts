@@ -299,6 +299,13 @@ const limitFlags: readonly Flag<ServerOptions>[] = [
     sets: (value) => ({ bytesMax: value.bytes() }),
   },
   {
+    name: "site-reserve",
+    isLasting: true,
+    value: "SIZE",
+    help: "keep this much free of private files for deploys; 0 for none (10 %, at most 1GB)",
+    sets: (value) => ({ siteReserveBytes: value.text === "0" ? 0 : value.bytes() }),
+  },
+  {
     name: "max-files",
     value: "N",
     help: `store at most N files (${numberText(filesMaxDefault)})`,

@@ -22,7 +22,7 @@ import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { Readers } from "../../ring/request.ts";
 import type { BodyReader } from "../../storage/store.ts";
-import { isInRing, type Refusal } from "../backend.ts";
+import { isInRing, type Refusal, StatusError } from "../backend.ts";
 import { ByteCache } from "../byte_cache.ts";
 import { FileCache, type FoundFile, readWhole, type StoredFile } from "../file_cache.ts";
 import { folderOf } from "../folder.ts";
@@ -111,10 +111,29 @@ export class SiteRules {
     if (file === undefined) return undefined;
     const { record, record: { size, sha256 } } = file;
     const known = parse(file);
+    if (known === undefined && size <= ruleBytesMax && this.#backend.due?.has(name)) {
+      return this.#dueRulesIn(file, parse);
+    }
     if (known !== undefined || size <= inlineBytesMax || size > ruleBytesMax) return this.#logIgnored(record, known);
     return readWhole(size, () => this.#backend.openBody(sha256)).then((bytes) =>
       this.#logIgnored(record, bytes && parse({ record, bytes }))
     );
+  }
+
+  /** Reads rules whose body may be on another server. Throws if it cannot: a forced redirect may hide a file. */
+  async #dueRulesIn<Parsed>(
+    { record: due }: StoredFile,
+    parse: (file: Pick<StoredFile, "record" | "bytes">) => Parsed | undefined,
+  ): Promise<Parsed | undefined> {
+    const own = await readWhole(due.size, () => this.#backend.openBody(due.sha256));
+    if (own !== undefined) return parse({ record: due, bytes: own });
+    const found = await this.#files.findElsewhere(due.name);
+    if (found === "missing") return undefined;
+    if ("detail" in found) throw new StatusError(found.status, found.detail);
+    const { record, reader } = found;
+    const bytes = await readWhole(record.size, () => reader);
+    if (bytes === undefined || !isInRing(record)) throw new StatusError(unreadable.status, unreadable.detail);
+    return parse({ record, bytes });
   }
 
   /** Logs the ignored lines once for each version of a file: uploads over S3 and WebDAV cannot name them. */
@@ -166,13 +185,18 @@ export class SiteRules {
    * published folders, so its `_headers` counts for them last.
    */
   passwordOf(name: string, { outside }: { readonly outside?: string } = {}): FoundGuard {
-    return this.#searchPublished(
-      name,
-      ({ folder, path }) =>
-        outside !== undefined && folder.startsWith(outside)
-          ? undefined
-          : andThen(this.#newestHeaders(folder), (headers) => protectionIn(headers, path)),
-    );
+    const searchIn = (headersIn: (folder: string) => FoundHeaders | Promise<FoundHeaders>) =>
+      this.#searchPublished(
+        name,
+        ({ folder, path }) =>
+          outside !== undefined && folder.startsWith(outside)
+            ? undefined
+            : andThen(headersIn(folder), (headers) => protectionIn(headers, path)),
+      );
+    const guard = searchIn((folder) => this.#newestHeaders(folder));
+    if (!this.#backend.due?.hasUnconfirmed) return guard;
+    // A `_headers` that may be stored nowhere closes, but does not open.
+    return Promise.all([guard, searchIn((folder) => this.#confirmedHeaders(folder))]).then(([a, b]) => bothOf(a, b));
   }
 
   /** The nearest rule that says `! Basic-Auth` for a file. */
@@ -312,8 +336,8 @@ export class SiteRules {
 
   /** Whether a file is protected, or may be: a server that catches up can get a file before its permission. */
   isProtected(name: string): boolean {
-    const { isCurrent, privacy } = this.#backend;
-    return !isCurrent || !isPublished(privacy.now, name) || this.hasPasswordHere(name) ||
+    const { isCurrent, due, privacy } = this.#backend;
+    return !isCurrent || due?.hasUnconfirmed || !isPublished(privacy.now, name) || this.hasPasswordHere(name) ||
       this.folders.findHere(name) !== undefined;
   }
 
@@ -371,6 +395,13 @@ export class SiteRules {
     }
     if (nameError(name) !== undefined) return undefined;
     return this.#asked.get(name, async () => this.#read(await this.#files.find(name)));
+  }
+
+  async #confirmedHeaders(folder: string): Promise<FoundHeaders> {
+    const name = folder + headersName;
+    if (!this.#backend.due?.isUnconfirmed(name)) return await this.#newestHeaders(folder);
+    const record = this.#backend.lookConfirmed?.(name);
+    return record !== undefined && hasRules(record) ? await this.#parse(record) ?? unreadable : undefined;
   }
 
   /** Reads a file that is not in memory: it is large, its body is lost here, or it comes from another server. */
@@ -491,6 +522,13 @@ export function guardAmong(
 /** The users who get past a guard with a password. */
 export function usersOf({ protection }: Guard): readonly string[] {
   return "detail" in protection ? [] : protection.users;
+}
+
+/** The guard that lets only those in whom both guards let in. */
+function bothOf(a: Guard | undefined, b: Guard | undefined): Guard | undefined {
+  if (a === undefined || b === undefined || "detail" in a.protection) return a ?? b;
+  if ("detail" in b.protection) return b;
+  return { ...a, protection: { ...a.protection, users: usersOf(a).filter((user) => usersOf(b).includes(user)) } };
 }
 
 type FoundGuard = Guard | undefined | Promise<Guard | undefined>;

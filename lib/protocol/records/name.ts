@@ -164,3 +164,6 @@ export function namesText(names: readonly string[], count = names.length): strin
   const more = count - Math.min(names.length, namesShownMax);
   return more === 0 ? `: ${shown}` : `: ${shown} and ${numberText(more)} more`;
 }
+
+/** The file that is sent for a folder. */
+export const indexName = "index.html";

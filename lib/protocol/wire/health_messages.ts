@@ -68,6 +68,7 @@ export const readCondition: Reader<Condition> = objectOf(
     since: objectOf({}, {
       behind: readDate,
       full: readDate,
+      unserved: readDate,
       clock: readDate,
       copies: readDate,
       certificate: readDate,
@@ -80,6 +81,9 @@ export const readCondition: Reader<Condition> = objectOf(
     isRepairing: readTrue,
     lost: objectOf(namedFiles),
     dropped: readDroppedFiles,
+    unserved: objectOf({ count: readCount, names: readNames }),
+    hasUnsavedRecords: readTrue,
+    siteReserveBytes: readCount,
     protectedBytes: readCount,
     rebuiltAt: readDate,
     clock: objectOf({ seconds: readCount, side: oneOf(["ahead of", "behind"]) }),

@@ -150,7 +150,7 @@ const readClaims = listOf(readStamp, claimsToldMax);
 const commandReaders: Readonly<Record<Command["type"], Reader<Command>>> = {
   WRITE: objectOf(
     { type: oneOf(["WRITE"]), records: listOf(readRecord, writesMax), holder: readId, list: readDigest },
-    { upload: readLabel, claims: readClaims },
+    { upload: readLabel, claims: readClaims, isSpare: readTrue },
   ),
   FIND: objectOf(
     { type: oneOf(["FIND"]), item: readName },
@@ -193,7 +193,7 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
         files: readDigest,
         wall: readCount,
       },
-      { full: readTrue, level: readCount },
+      { full: readTrue, hasSite: readBoolean, level: readCount },
     ),
   ],
   [
@@ -207,7 +207,7 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
         files: readDigest,
         wall: readCount,
       },
-      { full: readTrue, level: readCount, members: readMembers },
+      { full: readTrue, hasSite: readBoolean, level: readCount, members: readMembers },
     ),
   ],
   ["ASK", objectOf({ type: oneOf(["ASK"]), ...envelope, suspect: readId })],
@@ -235,7 +235,7 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
     "REPORT",
     objectOf(
       { type: oneOf(["REPORT"]), ...envelope, circle: objectOf(circleName), deed: oneOf(deliveryStatuses) },
-      { members: readMembers, claims: readClaims },
+      { members: readMembers, claims: readClaims, outcomeOf: readStamp },
     ),
   ],
   [
@@ -471,6 +471,7 @@ const fileOptions = {
   modified: readDate,
   stamp: readStamp,
   copies: readCount,
+  unstoredAt: readIds,
   isNew: readBoolean,
   replaced: readCount,
   changed: readChanged,

@@ -92,6 +92,13 @@ export class Broadcast {
     return this.copies === this.#parts.membership.others.length + 1;
   }
 
+  /** `confirmed` if a server has stored it; otherwise the servers that may have received it, and have not failed. */
+  get holders(): readonly MemberId[] | "confirmed" {
+    if (this.statuses.values().some((status) => status === "stored")) return "confirmed";
+    const ids = new Set([this.#parts.self, ...this.recipients, ...this.statuses.keys()]);
+    return [...ids].filter((id) => this.statuses.get(id) !== "failed");
+  }
+
   /**
    * Whether it is certain that no server has stored it, or will store it. This is uncertain while a member is dead, and
    * after a second attempt: then a copy may still reach a server that returns and has room by then.

@@ -62,6 +62,8 @@ export class Completeness {
   #savedLacks: readonly Lack[] = [];
   #firstFilesAt: readonly MemberId[] = [];
   #hasPulled = false;
+  /** The facts of the last source that has listed the first files, while their bodies are being fetched. */
+  #listedBy: SourceFacts | undefined;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -77,16 +79,16 @@ export class Completeness {
 
   /** The facts for a STATUS. `isCurrent` says whether this server may answer from its store. */
   report({ isCurrent }: { readonly isCurrent: boolean }): CompletenessReport {
-    const { self, membership, peers } = this.#parts;
+    const { self, membership, peers, due } = this.#parts;
     const uncompared = membership.all.filter(({ id, status }) => {
       const { lacking } = peers.of(id);
       return id !== self && lacking !== undefined && (lacking > 0 || status !== "forgotten");
     }).map(({ id }) => id);
     return {
-      isComplete: isCurrent && uncompared.length === 0,
+      isComplete: isCurrent && uncompared.length === 0 && due.confirmedCount === 0,
       uncompared,
       // The members mostly have the same files.
-      lacking: Math.max(0, ...this.#lasting.lacks?.map(({ files }) => files) ?? []),
+      lacking: Math.max(due.confirmedCount, ...this.#lasting.lacks?.map(({ files }) => files) ?? []),
       collectedUpTo: this.#collectedUpTo,
     };
   }
@@ -126,7 +128,7 @@ export class Completeness {
 
   /** This server has everything that a member has. `facts` are those of the member before it sent its records. */
   noteCompared(id: MemberId, { compared = [], lacks = [], collectedUpTo = stampZero }: SourceFacts = {}): void {
-    const { membership, peers } = this.#parts;
+    const { membership, peers, due, effects } = this.#parts;
     const isOpen = (id: MemberId) => membership.get(id) !== undefined && peers.of(id).lacking !== undefined;
     for (const lack of lacks) if (lack.id !== this.#parts.self && isOpen(lack.id)) this.noteLack(lack.id, lack.files);
     for (const other of [id, ...compared].filter(isOpen)) {
@@ -134,6 +136,12 @@ export class Completeness {
       peers.of(other).lacking = undefined;
     }
     this.noteCollected(collectedUpTo);
+    due.noteList(id, { records: [], begunAt: effects.now.monotonic });
+  }
+
+  /** Whether this server is new, and has not fetched the first files yet. */
+  get awaitsFirstFiles(): boolean {
+    return this.#firstFilesAt.length > 0;
   }
 
   /** Whether this server is new, and was left without a source before it had all first files. */
@@ -152,6 +160,17 @@ export class Completeness {
     this.#hasPulled = true;
   }
 
+  /** A source has listed the first files. */
+  noteListed(facts: SourceFacts): void {
+    this.#listedBy = facts;
+  }
+
+  /** Each listed file is stored, or does not fit. */
+  noteFetched(): void {
+    if (this.#listedBy !== undefined) this.noteFirstFiles(this.#listedBy);
+    this.#listedBy = undefined;
+  }
+
   /** This server has all first files of a source. That may be a new server, too. */
   noteFirstFiles({ firstFilesAt = [] }: SourceFacts): void {
     if (this.#firstFilesAt.length > 0) this.#expectFirstFilesAt(firstFilesAt.filter((id) => id !== this.#parts.self));
@@ -164,7 +183,9 @@ export class Completeness {
 
   /** The whole site was deployed. That counts only after the first round: a deploy leaves out unchanged files. */
   noteDeployed(): void {
-    if (this.#parts.firstFiles.areListed) this.#expectFirstFilesAt([]);
+    if (!this.#parts.firstFiles.areListed) return;
+    this.#expectFirstFilesAt([]);
+    this.#parts.due.endOmission();
   }
 
   #expectFirstFilesAt(ids: readonly MemberId[]): void {

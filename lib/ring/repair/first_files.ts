@@ -1,11 +1,12 @@
 /**
- * First files: the files that a joining server pulls before all others, because visitors need them. The shell names
- * their places: the permissions and the published folders.
+ * First files: the files that a joining server lists before it pulls all others, because visitors need them. The shell
+ * names their places: the permissions and the published folders.
  *
- * After that first round the server answers for these files as if it were alive, whatever other files it lacks. This
- * ends when it may have missed a write to one of them. For the other servers it stays `joining`.
+ * After that first round the server knows the newest record of each: it is stored, or due (`due_records.ts`). So it
+ * answers for these files as if it were alive, whatever other files it lacks. This ends when it may have missed a write
+ * to one of them. For the other servers it stays `joining`.
  */
-import { changeName, type FileRecord, ownFolder } from "../file_record.ts";
+import { changeName, type FileRecord } from "../file_record.ts";
 import type { Parts } from "../parts.ts";
 import { findTimeoutMs } from "../replication/reads.ts";
 import { writeMovingMsMax } from "../replication/writes.ts";
@@ -24,13 +25,16 @@ const roundMsMax = 1500;
  * - `unlisted`: it may have missed a write to one, and asks the other servers.
  * - `comparing`: the same, but it knew them a moment ago, and will probably know them again in a few round trips.
  * - `lacking`: it is new, and the servers that have them are gone. So a file without a record may exist.
- * - `whole`: it has the newest ones.
+ * - `closed`: it has lost due records at a restart, and no server that has them is live. So any file may be outdated.
+ * - `new`: it knows their newest records, and is fetching their bodies for the first time.
+ * - `partial`: it knows their newest records, and some are due.
+ * - `whole`: it has stored all of them.
  */
-export type SiteState = "unlisted" | "comparing" | "lacking" | "whole";
+export type SiteState = "unlisted" | "comparing" | "lacking" | "closed" | "new" | "partial" | "whole";
 
 /** Whether a server in this state knows the newest record of every first file. */
 export function isListed(state: SiteState): boolean {
-  return state === "whole";
+  return state === "whole" || state === "partial" || state === "new";
 }
 
 /** A change of many files whose claim has reached this server. */
@@ -48,6 +52,7 @@ export class FirstFiles {
   isServerNew = false;
   readonly #parts: Parts;
   #places: ReadonlySet<string> = new Set();
+  #closing: readonly string[] = [];
   /** Whether this server has missed no write to a first file, as far as it knows. */
   #hasCaughtUp = false;
   #lapses = 0;
@@ -68,7 +73,7 @@ export class FirstFiles {
     return this.#places.size > 0;
   }
 
-  /** Whether this server's disk has the newest record of every first file. */
+  /** Whether this server knows the newest record of every first file. */
   get areListed(): boolean {
     const status = this.#parts.membership.self?.status;
     return status === "alive" || (status === "joining" && this.#hasCaughtUp && this.areChosen);
@@ -80,8 +85,9 @@ export class FirstFiles {
   }
 
   /** Sets the places. A joining server may have missed writes to a new one. */
-  choose({ places, isNew = false }: Extract<Input, { type: "first" }>): void {
+  choose({ places, closing = [], isNew = false }: Extract<Input, { type: "first" }>): void {
     this.isServerNew = isNew;
+    this.#closing = closing;
     const isWider = !places.every((place) => this.has(place));
     this.#places = new Set(places);
     if (!isWider) return;
@@ -97,7 +103,12 @@ export class FirstFiles {
     return this.#places.has(name);
   }
 
-  /** Whether this server's disk has the newest record of a file, or of all files in a folder. */
+  /** Whether a file ends an access when it is written, and not when it is deleted. */
+  isClosing(name: string): boolean {
+    return this.#closing.some((prefix) => name.startsWith(prefix));
+  }
+
+  /** Whether this server knows the newest record of a file, or of all files in a folder. */
   knowsNewest(name: string): boolean {
     return this.#parts.membership.self?.status === "alive" || (this.areListed && this.has(name));
   }
@@ -117,15 +128,26 @@ export class FirstFiles {
   }
 
   stateAt(now: Now): SiteState {
-    const { ownDelays, repair } = this.#parts;
+    const { due, ownDelays, repair } = this.#parts;
+    if (due.hasLostRecords) return "closed";
     if (repair.completeness.lacksFirstFiles) return "lacking";
-    if (this.areListed) return ownDelays.isDelayedAt(now) ? "unlisted" : "whole";
-    return now.monotonic < this.#lapsedAt + roundMsMax && !repair.isFirstRoundPaused ? "comparing" : "unlisted";
+    if (!this.areListed) {
+      return now.monotonic < this.#lapsedAt + roundMsMax && !repair.isFirstRoundPaused ? "comparing" : "unlisted";
+    }
+    if (ownDelays.isDelayedAt(now)) return "unlisted";
+    return due.isEmpty ? "whole" : repair.completeness.awaitsFirstFiles ? "new" : "partial";
+  }
+
+  /** Whether this server has stored all first files, if its status does not imply the answer. For a CHECK. */
+  get hasSite(): boolean | undefined {
+    const { membership, effects } = this.#parts;
+    const hasSite = this.areChosen ? this.stateAt(effects.now) === "whole" : undefined;
+    return hasSite === (membership.self?.status === "alive") ? undefined : hasSite;
   }
 
   /** Whether a write may change a first file. */
   areIn({ name, sha256 }: FileRecord): boolean {
-    return name === changeName ? this.#changes.get(sha256)?.isFirst ?? true : this.has(name);
+    return name === changeName ? this.#changes.get(sha256)?.isFirst ?? this.areChosen : this.has(name);
   }
 
   /** Notes the names of a change. Its write has only the hash of their list, which a full server cannot store. */
@@ -152,9 +174,4 @@ export class FirstFiles {
       claim
     );
   }
-}
-
-/** Whether a record may hide a file from visitors: a deletion, one of the ring's own, or the rules of a site. */
-export function mayProtect({ name, deleted }: FileRecord): boolean {
-  return deleted === true || name.startsWith(ownFolder) || /(?:^|\/)_(?:headers|redirects)$/.test(name);
 }

@@ -14,7 +14,7 @@ export const restartMsMax = 8_000;
 export class Round {
   /** The pull that began last; it may be over. */
   pull: Pull | undefined;
-  /** Whether it pulls only the first files (`first_files.ts`). */
+  /** Whether it only lists the first files (`first_files.ts`). */
   readonly isFirst: boolean;
   readonly #parts: Parts;
   /** How the last pull from each member ended, since this round last started over. */
@@ -128,6 +128,12 @@ export class Round {
     this.#restartMs = pageTimeoutMs;
   }
 
+  /** Ends the round. The next one begins at this monotonic time at the earliest, unless it is required. */
+  pauseUntil(at: number): void {
+    this.end();
+    this.#restartAt = at;
+  }
+
   wake(): void {
     if (this.#parts.effects.now.monotonic >= this.#restartAt) {
       this.#restartAt = Infinity;
@@ -141,7 +147,8 @@ export class Round {
     const { source, begunIn, hasFailed, isPartial, facts } = pull;
     const { membership, peers, ownDelays, repair: { completeness } } = this.#parts;
     if (reason === "complete" && !hasFailed && !this.#mustStartOver) {
-      completeness.noteFirstFiles(facts);
+      if (this.isFirst) completeness.noteListed(facts);
+      else completeness.noteFirstFiles(facts);
       if (!this.isFirst && !pull.hasLeftOut) completeness.noteCompared(source, facts);
     }
     if (reason === "silent") {

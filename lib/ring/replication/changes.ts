@@ -159,11 +159,11 @@ export class Changes {
    * the creators of these claims know the change then. Claims that were made while this server was dead in the others'
    * lists do not arrive.
    */
-  #confirm({ copies, stamp, claims: known, storedAt }: StoredChange): void {
+  #confirm({ copies, stamp, claims: known, storedAt, unstoredAt }: StoredChange): void {
     const { claims, effects, membership } = this.#parts;
     const arrived = new Set(claims.ofAllAbove(stamp));
     const missing = [...known].filter((claim) => !arrived.has(claim));
-    if (missing.length === 0) return this.#end(200, { copies, stamp });
+    if (missing.length === 0) return this.#end(200, { copies, stamp, ...(unstoredAt.length > 0 && { unstoredAt }) });
     const mayArrive = effects.now.monotonic < storedAt + findTimeoutMs && areOwnersLive(membership, missing);
     if (!mayArrive) return this.#end(504, { error: unknownError });
     this.dueAt = effects.now.monotonic + claimsCheckMs;

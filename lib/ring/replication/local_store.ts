@@ -27,6 +27,8 @@ export interface StoreJob {
   readonly onMoving?: () => void;
   /** Whether the record is still to be stored when it is its turn to fetch the body. */
   readonly isWanted?: () => boolean;
+  /** See `RecordWrite`. */
+  readonly isSpare?: true | undefined;
 }
 
 /** How a {@linkcode StoreJob} has ended. */
@@ -35,7 +37,12 @@ export type StoreResult = {
   /** The record that was there; with `changed`, it was replaced, and otherwise it is newer and stays. */
   readonly previous: FileRecord | undefined;
   readonly changed: boolean;
-} | { readonly status: "failed"; readonly reason: "full" | "bodyMissing" };
+} | {
+  readonly status: "failed";
+  readonly reason: "full" | "bodyMissing";
+  /** The first files of the write; absent if it is a change whose list cannot be read. */
+  readonly firstFiles?: readonly FileRecord[];
+};
 
 type Then = (result: StoreResult) => void;
 
@@ -79,42 +86,66 @@ export class LocalStore {
     return newest;
   }
 
-  /** Reads the record of a name. If a change is being stored, waits until it is: it may have this name. */
+  /** Reads the newest confirmed record of a name. If a change is being stored, waits for it: it may have this name. */
   look(name: string, then: (record: FileRecord | undefined) => void): void {
+    const { due, effects } = this.#parts;
     const isChanging = [...this.#jobs].some(({ record }) => record.name === changeName);
     if (isChanging) this.#looks.push({ name, then });
-    else this.#parts.effects.look(name, then);
+    else effects.look(name, (own) => then(due.newestConfirmed(name, own)));
   }
 
   /** Makes a record and its body durable on this server, unless a newer record is there. */
   store(job: StoreJob, then: Then): void {
-    const { clock, firstFiles, effects } = this.#parts;
-    const { stamp } = job.record;
+    const { clock, due, firstFiles, effects } = this.#parts;
+    const { record, record: { name, stamp } } = job;
     this.#jobs.add(job);
     clock.observe(stamp);
-    this.#write(job, (result) => {
+    const end = (result: StoreResult) => {
       this.#jobs.delete(job);
       for (const { name, then } of this.#looks.splice(0)) this.look(name, then);
       // After a restart the clock continues above all stored stamps. This one has to be saved separately.
       if (result.status === "failed") clock.forgo(stamp, effects.now.wall);
-      firstFiles.noteArrival(job.record);
+      firstFiles.noteArrival(record);
       then(result);
+    };
+    this.#write(job, (result) => {
+      if (result.status === "failed") return this.#readFirstFiles(job, (found) => end({ ...result, ...found }));
+      if (name !== changeName) due.noteStored(record);
+      else if (firstFiles.areIn(record)) due.review();
+      end(result);
     });
+  }
+
+  /** Finds the first files in a write that could not be stored. */
+  #readFirstFiles({ record }: StoreJob, then: (found: { firstFiles?: readonly FileRecord[] }) => void): void {
+    const { firstFiles, membership, effects } = this.#parts;
+    if (!firstFiles.areIn(record)) return then({ firstFiles: [] });
+    if (record.name !== changeName) return then({ firstFiles: [record] });
+    const [list, sources] = [{ sha256: record.sha256, size: record.size }, membership.others.map((one) => one.address)];
+    effects.check({ list, sources, refused: record }, ({ records }) => then(records ? { firstFiles: records } : {}));
   }
 
   /** Ends the fetches that are not wanted any more. Those of first files go on, as the next pull needs them. */
   cancelUnwanted(): void {
-    const { firstFiles, effects } = this.#parts;
-    for (const [token, { record, isWanted }] of this.#fetching) {
-      if (isWanted?.() !== false || firstFiles.has(record.name)) continue;
+    this.#cancel(({ record, isWanted }) => isWanted?.() === false && !this.#parts.firstFiles.has(record.name));
+  }
+
+  /** Ends the fetch of a body. */
+  cancel(sha256: string): void {
+    this.#cancel(({ record }) => record.sha256 === sha256);
+  }
+
+  #cancel(isCancelled: (job: StoreJob) => boolean): void {
+    for (const [token, job] of this.#fetching) {
+      if (!isCancelled(job)) continue;
       this.#fetching.delete(token);
-      effects.add({ type: "cancel", fetch: token });
+      this.#parts.effects.add({ type: "cancel", fetch: token });
     }
   }
 
   #write(job: StoreJob, then: Then): void {
-    const { record, body, sources } = job;
-    this.#parts.effects.write({ record, ...(body && { body }) }, (outcome) => {
+    const { record, body, sources, isSpare } = job;
+    this.#parts.effects.write({ record, ...(body && { body }), ...(isSpare && { isSpare }) }, (outcome) => {
       if (outcome.outcome !== "bodyMissing") return then(resultOf(outcome));
       if (sources.length === 0) return then({ status: "failed", reason: "bodyMissing" });
       this.#fetch(job, then);
@@ -123,7 +154,7 @@ export class LocalStore {
 
   /** Fetches a body, now or when it is its turn; returns whether a fetch has begun. */
   #fetch(job: StoreJob, then: Then): boolean {
-    const { record, sources, upload } = job;
+    const { record, sources, upload, isSpare } = job;
     const { firstFiles, effects } = this.#parts;
     const sharing = this.#sharing.get(record.sha256);
     if (sharing !== undefined) {
@@ -140,11 +171,12 @@ export class LocalStore {
     const others: { readonly job: StoreJob; readonly then: Then }[] = [];
     this.#sharing.set(record.sha256, others);
     const onMoving = () => [job, ...others.map((other) => other.job)].forEach((each) => each.onMoving?.());
-    const token = effects.fetch({ record, sources, upload, onMoving }, ({ ok, body, lacksRoom }) => {
+    const token = effects.fetch({ record, sources, upload, isSpare, onMoving }, ({ ok, body, lacksRoom }) => {
       this.#fetching.delete(token);
       queue.running--;
       if (ok) {
-        effects.write({ record, ...(body && { body }) }, (outcome) => then(resultOf(outcome)));
+        const write = { record, ...(body && { body }), ...(isSpare && { isSpare }) };
+        effects.write(write, (outcome) => then(resultOf(outcome)));
       } else then({ status: "failed", reason: lacksRoom ? "full" : "bodyMissing" });
       this.#sharing.delete(record.sha256);
       // The disk has the body now. If it does not, the next job fetches it from its own sources.

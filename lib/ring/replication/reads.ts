@@ -2,7 +2,7 @@
  * Reads: answers a GET, and finds the newest record of a name on all servers.
  *
  * 1. A server that has every acknowledged write (it is `alive`) answers from its own disk. So does a joining one
- *    for the first files, once it has them (`repair/first_files.ts`).
+ *    for the first files, once it has listed them (`repair/first_files.ts`). If the record is due, it fetches the body.
  * 2. If it has no such file, or is still catching up, it sends a FIND round the ring. Each server adds its
  *    record of the name if that is newer, and who holds the body.
  * 3. If the newest record is on another server, the body is fetched from there, stored here, and answered.
@@ -16,6 +16,8 @@ import { type Answer, answerNotFound } from "../effects.ts";
 import { changeName, describeFile, type FileRecord } from "../file_record.ts";
 import type { Circle, Command, Find } from "../message.ts";
 import type { Parts } from "../parts.ts";
+import type { FetchedFile } from "../repair/file_recovery.ts";
+import { isPermission } from "../repair/urgency.ts";
 import type { Stamp } from "../stamp.ts";
 import type { BodyName, FileRequest } from "../step.ts";
 
@@ -26,6 +28,9 @@ export const findTimeoutMs = 5000;
  * missing files would become as many messages round the ring.
  */
 export const lookUpsPerSecond = 1000;
+
+/** A due file of more bytes is passed on while it arrives: a visitor must not wait for the whole of a video. */
+export const awaitedBytesMax = 16 * 1024 * 1024;
 
 /** The command that collects the newest record of a name. */
 export type FindCommand = Extract<Command, { type: "FIND" }>;
@@ -43,6 +48,8 @@ export type SearchResult = {
 
 type Then = (result: SearchResult) => void;
 
+type GetRequest = Extract<FileRequest, { type: "GET" }>;
+
 /** Finds files, for clients of this server and for other servers. */
 export class Reads {
   readonly #parts: Parts;
@@ -53,54 +60,92 @@ export class Reads {
   }
 
   /** Answers a GET. */
-  get(ask: Extract<FileRequest, { type: "GET" }>, answer: Answer): void {
+  get(ask: GetRequest, answer: Answer): void {
     const { item, bodyLost, asksAll, isLookUp } = ask;
     if (isLookUp) return this.#getRecord(item, answer);
-    const { self, membership, fileRecovery, firstFiles, repair, writes, effects } = this.#parts;
-    const answerWith = (record: FileRecord | undefined) => {
-      if (record === undefined || record.deleted === true) return answerNotFound(answer);
-      answer(200, describeFile(record));
-    };
+    const { due, firstFiles, effects } = this.#parts;
     effects.look(item, (own) => {
-      const isCurrent = own !== undefined && firstFiles.knowsNewest(item);
-      if (isCurrent && bodyLost !== true && asksAll !== true) return answerWith(own);
+      const known = due.newestConfirmed(item, own);
+      const isCurrent = known !== undefined && firstFiles.knowsNewest(item) && !due.isUnconfirmed(item);
+      if (isCurrent && known !== own && asksAll !== true) return this.#answerWithDue(known, answer);
+      if (isCurrent && bodyLost !== true && asksAll !== true) return answerWith(own, answer);
       this.lookUp(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
         const { find } = search;
-        const isHere = find?.holder === self && bodyLost !== true;
-        if (isHere && writes.mayBeInterrupted(find.record)) {
-          // Otherwise a client that asks another server next might not find it there.
-          const { digest } = membership;
-          return writes.sendAgain(find.record, () => {
-            if (membership.digest === digest) return answerWith(find.record);
-            // A server that was declared dead may have returned meanwhile, with a newer record.
-            this.get(ask, answer);
-          });
-        }
-        if (find === undefined || isHere || find.record.deleted === true) {
-          return answerWith(find?.record);
-        }
-        // The holder has just returned, and its MISSED is still on the way. It may also have the file's permission.
-        const isUnannounced = own === undefined && firstFiles.knowsNewest(item) &&
-          membership.get(find.holder)?.status === "joining";
-        if (isUnannounced) repair.requireSyncFrom(find.holder);
-        fileRecovery.fetch(find, (fetched) => {
-          if (fetched.outcome === "stored") return answerWith(fetched.record);
-          if (fetched.outcome === "failed") return answer(503, { error: fetched.error });
-          const { elsewhere } = fetched;
-          answer(200, describeFile(elsewhere.record), elsewhere);
-        });
+        if (!this.#isFirstElsewhere(find)) return this.#answerWithFound(find, { ask, own, answer });
+        // Its write may have arrived during the search.
+        effects.look(item, (own) => this.#answerWithFound(find, { ask, own, answer }));
       });
     });
   }
 
+  #answerWithFound(
+    find: Find | undefined,
+    { ask, own, answer }: { readonly ask: GetRequest; readonly own: FileRecord | undefined; readonly answer: Answer },
+  ): void {
+    const { self, membership, due, fileRecovery, firstFiles, repair, writes } = this.#parts;
+    const { item, bodyLost } = ask;
+    const isUnlisted = this.#noteFound(find, own);
+    const newest = due.newest(item, find?.record);
+    if (newest !== undefined && newest !== find?.record) return this.#answerWithDue(newest, answer);
+    if (find === undefined) return answerNotFound(answer);
+    const { record, holder } = find;
+    const isHere = holder === self && record.stamp === own?.stamp && bodyLost !== true;
+    if (isHere && writes.mayBeInterrupted(record)) {
+      // Otherwise a client that asks another server next might not find it there.
+      const { digest } = membership;
+      return writes.sendAgain(record, () => {
+        if (membership.digest === digest && !due.has(item)) return answerWith(record, answer);
+        // A server that was declared dead may have returned meanwhile, with a newer record.
+        this.get(ask, answer);
+      });
+    }
+    if (isHere || record.deleted === true) return answerWith(record, answer);
+    // On the disk, the end of a password would open the old pages if the holder died before its list.
+    if (isUnlisted && isPermission(record)) return this.#passOn(find, answer);
+    // The holder has just returned, and its MISSED is still on the way. It may also have the file's permission.
+    const isUnannounced = own === undefined && holder !== self && firstFiles.knowsNewest(item) &&
+      membership.get(holder)?.status === "joining";
+    if (isUnannounced) repair.requireSyncFrom(holder);
+    fileRecovery.fetch(find, (fetched) => answerWithFetched(fetched, answer));
+  }
+
+  /** Returns whether a search has found a first file that has to wait for a list. */
+  #noteFound(find: Find | undefined, own: FileRecord | undefined): boolean {
+    const { due, repair } = this.#parts;
+    if (find === undefined || !this.#isFirstElsewhere(find)) return false;
+    return find.record.stamp > (due.newestConfirmed(find.record.name, own)?.stamp ?? "") && repair.noteUnlisted(find);
+  }
+
+  #isFirstElsewhere(find: Find | undefined): boolean {
+    const { self, firstFiles } = this.#parts;
+    return find !== undefined && find.holder !== self && firstFiles.has(find.record.name);
+  }
+
+  #answerWithDue(record: FileRecord, answer: Answer): void {
+    const { self, due, dueFetches } = this.#parts;
+    if (record.deleted === true) return answerNotFound(answer);
+    // No server may store a write that was refused everywhere.
+    const isPassedOn = due.isUnconfirmed(record.name, record.stamp) || record.size > awaitedBytesMax;
+    if (isPassedOn) return this.#passOn({ record, holder: self }, answer);
+    dueFetches.fetchNow(record, (fetched) => answerWithFetched(fetched, answer));
+  }
+
+  /** Answers with a file of another server, without storing it. */
+  #passOn({ record, holder }: Find, answer: Answer): void {
+    answer(200, describeFile(record), { record, sources: this.#parts.fileRecovery.sources(holder) });
+  }
+
   /** Answers with the newest record of all servers; with status 404 if that is a tombstone, or if there is none. */
   #getRecord(item: string, answer: Answer): void {
-    this.#parts.effects.look(item, (own) => {
+    const { due, effects } = this.#parts;
+    effects.look(item, (own) => {
       this.search(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
-        if (search.find === undefined) return answerNotFound(answer);
-        const { record } = search.find;
+        const { find } = search;
+        if (this.#isFirstElsewhere(find)) effects.look(item, (own) => this.#noteFound(find, own));
+        const record = due.newest(item, find?.record);
+        if (record === undefined) return answerNotFound(answer);
         answer(record.deleted ? 404 : 200, { stamp: record.stamp }, { record, sources: [] });
       });
     });
@@ -122,7 +167,9 @@ export class Reads {
 
   /** Searches all servers for the newest record of a name; this one has `own`. */
   search(item: string, own: FileRecord | undefined, then: Then): void {
-    const found = own && { record: own, holder: this.#parts.self };
+    const { self, due } = this.#parts;
+    const record = due.newestConfirmed(item, own);
+    const found = record && { record, holder: self };
     this.#find({ type: "FIND", item, ...(found && { found }) }, then);
   }
 
@@ -162,13 +209,26 @@ export class Reads {
 
   /** Adds this server's record to the FIND of another server, if it is newer, and passes the FIND on. */
   handleFind(circle: Circle, command: FindCommand): void {
-    const { self, circles, effects } = this.#parts;
-    effects.look(command.item, (own) => {
+    const { self, circles, due, effects } = this.#parts;
+    effects.look(command.item, (stored) => {
+      const own = due.newestConfirmed(command.item, stored);
       const isNewer = own !== undefined && (command.found === undefined || own.stamp > command.found.record.stamp);
       const errand = isNewer ? { ...command, found: { record: own, holder: self } } : command;
       circles.visitAndPass(circle, { type: "FORWARD", errand });
     });
   }
+}
+
+function answerWith(record: FileRecord | undefined, answer: Answer): void {
+  if (record === undefined || record.deleted === true) return answerNotFound(answer);
+  answer(200, describeFile(record));
+}
+
+function answerWithFetched(fetched: FetchedFile, answer: Answer): void {
+  if (fetched.outcome === "stored") return answerWith(fetched.record, answer);
+  if (fetched.outcome === "failed") return answer(503, { error: fetched.error });
+  const { elsewhere } = fetched;
+  answer(200, describeFile(elsewhere.record), elsewhere);
 }
 
 const tooManyLookUps = `This server looks for at most ${lookUpsPerSecond} names a second on the ` + "others; try again";

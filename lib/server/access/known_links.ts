@@ -148,6 +148,9 @@ export class KnownLinks {
     if (known?.stamps === stamps) return known;
     // `find` passes the first one before any other exists.
     const first = known?.first ?? link;
+    // The note may end the link.
+    const unread = [noteFile, movesFile].find((file) => file !== undefined && this.#driver.known.lacksBody(file.name));
+    if (unread) return { first, stamps, note: { key: record.stamp, ended: unread.stamp }, moves: [], current: first };
     const note = noteFile && decodeLinkNote(this.#textOf(noteFile), record.stamp);
     const moves = movesFile === undefined ? [] : decodeMoveNotes(this.#textOf(movesFile), record.stamp);
     const move = lastMove(note, moves);

@@ -94,7 +94,10 @@ export class ListAnswers {
       if (found !== undefined) {
         const files = pageOf(found.map(listedRecord));
         const next = found.length > files.length ? files.at(-1)?.name : undefined;
-        return { type: "LIST", status: 200, files, ...(next === undefined ? {} : { next }) };
+        // A deploy uploads these again, which ends their due records.
+        const lost = files.filter(({ name }) => this.#driver.node.isOutOfReach(name)).map(({ sha256 }) => sha256)
+          .filter(Boolean);
+        return { type: "LIST", status: 200, files, ...optional("next", next), ...(lost.length > 0 && { lost }) };
       }
       if (own || performance.now() >= end) return incomplete;
       await delay(readyLookMs);

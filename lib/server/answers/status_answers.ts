@@ -75,7 +75,7 @@ export class StatusAnswers {
       ...(this.#options.secrets && { rotates: true }),
       ...(this.#driver.node.acceptsPacks ? { packs: true } : {}),
       ...(this.#backend.isCurrent ? { deployed: this.#backend.siteChanges.deploys.deployed } : {}),
-      ...(this.#backend.siteState === "lacking" && { lacksSite: true }),
+      ...(["lacking", "closed"].includes(this.#backend.siteState) && { lacksSite: true }),
       mounts: this.#options.folders.mounted,
       ...(validFrom === undefined ? {} : { certifiedFrom: validFrom.getTime() }),
       ...(validTo === undefined ? {} : { certifiedUntil: validTo.getTime() }),

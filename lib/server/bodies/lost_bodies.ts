@@ -173,7 +173,7 @@ export class LostBodies {
       lost.delete(sha256);
       this.#lost.delete(sha256);
     }
-    return lost.size === 0 ? answer : { ...answer, lost: [...lost] };
+    return lost.size === 0 ? answer : { ...answer, lost: [...lost.union(new Set(answer.lost))] };
   }
 
   /** Repairs the missing bodies that a plan brings back. A step whose body cannot be had becomes `lost`. */

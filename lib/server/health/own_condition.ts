@@ -23,6 +23,7 @@ import { findCertificateProblems, type NameState } from "./certificate_problems.
 import { readDomainCondition } from "./domain_condition.ts";
 import type { HealthNotes } from "./health_notes.ts";
 import type { LastingFlags } from "./lasting_flags.ts";
+import { isOwnFile } from "../../protocol/records/name.ts";
 
 /** How often the condition is read, in milliseconds. */
 const pauseMsDefault = 5000;
@@ -33,7 +34,7 @@ export interface OwnConditionOptions {
   readonly driver: Driver;
   readonly notes: HealthNotes;
   readonly flags: LastingFlags;
-  readonly backend: Pick<ServerBackend, "look" | "domains">;
+  readonly backend: Pick<ServerBackend, "look" | "domains" | "siteState">;
   readonly minCopies: number | undefined;
   readonly pauseMs?: number | undefined;
   readonly scrub: Pick<Scrub, "isRepairing">;
@@ -124,7 +125,8 @@ export class OwnCondition implements Job {
     const certificates = findCertificateProblems(this.#readNames(), Date.now());
     const [certificate, ...moreCertificates] = certificates;
     const domains = readDomainCondition(backend.domains, this.#notes);
-    const dropped = this.#readDropped();
+    const [dropped, unserved] = [this.#readDropped(), this.#readUnserved()];
+    const hasUnsavedRecords = backend.siteState !== "whole" && store.dueSpace?.isUnsaved === true;
     const aheadMs = 1000 * Math.round(node.wrongClockMs / 1000);
     const side = aheadMs > 0 ? "ahead of" : "behind";
     const clock = aheadMs !== 0 && { seconds: Math.abs(aheadMs) / 1000, side } as const;
@@ -132,6 +134,7 @@ export class OwnCondition implements Job {
     const webhook: WebhookState = this.#options.webhook?.state ?? { state: "none" };
     const holds = {
       full: driver.isFull,
+      unserved,
       clock,
       copies: hasTooFew,
       certificate,
@@ -150,6 +153,7 @@ export class OwnCondition implements Job {
       lost?.count,
       lost?.lastAt,
       rebuiltAt,
+      hasUnsavedRecords || "",
       dropped?.lastAt,
       ...certificates.map(({ hosts }) => hosts),
       ...Object.values(domains).map((fact) => JSON.stringify(fact)),
@@ -171,6 +175,9 @@ export class OwnCondition implements Job {
       ...(this.#options.scrub.isRepairing && { isRepairing: true }),
       ...(lost && { lost }),
       ...(dropped && { dropped }),
+      ...(unserved && { unserved }),
+      ...(hasUnsavedRecords && { hasUnsavedRecords }),
+      ...(driver.reserve.isHoldingBack && { siteReserveBytes: driver.reserve.bytes }),
       ...(rebuiltAt !== undefined && { rebuiltAt }),
       ...(clock && { clock }),
       ...(hasTooFew && { minCopies }),
@@ -180,6 +187,14 @@ export class OwnCondition implements Job {
       ...(port && { port }),
       webhook,
     };
+  }
+
+  /** The files for which visitors get 503. */
+  #readUnserved(): Condition["unserved"] {
+    const { backend: { siteState }, driver: { node, known } } = this.#options;
+    const names = node.due.names.filter((name) => !isOwnFile(name) && known.isUnserved(name));
+    if (siteState === "closed" || (siteState === "lacking" && names.length === 0)) return { count: 0, names: [] };
+    return names.length === 0 ? undefined : { count: names.length, names: names.sort().slice(0, lostNamesMax) };
   }
 
   /** The last copies that were dropped early, until all of them would have expired anyway. */

@@ -653,7 +653,7 @@ export class Session {
   }
 
   #open({ sha256, offset }: FetchMessage): QueuedAnswer {
-    const { store } = this.#options;
+    const { store } = this.#options.driver.known;
     const error = "This server has no body with this hash";
     const missing = { type: "FETCH", status: 404, sha256, error } as const;
     try {

@@ -6,7 +6,7 @@
 import { contentFacts } from "../../files/change.ts";
 import { ConnectionError } from "../../protocol/wire/connection.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
-import { hasChanged, ListDecoder, recordOfListed } from "../../protocol/change_list.ts";
+import { hasChangedWithDue, ListDecoder, recordOfListed } from "../../protocol/change_list.ts";
 import { optional } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { Address } from "../../ring/address.ts";
@@ -21,6 +21,7 @@ import { growthOf } from "../../storage/store_rules.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
 import type { FileVersions } from "../file_versions.ts";
+import type { DueView } from "../../ring/repair/due_records.ts";
 
 /** How many bodies are fetched at the same time. */
 const fetchesMax = 16;
@@ -57,6 +58,8 @@ export interface PreparedChange extends StoreWrite {
   readonly listed: readonly FileRecord[];
   /** The files that they replace, in the same order. */
   readonly previous: readonly (Replaced | undefined)[];
+  /** By how many bytes the files grow. */
+  readonly bytes: number;
 }
 
 /** A body for the staging area. */
@@ -67,16 +70,18 @@ export class ChangeLists {
   readonly #store: Store;
   readonly #fetcher: ListFetcher | undefined;
   readonly #versions: FileVersions | undefined;
+  readonly #due: DueView | undefined;
   /** The last comparison, as a cache: a change may have to claim its names several times before it is written. */
   #compared: Comparison | undefined;
   /** The last list that was read, as a cache: a change is compared, fetched and written. */
   #last: { readonly sha256: string; readonly files: readonly ListedFile[] } | undefined;
 
   /** With the `versions` of its files, lists and records are remembered, and compared again only after a change. */
-  constructor(store: Store, fetcher?: ListFetcher, versions?: FileVersions) {
+  constructor(store: Store, fetcher?: ListFetcher, { versions, due }: { versions?: FileVersions; due?: DueView } = {}) {
     this.#store = store;
     this.#fetcher = fetcher;
     this.#versions = versions;
+    this.#due = due;
   }
 
   /**
@@ -111,7 +116,9 @@ export class ChangeLists {
     const isHere = this.#store.hasBody(list.sha256) || await this.#fetchStaged(list, sources);
     const handle = (file: ListedFile) => {
       names.add(file.name);
-      if (changed.length < changedNamesMax && hasChanged(this.#look(file.name), { file, after })) {
+      if (
+        changed.length < changedNamesMax && hasChangedWithDue(this.#look(file.name), { file, after, due: this.#due })
+      ) {
         changed.push(file.name);
       }
     };
@@ -145,7 +152,17 @@ export class ChangeLists {
     this.#last = undefined;
     if (!isRead || !isWhole) return { outcome: "bodyMissing" };
     if (!this.#store.hasRoomFor({ files, bytes })) return { outcome: "full" };
-    return { record, listed, pending, previous };
+    return { record, listed, pending, previous, bytes };
+  }
+
+  /** The records of a change that are newer than the stored ones; `undefined` if no server sends its list. */
+  async readRecords(change: FileRecord, sources: readonly Address[]): Promise<readonly FileRecord[] | undefined> {
+    const records: FileRecord[] = [];
+    const list = this.#store.openBody(change.sha256) ?? await this.#openElsewhere(change, sources);
+    const isRead = await readList(list, (file) => {
+      if (change.stamp > (this.#look(file.name)?.stamp ?? "")) records.push(recordOfListed(file, change));
+    });
+    return isRead ? records : undefined;
   }
 
   /** Fetches the list of a change, and all bodies that are missing here. */

@@ -8,7 +8,7 @@ import { nameForms } from "../../files/file_request.ts";
 import { endOf } from "../../files/folder.ts";
 import { markerNameOf } from "../../protocol/own_files/marker.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
-import { privacyOf } from "../../protocol/own_files/privacy.ts";
+import { privacyOf, privateRingName } from "../../protocol/own_files/privacy.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { headersName, isLongerThan, isOwnFile } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
@@ -20,17 +20,44 @@ import type { Store } from "../../storage/store.ts";
 import type { Driver } from "../driver.ts";
 import { decodeDeploys } from "./deploys.ts";
 import { isListed } from "../../ring/repair/first_files.ts";
+import type { Job } from "../jobs.ts";
+
+/** The ring's own files that let visitors and guests in, or that end their access. */
+const permissionPlaces = [
+  ownNames.privacy,
+  // With the mounts.
+  ownNames.keys,
+  ownNames.certificates,
+  ownNames.computers,
+  ownNames.linkNotes,
+  ownNames.linkMoves,
+  ownNames.logins,
+  ownNames.logouts,
+];
+
+/** The beginnings of the names that end an access when they are written. */
+const closing = [privateRingName, ownNames.linkNotes, ownNames.linkMoves, ownNames.logouts, ownNames.purges];
+
+/** The pause between two attempts to set space aside, in milliseconds. */
+const pauseMs = 5000;
 
 /** The visited files and folders. A ring without a site folder has none: any of its files may be public. */
 export function visitedPlaces({ site, published = [] }: Privacy): readonly string[] {
   if (site === undefined) return [];
-  const folders = published.flatMap(nameForms).flatMap((one) => [one, markerNameOf(one), ownNames.markers + one]);
-  const places = [ownNames.privacy, ownNames.mounts, ownNames.certificates, headersName, ...folders];
+  const forms = published.flatMap(nameForms);
+  const folders = forms.flatMap((one) => [one, markerNameOf(one), ownNames.markers + one]);
+  const places = [...permissionPlaces, headersName, ...folders, ...forms.map((one) => ownNames.purges + one)];
   return places.filter((place) => !isLongerThan(place, nameBytesMax)).slice(0, placesMax);
 }
 
-/** Tells the core of one server which files are visited, and when the site was deployed. */
-export class VisitedFiles {
+/** Tells the core of one server which files are visited, when the site was deployed, and which files are lost. */
+export class VisitedFiles implements Job {
+  readonly purpose = "check the due files";
+  readonly pauseMs = pauseMs;
+  /** Whether the ring has a site folder. */
+  hasSite = false;
+  /** Whether the disk has had room for the due records. */
+  #hasSpace: boolean | undefined;
   readonly #driver: Driver;
   readonly #store: Store;
   /**
@@ -46,11 +73,36 @@ export class VisitedFiles {
       stored.completeness?.firstFilesAt !== undefined;
   }
 
-  /** Names the places by the privacy on this server's disk. A new server begins with the privacy itself. */
+  /** Names the places by the privacy that this server knows. A new server begins with the privacy itself. */
   choose(): void {
     const places = visitedPlaces(this.#privacy);
     const isNew = this.#isNew;
-    this.#driver.handle({ type: "first", places: isNew && places.length === 0 ? [ownNames.privacy] : places, isNew });
+    this.hasSite = places.length > 0;
+    if (this.hasSite) this.#hasSpace ??= this.#allocate();
+    const chosen = isNew && !this.hasSite ? [ownNames.privacy] : places;
+    this.#driver.handle({ type: "first", places: chosen, closing, isNew });
+  }
+
+  isDue(): boolean {
+    return this.#hasSpace === false || !this.#driver.node.due.isEmpty;
+  }
+
+  run(): void {
+    if (this.hasSite) this.#hasSpace = this.#allocate();
+    this.abandonLost();
+  }
+
+  /** Ends the new files whose bodies were only on forgotten servers. A file that replaces another one stays due. */
+  abandonLost(): void {
+    const { node, known } = this.#driver;
+    const statuses = new Set(node.members.map(({ status }) => status));
+    if (!node.isCurrent || !statuses.has("forgotten") || statuses.has("dead") || statuses.has("left")) return;
+    const names = known.unservedNewFiles;
+    if (names.length > 0) this.#driver.handle({ type: "abandon", names });
+  }
+
+  #allocate(): boolean {
+    return this.#driver.read((store) => store.dueSpace?.allocate() ?? true);
   }
 
   /** Looks for the end of the first round. Called after each step of the core. */
@@ -63,7 +115,7 @@ export class VisitedFiles {
   noteStored({ record, listed }: RecordWrite): void {
     const records = listed ?? [record];
     const { node: { isCurrent }, freshness } = this.#driver;
-    const isLacking = freshness.siteState === "lacking";
+    const isLacking = freshness.siteState === "lacking" || freshness.siteState === "closed";
     if (records.some(({ name }) => name.startsWith(ownNames.privacy))) this.choose();
     if (this.#isNew && isCurrent && !isLacking && records.some(({ name }) => !isOwnFile(name))) this.#endNew();
     // Moves and deletions of folders are in the file of deploys, too.
@@ -86,7 +138,7 @@ export class VisitedFiles {
   }
 
   get #privacy(): Privacy {
-    return privacyOf(this.#store.scan(privacyQuery));
+    return privacyOf(this.#driver.read((store) => store.scan(privacyQuery)));
   }
 }
 

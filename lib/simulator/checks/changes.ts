@@ -2,10 +2,10 @@
  * Checks of changes of several files at one moment.
  *
  * `whole`: after a client has read one file of a change, it reads no older version of the others from the same server.
- * That does not apply to a server that has missed the change, and gets its files from others one by one. When a change
- * is acknowledged, every server that is alive has all its files.
+ * When a change is acknowledged, every server that is alive has all its files, stored or due. `heard_records.ts` checks
+ * the servers that have missed a change of first files.
  */
-import { decodeList } from "../../protocol/change_list.ts";
+import { decodeList, recordOfListed } from "../../protocol/change_list.ts";
 import { changeName, type FileRecord } from "../../ring/file_record.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { ListedFile } from "../../ring/request.ts";
@@ -48,6 +48,12 @@ export class Changes {
     }
   }
 
+  /** The records that a write changes. */
+  recordsIn(write: FileRecord): readonly FileRecord[] {
+    if (write.name !== changeName) return [write];
+    return (this.#lists.get(write.stamp) ?? []).map((file) => recordOfListed(file, write));
+  }
+
   /** Handles a record that a server has stored. */
   handleStored({ process }: Server, { name, stamp }: FileRecord): void {
     if (name !== changeName || process === undefined) return;
@@ -78,7 +84,7 @@ export class Changes {
     for (const { name: server, disk, process } of this.#world.servers) {
       if (process?.isAliveFor(name) !== true || !live.has(disk.id) || disk.wasDamaged) continue;
       assertCheck(
-        (disk.look(name)?.stamp ?? "") >= stamp,
+        (disk.look(name)?.stamp ?? "") >= stamp || process.hasDue({ name, stamp }),
         "whole",
         () => `${server} lacks "${name}" of the change ${stamp}, which was acknowledged`,
       );

@@ -25,6 +25,7 @@ import { Coverage } from "./coverage.ts";
 import { type Drop, Tombstones } from "./tombstones.ts";
 import { assertDigests, Versions, type Written } from "./versions.ts";
 import type { World } from "../world.ts";
+import { HeardRecords } from "./heard_records.ts";
 
 /**
  * How long all lists must have been the same before every server has to know all acknowledged writes, in
@@ -67,6 +68,7 @@ export class Checks {
   readonly conditions: Conditions;
   readonly changes: Changes;
   readonly firstFiles: FirstFileChecks;
+  readonly heard: HeardRecords;
   readonly locks: Locks;
   readonly links: LinkChecks;
   readonly #circulation: Circulation;
@@ -94,6 +96,7 @@ export class Checks {
     this.conditions = new Conditions(world);
     this.changes = new Changes(world);
     this.firstFiles = new FirstFileChecks(world);
+    this.heard = new HeardRecords(world);
     this.locks = new Locks(world);
     this.links = new LinkChecks(world);
     this.#circulation = new Circulation(world);
@@ -219,6 +222,7 @@ export class Checks {
         );
         return this.pulls.handleGiving(server, message);
       case "REPORT":
+        if (message.outcomeOf !== undefined) return;
         this.coverage.handleReport(server, message);
         if (message.deed === "failed") this.history.handleFailed(server, message.circle);
     }
@@ -240,6 +244,7 @@ export class Checks {
 
   onWrite(server: Server, { record }: RecordWrite): void {
     this.changes.handleStore(server, record);
+    if (this.#world.sitePlaces.length > 0) this.heard.handleStore(record);
     if (!isOfChange(record.name)) this.history.handleStore(server.disk, record);
     this.conditions.handleStore(record);
     this.tombstones.handleStore(server, record);
@@ -302,6 +307,7 @@ export class Checks {
     if (status === 404) this.coverage.assertAllLooked(server, answering);
     this.conditions.handleAnswer(server, answering);
     this.changes.handleAnswer(server, answering);
+    if (this.#world.sitePlaces.length > 0) this.heard.handleAnswer(server, answering);
     if (isOfChange(ask.item)) return;
     if (type === "GET" || status === 404) this.history.handleRead(server, answering);
     else this.history.handleWrite(server, answering);

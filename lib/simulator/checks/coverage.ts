@@ -13,6 +13,7 @@ import { assertCheck } from "../failure.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
 import type { Answering } from "./checks.ts";
+import { stampZero } from "../../ring/stamp.ts";
 
 /** Checks which servers were asked before an answer. */
 export class Coverage {
@@ -79,8 +80,9 @@ export class Coverage {
 
   /** Checks the answer 404 to a GET or a DELETE: all live members must have looked for the file. */
   assertAllLooked({ disk, name }: Server, { ask, askedAt, knew, process }: Answering): void {
-    // For a GET, a tombstone on this server is sufficient.
-    const isKnown = knew.stamp !== undefined || disk.look(ask.item) !== undefined;
+    // For a GET, a tombstone on this server is sufficient, also a due one.
+    const isKnown = knew.stamp !== undefined || disk.look(ask.item) !== undefined ||
+      process.hasDue({ name: ask.item, stamp: stampZero });
     if (ask.type === "GET" && isKnown) return;
     const others = process.members.filter((member) => member.id !== disk.id && isLive(member));
     const unasked = others.find(({ id }) => (this.#looks.get(`${id} ${ask.item}`) ?? -Infinity) < askedAt);

@@ -2,10 +2,9 @@
  * Checks of servers that answer for their first files while they are joining.
  *
  * - Such a server has done for these files all that an `alive` one has to do: `pulls`, `returns` and `reads`.
- * - `serving`: it goes on answering for them unless it may have missed a write to one. So no private write ends that
- *   state, whether or not it fits. The same holds when a private write ends the status `alive`.
+ * - `serving`: it goes on answering for them unless it may have missed a write to one. So no write ends that state,
+ *   whether or not it fits, unless it is a change whose list cannot be read.
  */
-import { changeName, type FileRecord } from "../../ring/file_record.ts";
 import { isLive, type Member } from "../../ring/membership/member.ts";
 import { writeMovingMsMax } from "../../ring/replication/writes.ts";
 import type { Effect, Input, Token } from "../../ring/step.ts";
@@ -20,14 +19,14 @@ export interface BeforeStep {
   readonly members: readonly Member[];
 }
 
-/** The writes of one process. */
+/** The events of one process that may end its first files. */
 interface Account {
-  /** The effects that are not answered yet. */
-  readonly open: Map<Token, Effect>;
-  /** The names in the changes that it has compared with its disk, by the hashes of their lists. */
-  readonly lists: Map<string, ReadonlySet<string>>;
-  /** The writes that it could not store. Their creator may learn that only when they time out. */
-  readonly failed: { readonly record: FileRecord; readonly at: number }[];
+  /** The unanswered `check` effects that read a refused change. */
+  readonly open: Set<Token>;
+  /** When one of them last failed. */
+  unreadAt: number;
+  /** When a search last brought a record. */
+  foundAt: number;
 }
 
 /** Checks the first files of all servers. */
@@ -68,46 +67,43 @@ export class FirstFileChecks {
   }
 
   #noteWrites(process: Process, { input, effects }: { input: Input; effects: readonly Effect[] }): void {
-    const { open, lists, failed } = this.#accountOf(process);
-    for (const effect of effects) if ("token" in effect) open.set(effect.token, effect);
-    // The core does not keep the names of a change, so it cannot compare them with further places.
-    if (input.type === "first") lists.clear();
-    if (!("token" in input) || input.type === "moving") return;
-    const [effect, at] = [open.get(input.token), this.#world.now];
-    open.delete(input.token);
-    if (effect?.type === "check" && input.type === "checked" && input.names && input.changed.length === 0) {
-      lists.set(effect.list.sha256, input.names);
-    } else if (effect?.type === "write" && input.type === "written") {
-      if (["full", "bodyMissing"].includes(input.outcome.outcome)) failed.push({ record: effect.write.record, at });
-    }
+    const account = this.#accountOf(process);
+    for (const effect of effects) if (effect.type === "check" && effect.refused) account.open.add(effect.token);
+    if (foundNameIn(input) !== undefined) account.foundAt = this.#world.now;
+    if (input.type !== "checked" || !account.open.delete(input.token)) return;
+    if (input.records === undefined) account.unreadAt = this.#world.now;
   }
 
   /** Whether a step shows that a process may have missed a write to a first file. */
   #hasReason(process: Process, { input, before }: { input: Input; before: BeforeStep }): boolean {
     const { now, firstPlaces } = this.#world;
-    const { lists, failed } = this.#accountOf(process);
     const isFirst = (name: string) => firstPlaces.includes(name);
-    const hasFailed = failed.some(({ record: { name, sha256 }, at }) =>
-      now - at <= writeMovingMsMax &&
-      (name === changeName ? [...lists.get(sha256) ?? firstPlaces] : [name]).some(isFirst)
-    );
+    // The creator of a change may learn only from its timeout that others have it.
+    const hasFailed = now - this.#accountOf(process).unreadAt <= writeMovingMsMax;
     const known = new Set(before.members.filter(isLive).map(({ id }) => id));
     const hasEntry = process.members.some((member) => isLive(member) && !known.has(member.id));
     if (hasFailed || hasEntry || input.type === "first") return true;
     if (input.type === "damaged") return input.names.some(isFirst);
+    // A pull has met a newer first file, or a search has.
+    if (input.type === "looked") return process.hasDueRecords || this.#accountOf(process).foundAt === now;
     if (input.type !== "message") return false;
     const { message } = input;
     const isGone = "members" in message && message.members?.some((one) => one.id === process.id && !isLive(one));
     // A member that has just returned shows a file that this server lacks.
-    const isFound = message.type === "FORWARD" && message.errand.type === "FIND" &&
-      message.errand.found !== undefined &&
-      (isFirst(message.errand.item) || before.members[0]?.status === "alive");
+    const found = foundNameIn(input);
+    const isFound = found !== undefined && (isFirst(found) || before.members[0]?.status === "alive");
     return message.type === "MISSED" || isGone === true || isFound;
   }
 
   #accountOf(process: Process): Account {
-    const account = this.#accounts.get(process) ?? { open: new Map(), lists: new Map(), failed: [] };
+    const account = this.#accounts.get(process) ?? { open: new Set(), unreadAt: -Infinity, foundAt: -Infinity };
     this.#accounts.set(process, account);
     return account;
   }
+}
+
+/** The name of a record that a FIND brings. */
+function foundNameIn(input: Input): string | undefined {
+  const errand = input.type === "message" && input.message.type === "FORWARD" ? input.message.errand : undefined;
+  return errand?.type === "FIND" ? errand.found?.record.name : undefined;
 }

@@ -304,7 +304,7 @@ export class History {
       });
       if (!isKnown || (isJoining && !server.process?.isAliveFor(record.name))) continue;
       assertCheck(
-        this.holds(server.disk, record),
+        this.holds(server.disk, record) || (isJoining && server.process?.hasDue(record) === true),
         "reads",
         () => `${server.name} is alive, but lacks "${record.name}" ${record.stamp}`,
       );
@@ -336,7 +336,7 @@ export class History {
     // A server that was cut off learns only now that it has missed something.
     if (!this.#world.network.wasReliable) return;
     assertCheck(
-      this.holds(disk, record),
+      this.holds(disk, record) || (!server.process.isAlive && server.process.hasDue(record)),
       "reads",
       () => `${server.name} is alive without "${record.name}", for which it had no room`,
     );

@@ -48,6 +48,8 @@ import { Gaps } from "../versions/version_gaps.ts";
 import { dropStep, isStaged, purgedBy, versionRoom } from "../versions/version_rules.ts";
 import { attempt, diskError, fullError, ifRoom } from "./disk_error.ts";
 import { type OpenDatabase, StoreParts } from "./store_parts.ts";
+import { DueSpace } from "./due_space.ts";
+import { optional } from "../../protocol/field.ts";
 
 /** Keeps everything on disk. {@linkcode openDiskStore} creates it. */
 export class DiskStore implements Store {
@@ -56,6 +58,7 @@ export class DiskStore implements Store {
   readonly pictures: PictureFiles;
   readonly abandoned: AbandonedFiles;
   readonly compaction: Compaction;
+  readonly dueSpace: DueSpace;
   onDamage: Store["onDamage"] = () => {};
   readonly #opened: DisposableStack;
   readonly #parts: StoreParts;
@@ -71,6 +74,7 @@ export class DiskStore implements Store {
     this.pictures = parts.pictures;
     this.abandoned = parts.abandoned;
     this.compaction = parts.compaction;
+    this.dueSpace = new DueSpace(directory);
   }
 
   get isFull(): boolean {
@@ -107,6 +111,7 @@ export class DiskStore implements Store {
       incarnation: server.incarnation(),
       members: server.members(),
       ...server.completeness(),
+      ...optional("due", this.dueSpace.load()),
       highestStamp: [writer.totals.highestStamp, changes.unfinished?.stamp ?? stampZero].reduce(
         higherStamp,
         server.stampCeiling(),
@@ -122,6 +127,8 @@ export class DiskStore implements Store {
     const { server, space, transactions } = this.#parts;
     space.withReserve("save the list of members", () => transactions.run(() => server.save(ring)));
     space.noteTransaction();
+    // Now the records that have ended due ones are durable.
+    this.dueSpace.save(ring, this.id);
   }
 
   look(name: string): FileRecord | undefined {
@@ -304,6 +311,10 @@ export class DiskStore implements Store {
       if (writer !== undefined) return writer;
     }
     throw fullError("write a body");
+  }
+
+  discardBody(record: FileRecord): void {
+    this.#parts.cleaner.noteVersions([record]);
   }
 
   compact(): Promise<void> {

@@ -337,6 +337,10 @@ export class MemoryStore implements Store {
     return this.hasBody(sha256) ? [] : this.#versions.dropLost(sha256);
   }
 
+  discardBody(record: FileRecord): void {
+    this.#cleaner.noteVersions([record]);
+  }
+
   compact(): Promise<void> {
     return Promise.resolve();
   }

@@ -10,8 +10,8 @@ export interface Promised {
 /** All promises; `docs/guarantees.md` says when each of them holds. */
 export const promises: readonly Promised[] = [
   { text: "A confirmed write is on every live disk", checks: ["durable", "regress"] },
-  { text: "Every server returns the confirmed version, or a newer one", checks: ["reads"] },
-  { text: "Every request gets one answer in time", checks: ["answers", "service", "serving"] },
+  { text: "Every server returns the confirmed version, or a newer one", checks: ["reads", "heard"] },
+  { text: "Every request gets one answer in time", checks: ["answers", "service", "serving", "waits"] },
   { text: "No write is refused without a reason", checks: ["refusals"] },
   { text: "Deleted files stay deleted", checks: ["deleted"] },
   { text: "Replaced and deleted files stay as older versions until they are purged", checks: ["versions", "purged"] },

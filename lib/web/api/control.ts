@@ -37,12 +37,18 @@ const locksMax = 1000;
 
 const textType = "text/plain; charset=utf-8";
 
-const servingTexts = {
-  whole: "serving\n",
-  comparing: "This server may lack the newest files of the site\n",
-  unlisted: "This server may lack the newest files of the site\n",
+const mayLack = "This server may lack the newest files of the site\n";
+
+/** The reasons for which a server does not want visitors. */
+const servingRefusals = {
+  comparing: mayLack,
+  unlisted: mayLack,
+  new: mayLack,
   lacking: "This server was left alone before it had the site: start the other server, forget it, or deploy again\n",
+  closed: "This server could not save the newest changes of the site: start the other server, or deploy again\n",
   stopping: "This server is stopping\n",
+  some: "This server lacks files of the site, and another one has all\n",
+  startPages: "This server lacks the start page, and no live server has it: start the other server, or deploy again\n",
 };
 
 /** Settings of {@linkcode Control}. */
@@ -111,13 +117,24 @@ export class Control {
     return { ...textReply(textType, text), status: isReady ? 200 : 503 };
   }
 
-  /** Says whether a visitor gets the site from this server's own disk. */
+  /** Says whether a load balancer should send visitors to this server. */
   async serving(): Promise<Reply> {
     await this.#backend.waitForSite?.();
-    const { privacy, siteState, isStopping } = this.#backend;
-    if (privacy.now.site === undefined) return this.ready();
-    const state = isStopping && this.#backend.hasOtherForVisitors ? "stopping" : siteState;
-    return { ...textReply(textType, servingTexts[state]), status: state === "whole" ? 200 : 503 };
+    if (this.#backend.privacy.now.site === undefined) return this.ready();
+    const refusal = this.#servingRefusal;
+    return { ...textReply(textType, refusal ? servingRefusals[refusal] : "serving\n"), status: refusal ? 503 : 200 };
+  }
+
+  get #servingRefusal(): keyof typeof servingRefusals | undefined {
+    const { siteState, isStopping, othersWithSite = [] } = this.#backend;
+    if (isStopping && othersWithSite.some(({ status }) => status === "alive")) return "stopping";
+    if (siteState === "whole") return undefined;
+    if (siteState !== "partial") return siteState;
+    const { lackingBodies = "none" } = this.#backend;
+    // One missing video must not take the last server out of a load balancer.
+    return lackingBodies === "none" || (lackingBodies === "some" && othersWithSite.length === 0)
+      ? undefined
+      : lackingBodies;
   }
 
   /** @param own The login of the client, and its computer: the page calls their changes the user's own. */

@@ -1,63 +1,12 @@
 /** A joining server pulls the first files before all others, and then answers for them. */
 import { assertEquals } from "@std/assert";
-import { changeName, type FileRecord, pageRecordsMax } from "../../../lib/ring/file_record.ts";
-import { pageTimeoutMs } from "../../../lib/ring/repair/pull.ts";
+import { changeName, pageRecordsMax } from "../../../lib/ring/file_record.ts";
+import { pageTimeoutMs, pageTriesMax } from "../../../lib/ring/repair/pull.ts";
 import { writeTimeoutMs } from "../../../lib/ring/replication/writes.ts";
 import { envelope, inRing, last, returning, type Server } from "../harness.ts";
-import { forward, write } from "../replication/replication_harness.ts";
-import { circleOf, idOf, memberOf, type Name, recordOf, stampAt } from "../sample.ts";
+import { idOf, memberOf, recordOf, stampAt } from "../sample.ts";
 import { known, page } from "./repair_harness.ts";
-
-const first = { type: "first", places: ["www/"] } as const;
-
-/** Server A in its first round. It asks the last of the others first. */
-function inFirstRound(...others: Name[]): Server {
-  const server = returning(...others.map((name) => memberOf(name)));
-  server.step(first);
-  return server;
-}
-
-/** Server A when it has the site, and pulls all other files from C. */
-function withSite(): Server {
-  const server = inFirstRound("C");
-  page(server, "C");
-  assertEquals([hasSite(server), pulled(server)], [true, "all"]);
-  return server;
-}
-
-function hasSite({ node, now }: Server): boolean {
-  return node.knowsNewestAt("www/a", now);
-}
-
-/** The places of the last COMPARE. */
-function pulled(server: Server): string {
-  return last(server.sent("COMPARE")).within?.places.join() ?? "all";
-}
-
-function fetching(server: Server): readonly string[] {
-  return server.jobs("fetch").map(({ record }) => record.name);
-}
-
-let circles = 0;
-
-/** C sends a write for which A has no room. */
-function miss(server: Server, record: FileRecord): void {
-  server.disk.full = true;
-  server.disk.bodies.add(record.sha256);
-  forward(server, write(server, record), { circle: circleOf("C", { sequence: ++circles }) });
-  server.disk.full = false;
-  assertEquals(last(server.sent("REPORT")).deed, "failed");
-}
-
-/** C claims a change of these files. Returns the record of its write. */
-function claim(server: Server, ...names: string[]): FileRecord {
-  const record = recordOf(changeName, names.join(), { stamp: stampAt(server.now.wall, "C") });
-  const { sha256, size, stamp } = record;
-  server.listCheck = { changed: [], names: new Set(names) };
-  const command = { type: "FIND", item: changeName, claim: stamp, list: { sha256, size } } as const;
-  forward(server, command, { circle: circleOf("C", { sequence: ++circles }) });
-  return record;
-}
+import { claim, fetching, first, hasSite, inFirstRound, miss, pulled, receive, withSite } from "./site_harness.ts";
 
 Deno.test("the first round asks every member, and stores only first files, also from an older server", () => {
   const server = inFirstRound("B", "C");
@@ -77,15 +26,16 @@ Deno.test("a client's GET of a first file is answered here, and goes round if th
   assertEquals(server.sent("FORWARD").map(({ errand }) => errand), [{ type: "FIND", item: "www/b" }]);
 });
 
-Deno.test("no page is fetched before all permissions are stored, and then all pages are", () => {
+Deno.test("no record counts before its list is complete, and then all do", () => {
   const server = inFirstRound("C");
   const pages = Array.from({ length: 2 * pageRecordsMax }, (_, index) => known(server, `www/${index}`));
   page(server, "C", { records: pages.slice(0, pageRecordsMax), next: "www/5" });
   page(server, "C", { records: pages.slice(pageRecordsMax), next: "www/9" });
+  assertEquals([server.node.due.isEmpty, server.disk.records.size], [true, 0]);
   page(server, "C", { records: [recordOf("www/_headers", "password"), known(server, "www/_DSC1.jpg")] });
-  assertEquals([fetching(server), server.disk.records.size], [["www/_headers"], 0]);
+  assertEquals([fetching(server), server.node.due.names, hasSite(server)], [["www/_headers"], ["www/_headers"], true]);
   server.fetched(last(server.jobs("fetch")), true);
-  assertEquals([server.disk.records.size, hasSite(server)], [pages.length + 2, true]);
+  assertEquals([server.disk.records.size, server.node.due.isEmpty], [pages.length + 2, true]);
 });
 
 const ends: Readonly<Record<string, (server: Server) => void>> = {
@@ -97,12 +47,9 @@ const ends: Readonly<Record<string, (server: Server) => void>> = {
   },
   "a list in which it is dead": (server) => server.learn("C", memberOf("A", { incarnation: 2, status: "dead" })),
   "a member that enters the circle": (server) => server.learn("C", memberOf("B")),
-  "a first file without room": (server) => miss(server, recordOf("www/b", "b")),
-  "a first file that a pull cannot store": (server) => {
-    page(server, "C", { records: [recordOf("www/b", "b")] });
-    server.release("fetch");
-  },
-  "a deploy without room": (server) => miss(server, claim(server, "photo", "www/b")),
+  "a first file that only the pull of all files has": (server) =>
+    page(server, "C", { records: [recordOf("www/b", "b")] }),
+  "a deploy without room, whose list cannot be read": (server) => miss(server, claim(server, "photo", "www/b")),
   "an unknown change without room": (server) => miss(server, recordOf(changeName, "list")),
   "damage to a first file": (server) => server.damaged("www/b"),
   "a further place": (server) => server.step({ ...first, places: ["www/", "shop/"] }),
@@ -120,6 +67,7 @@ for (const [name, end] of Object.entries(ends)) {
 }
 
 const harmless: Readonly<Record<string, (server: Server) => void>> = {
+  "a first file without room": (server) => miss(server, recordOf("www/b", "b")),
   "a private file without room": (server) => miss(server, recordOf("www-old/a", "a")),
   "a private change without room": (server) => miss(server, claim(server, "photo", "film")),
   "damage to a private file": (server) => server.damaged("photo"),
@@ -147,18 +95,16 @@ Deno.test("private writes without room do not keep the first round from ending",
   assertEquals(hasSite(server), true);
 });
 
-Deno.test("the first round waits until a missed write is settled, also if its folder is published later", () => {
-  for (const name of ["www/b", "shop/b"]) {
-    const server = withSite().forget();
-    miss(server, recordOf(name, "b"));
-    if (name === "shop/b") server.step({ ...first, places: ["www/", "shop/"] });
-    assertEquals(server.node.expectsFirstFilesAt(server.now), false);
-    server.advance(writeTimeoutMs - 1);
-    assertEquals(server.sent("COMPARE").length, 0);
-    server.advance(1);
-    page(server, "C");
-    assertEquals(hasSite(server), true);
-  }
+Deno.test("the first round waits until a missed write is settled, if its folder is published later", () => {
+  const server = withSite().forget();
+  miss(server, recordOf("shop/b", "b"));
+  server.step({ ...first, places: ["www/", "shop/"] });
+  assertEquals(server.node.expectsFirstFilesAt(server.now), false);
+  server.advance(writeTimeoutMs - 1);
+  assertEquals(server.sent("COMPARE").length, 0);
+  server.advance(1);
+  page(server, "C");
+  assertEquals(hasSite(server), true);
 });
 
 Deno.test("visitors wait for a repeated first round, but only for a moment", () => {
@@ -169,17 +115,22 @@ Deno.test("visitors wait for a repeated first round, but only for a moment", () 
   assertEquals(server.node.expectsFirstFilesAt(server.now), false);
 });
 
-Deno.test("a first round that fails is repeated beside the pull of all files", () => {
+Deno.test("a due file that cannot be fetched keeps no other file away, and comes with the pull of all files", () => {
   const server = inFirstRound("C");
   page(server, "C", { records: [recordOf("www/a", "a")] });
   server.release("fetch");
+  assertEquals([hasSite(server), pulled(server)], [true, "all"]);
+  page(server, "C", { records: [recordOf("photo", "photo"), recordOf("www/a", "a")] });
+  for (const job of server.jobs("fetch")) server.fetched(job, true);
+  assertEquals([server.own?.status, server.node.due.isEmpty], ["alive", true]);
+});
+
+Deno.test("a first round that fails is repeated beside the pull of all files", () => {
+  const server = inFirstRound("C");
+  server.advance(pageTriesMax * pageTimeoutMs);
   assertEquals([hasSite(server), pulled(server)], [false, "all"]);
-  page(server, "C", { records: [recordOf("photo", "photo")] });
   server.advance(pageTimeoutMs);
-  page(server, "C", { records: [known(server, "www/a")] });
-  assertEquals([hasSite(server), server.effectsOf("cancel")], [true, []]);
-  server.fetched(last(server.jobs("fetch")), true);
-  assertEquals(server.own?.status, "alive");
+  assertEquals(server.sent("COMPARE").slice(-2).some(({ within }) => within !== undefined), true);
 });
 
 Deno.test("a first file whose body no server has does not start the pull of all files over", () => {
@@ -193,7 +144,7 @@ Deno.test("a first file whose body no server has does not start the pull of all 
 
 Deno.test("a repeated first round cancels the private bodies that are under way", () => {
   const server = withSite();
-  page(server, "C", { records: [recordOf("www/a", "a"), recordOf("photo", "photo")] });
+  page(server, "C", { records: [recordOf("photo", "photo")] });
   server.learn("C", memberOf("B"));
   assertEquals(server.effectsOf("cancel"), [{ type: "cancel", fetch: last(server.jobs("fetch")).token }]);
 });
@@ -214,8 +165,7 @@ Deno.test("a missing file is in doubt from the claim of a deploy until it is sto
     const server = withSite();
     const change = claim(server, "www/a");
     assertEquals(server.node.knowsAbsence("www/b", server.now), false);
-    server.disk.bodies.add(change.sha256);
-    if (isSent) forward(server, write(server, change), { circle: circleOf("C", { sequence: ++circles }) });
+    if (isSent) receive(server, change);
     else server.advance(35_000);
     assertEquals(server.node.knowsAbsence("www/b", server.now), true);
   }

@@ -4,6 +4,7 @@ import type { MemberStatus } from "../../../lib/ring/membership/member.ts";
 import { Repair } from "../../../lib/ring/repair/repair.ts";
 import { PartHarness, partsFrom } from "../part_harness.ts";
 import { idOf, memberOf, type Name } from "../sample.ts";
+import { DueFetches } from "../../../lib/ring/repair/due_fetches.ts";
 
 /** Server A in a ring with B and C, when it may have missed writes. */
 class SyncHarness extends PartHarness {
@@ -11,6 +12,7 @@ class SyncHarness extends PartHarness {
   readonly web = undefined;
   readonly rounds = { handleReturn: () => {} };
   readonly circles: Circles = new Circles(partsFrom(this));
+  readonly dueFetches: DueFetches = new DueFetches(partsFrom(this));
   readonly repair: Repair = new Repair(partsFrom(this));
 
   constructor(status: MemberStatus = "alive") {

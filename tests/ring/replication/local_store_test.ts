@@ -17,7 +17,7 @@ const sources = [addressOf("B"), addressOf("C")];
 class StoreHarness extends PartHarness {
   override readonly clock = new StampClock(idOf("A"), stampZero);
   readonly localStore = new LocalStore(
-    partsFrom({ effects: this.effects, clock: this.clock, firstFiles: this.firstFiles }),
+    partsFrom({ effects: this.effects, clock: this.clock, firstFiles: this.firstFiles, due: this.due }),
   );
   readonly results: StoreResult[] = [];
   readonly events: string[] = [];
@@ -59,7 +59,11 @@ const outcomes: readonly { rule: string; outcome: WriteOutcome; result: StoreRes
     outcome: { outcome: "superseded", previous },
     result: { status: "stored", previous, changed: false },
   },
-  { rule: "a full disk is a failure", outcome: { outcome: "full" }, result: { status: "failed", reason: "full" } },
+  {
+    rule: "a full disk is a failure",
+    outcome: { outcome: "full" },
+    result: { status: "failed", reason: "full", firstFiles: [] },
+  },
 ];
 
 for (const { rule, outcome, result } of outcomes) {
@@ -123,7 +127,7 @@ Deno.test("store() fails if no source has the body, or there is no source", () =
   harness.store(recordOf("b", "text"), { sources: [] });
   harness.written({ outcome: "bodyMissing" });
   assertEquals(harness.take("fetch"), []);
-  const failed: StoreResult = { status: "failed", reason: "bodyMissing" };
+  const failed: StoreResult = { status: "failed", reason: "bodyMissing", firstFiles: [] };
   assertEquals(harness.results, [failed, failed]);
 });
 

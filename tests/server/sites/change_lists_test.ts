@@ -10,7 +10,7 @@ import { countCalls, longestTurn } from "../../support/longest_turn.ts";
 
 Deno.test("a change is written without another look at files that were compared", async () => {
   const store = new MemoryStore();
-  const lists = new ChangeLists(store, undefined, new FileVersions());
+  const lists = new ChangeLists(store, undefined, { versions: new FileVersions() });
   try {
     const writer = store.createBody();
     await writer.write(encodeList([{ name: "a", replaces: "" }, { name: "b", replaces: "" }]));
@@ -35,7 +35,7 @@ function assertUnreachable(): never {
 Deno.test("a list is compared again only after one of its files has changed", async () => {
   const store = new MemoryStore();
   const versions = new FileVersions();
-  const lists = new ChangeLists(store, undefined, versions);
+  const lists = new ChangeLists(store, undefined, { versions });
   try {
     const writer = store.createBody();
     await writer.write(encodeList([{ name: "a", replaces: "" }, { name: "b", replaces: "" }]));

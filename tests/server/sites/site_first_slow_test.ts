@@ -73,7 +73,7 @@ testAsOwner("after a split, both servers have the newest passwords and pages bef
   }
 }, options);
 
-testAsOwner("a full server takes a deploy that fits, and asks the others after one that does not", async (owner) => {
+testAsOwner("a full server takes a deploy that fits, and passes on the photo of one that does not", async (owner) => {
   await openClub(owner);
   const full = await startSecond(owner, { previous: owner.ring.server().address, bytesMax: 100_000 });
   await untilStatus(full, ["/_ring/serving", 200]);
@@ -82,7 +82,7 @@ testAsOwner("a full server takes a deploy that fits, and asks the others after o
   assertEquals(await assertStatuses(full, { ...site, "/news": 200, "/_ring/ready": 503 }), []);
   owner.save({ "site/large.jpg": pictureOf("large"), "site/_headers": "/*\n  Basic-Auth: ada:password\n" });
   await owner.run("sync ~/site/");
-  await assertStatuses(full, { "/": 401, "/_ring/serving": 503 });
+  await assertStatuses(full, { "/": 401 });
   await assertStatuses(full, { "/large.jpg": 200 }, member);
 }, options);
 

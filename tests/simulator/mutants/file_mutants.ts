@@ -6,10 +6,13 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a write is acknowledged before it is on disk",
     file: "lib/ring/replication/local_store.ts",
-    find: "    this.#parts.effects.write({ record, ...(body && { body }) }, (outcome) => {\n      if",
-    replace: '    if (body) then({ status: "stored", previous: undefined, changed: true });\n' +
-      "    this.#parts.effects.write({ record, ...(body && { body }) }, (outcome) => {\n" +
-      "      if (body) return;\n      if",
+    find: 'if (outcome.outcome !== "bodyMissing") return then(resultOf(outcome));',
+    replace: 'if (body) return; if (outcome.outcome !== "bodyMissing") return then(resultOf(outcome));',
+    also: [{
+      find: "const { record, body, sources, isSpare } = job;",
+      replace: `const { record, body, sources, isSpare } = job;
+        if (body) then({ status: "stored", previous: undefined, changed: true });`,
+    }],
   },
   {
     name: "a body that could not be fetched counts as stored",
@@ -34,8 +37,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a server that is alive claims to have everything",
     file: "lib/ring/repair/completeness.ts",
-    find: "isComplete: isCurrent && uncompared.length === 0,",
-    replace: "isComplete: isCurrent,",
+    find: "isComplete: isCurrent && uncompared.length === 0",
+    replace: "isComplete: isCurrent",
   },
   {
     name: "the clock does not follow the stamps of others",
@@ -107,19 +110,19 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a server that missed a write stays alive",
     file: "lib/ring/replication/writes.ts",
-    find: "        if (hasFailed) repair.noteUnstored(unstored, this.#settledAt(circle, command));\n",
+    find: "repair.noteUnstored({ records, holders, settledAt: this.#settledAt(circle, command) });",
     replace: "",
   },
   {
     name: "a server that missed a write catches up before the write is settled",
     file: "lib/ring/replication/writes.ts",
-    find: "repair.noteUnstored(unstored, this.#settledAt(circle, command));",
-    replace: "repair.noteUnstored(unstored);",
+    find: ", settledAt: this.#settledAt(circle, command) });",
+    replace: "});",
   },
   {
     name: "a creator that has no room for its own write stays alive",
     file: "lib/ring/replication/writes.ts",
-    find: "      if (isMissedHere(write) && !hasFailed) repair.noteUnstored([write.record]);\n",
+    find: "if (!hasFailed) this.#noteIfMissed(write, broadcast);",
     replace: "",
   },
   {
@@ -150,8 +153,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a server that has stored one of several writes reports all as stored",
     file: "lib/ring/replication/writes.ts",
-    find: 'if (status === "failed") unstored.push(record);',
-    replace: 'if (status === "failed") unstored.push(record); else unstored.length = 0;',
+    find: 'if (result.status === "failed") failures.push(result);',
+    replace: 'if (result.status === "failed") failures.push(result); else failures.length = 0;',
   },
   {
     name: "a creator that has stored one of several writes counts all as stored",
@@ -211,7 +214,7 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a record that could not be stored does not fail a pull",
     file: "lib/ring/repair/pull.ts",
-    find: '      if (result.status === "failed") this.#noteFailure(record);\n',
+    find: 'if (result.status === "failed" && !this.#round.isFirst) this.#noteFailure();',
     replace: "",
   },
   {
@@ -391,8 +394,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "the author of another server's write is lost",
     file: "lib/ring/replication/writes.ts",
-    find: "localStore.store({ record, body, sources, upload, onMoving }",
+    find: "localStore.store({ record, body, sources, upload, isSpare, onMoving }",
     replace:
-      "const { more: _, ...rest } = record;\n      localStore.store({ record: rest, body, sources, upload, onMoving }",
+      "const { more: _, ...rest } = record;\n      localStore.store({ record: rest, body, sources, upload, isSpare, onMoving }",
   },
 ];

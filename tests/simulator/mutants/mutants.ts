@@ -4,6 +4,7 @@ import { http2Mutants } from "../../web/http2/mutants.ts";
 import { changeMutants } from "./change_mutants.ts";
 import { circleMutants } from "./circle_mutants.ts";
 import { contestMutants } from "./contest_mutants.ts";
+import { dueMutants } from "./due_mutants.ts";
 import { fileMutants } from "./file_mutants.ts";
 import { linkMutants } from "./link_mutants.ts";
 import { memberMutants } from "./member_mutants.ts";
@@ -21,6 +22,7 @@ export const mutants: readonly Mutant[] = [
   ...versionMutants,
   ...changeMutants,
   ...siteMutants,
+  ...dueMutants,
   ...certificateMutants,
   ...http2Mutants,
 ];

@@ -1,0 +1,131 @@
+/**
+ * Known files: the store of a server as its readers see it, with its due records (`lib/ring/repair/due_records.ts`).
+ *
+ * A due record replaces the stored one, which then counts as an older version. If its body is not here, readers treat it
+ * as a file whose body is lost: they ask the core, which fetches it or answers 503.
+ */
+import { withMembers } from "../../files/access/visible_files.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
+import type { Node } from "../../ring/node.ts";
+import { isPermission } from "../../ring/repair/urgency.ts";
+import { BytesReader } from "../../storage/body.ts";
+import type { ComparedStore } from "../../storage/compared_pages.ts";
+import { DueOverlay } from "../../storage/due_overlay.ts";
+import type { Store, VersionsOptions } from "../../storage/store.ts";
+import { compareName } from "../../storage/store_rules.ts";
+import { compareStamps, purgedBefore } from "../../storage/versions/version_rules.ts";
+import type { DueBodies } from "./due_bodies.ts";
+
+/** The files that one server knows of. */
+export class KnownFiles {
+  readonly #node: Node;
+  readonly #disk: Store;
+  readonly #bodies: DueBodies;
+  readonly #overlay: DueOverlay;
+  readonly #withDue: Store;
+  /** The due files that none of the members in this list has sent. */
+  #failed = { list: "", names: new Set<string>() };
+
+  constructor(node: Node, { store, bodies }: { readonly store: Store; readonly bodies: DueBodies }) {
+    this.#node = node;
+    this.#disk = store;
+    this.#bodies = bodies;
+    this.#overlay = new DueOverlay(store, node.due);
+    this.#withDue = withMembers(store, {
+      look: (name) => this.newest(name, store.look(name)),
+      scan: (options) => this.#overlay.scan(options),
+      // The callers scan instead.
+      search: () => undefined,
+      count: () => undefined,
+      openBody: (sha256) => {
+        const kept = bodies.get(sha256);
+        return kept === undefined ? store.openBody(sha256) : new BytesReader(kept);
+      },
+      recordsOf: (names) => this.#recordsOf(names),
+      versions: (options) => this.#versions(options),
+    });
+  }
+
+  /** The store with the due records. */
+  get store(): Store {
+    return this.#node.due.isEmpty ? this.#disk : this.#withDue;
+  }
+
+  /** The records that other servers get in a list of first files. */
+  get listed(): ComparedStore {
+    return this.#overlay.listed;
+  }
+
+  /** The record of a name that counts; `stored` is that of the disk. */
+  newest(name: string, stored: FileRecord | undefined): FileRecord | undefined {
+    const { due } = this.#node;
+    if (due.isEmpty) return stored;
+    const newest = due.newest(name, stored);
+    // The former certificate is still valid, and HTTPS must go on.
+    const isUnusable = newest !== stored && name.startsWith(ownNames.certificates) && !this.#hasBody(newest);
+    return isUnusable ? stored : newest;
+  }
+
+  /** Whether a name is due, and the body of its record is not here. */
+  lacksBody(name: string): boolean {
+    return this.#node.due.has(name) && !this.#hasBody(this.newest(name, this.#disk.look(name)));
+  }
+
+  /** Whether this server answers 503 for a name: it lacks the body, and cannot get it now. */
+  isUnserved(name: string): boolean {
+    const hasFailed = this.#failed.list === this.#node.listDigest && this.#failed.names.has(name);
+    return (hasFailed || this.#node.isOutOfReach(name)) && this.lacksBody(name);
+  }
+
+  /** Notes whether another server has sent a due file for which there is no room here. */
+  notePassOn(name: string, { isSent }: { readonly isSent: boolean }): void {
+    const list = this.#node.listDigest;
+    if (this.#failed.list !== list) this.#failed = { list, names: new Set() };
+    if (isSent) this.#failed.names.delete(name);
+    else this.#failed.names.add(name);
+  }
+
+  /** The unserved files that replace nothing, and protect nothing. */
+  get unservedNewFiles(): readonly string[] {
+    return this.#node.due.names.filter((name) => {
+      const stored = this.#disk.look(name);
+      return (stored === undefined || stored.deleted) && !isPermission({ name }) && this.isUnserved(name);
+    });
+  }
+
+  #hasBody(record: FileRecord | undefined): boolean {
+    if (record === undefined || record.size === 0) return true;
+    return this.#bodies.get(record.sha256) !== undefined || this.#disk.hasBody(record.sha256);
+  }
+
+  #recordsOf(names: readonly string[]): ReadonlyMap<string, readonly FileRecord[]> {
+    const stored = this.#disk.recordsOf(names);
+    return new Map(names.flatMap((name) => {
+      const [own, records = []] = [this.#disk.look(name), stored.get(name)];
+      const newest = this.newest(name, own);
+      const older = records.filter(({ stamp }) => stamp !== newest?.stamp).filter((record) => !this.#isPurged(record));
+      const all = newest === undefined ? older : [newest, ...older];
+      return all.length === 0 ? [] : [[name, all]];
+    }));
+  }
+
+  #versions(options: VersionsOptions): FileRecord[] {
+    const stored = this.#disk.versions(options);
+    const last = stored.length < options.limit ? undefined : stored.at(-1)?.name;
+    const found = [...stored];
+    for (const name of options.name === undefined ? this.#overlay.namesIn(options) : [options.name]) {
+      if (last !== undefined && compareName(name, last) > 0) break;
+      const own = this.#disk.look(name);
+      if (own !== undefined && this.newest(name, own) !== own) found.push(own);
+    }
+    return found.filter((record) => !this.#isPurged(record))
+      .sort((a, b) => compareName(a.name, b.name) || compareStamps(a, b));
+  }
+
+  /** Whether a purge has removed an older version on the servers that have stored its writes. */
+  #isPurged({ name, stamp }: FileRecord): boolean {
+    const mark = this.#withDue.look(purgedFolder + name);
+    return mark !== undefined && !mark.deleted && purgedBefore(mark) > stamp;
+  }
+}

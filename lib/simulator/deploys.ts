@@ -1,0 +1,148 @@
+/**
+ * Deploys and faults of a small ring with a site, drawn from one list. Nothing heals by itself, and bodies are slow or do
+ * not fit. So the next event often meets a server that knows of files which it has not stored, while visitors keep
+ * asking it (`checks/heard_records.ts`).
+ */
+import { encodeList } from "../protocol/change_list.ts";
+import { changeName, stagingFolder } from "../ring/file_record.ts";
+import type { ListedFile } from "../ring/request.ts";
+import type { FileRequest } from "../ring/step.ts";
+import { isStaged } from "../storage/versions/version_rules.ts";
+import { fileOf } from "./changing_clients.ts";
+import type { Random } from "./random.ts";
+import type { Scenario } from "./scenario.ts";
+import type { Server } from "./server.ts";
+import type { World } from "./world.ts";
+
+/** The files of the site, and their content types. */
+const siteFiles = {
+  "set-www/_headers": "text/plain",
+  "set-www/app.js": "text/javascript",
+  "set-www/film.mp4": "video/mp4",
+  "set-www/index.html": "text/html",
+  "set-www/report.pdf": "application/pdf",
+};
+
+/** When the events begin and end, and the pauses between two events and between two visits, in milliseconds. */
+const eventsMs = { from: 5_000, until: 45_000, pauseMin: 200, pauseMax: 3_500 };
+const visitPauseMsMax = 500;
+/** How often a fetch waits, and for how many milliseconds at most. */
+const slowBodies = { chance: 0.4, msMax: 8_000 };
+/** How often a deploy has a file, and how often that is a deletion. */
+const changeChance = 0.6;
+const deletionChance = 0.2;
+
+/** The server that an event is about. */
+interface Context {
+  readonly world: World;
+  readonly server: Server;
+  readonly random: Random;
+}
+
+const events: readonly [Event, ...Event[]] = [
+  { weight: 8, name: "deploy", run: deploy },
+  { weight: 3, name: "kill", run: ({ server }) => server.disk.load().members.length > 1 && server.process?.kill() },
+  { weight: 4, name: "start", run: ({ world, random }) => random.pick(world.servers.filter(isDown))?.start() },
+  { weight: 4, name: "fill or free a disk", run: fillOrFree },
+  {
+    weight: 1,
+    name: "reach or leave the reserve",
+    run: ({ server: { disk } }) => disk.keepsReserve = !disk.keepsReserve,
+  },
+  { weight: 1, name: "cut a server off", run: cutOff },
+  { weight: 2, name: "heal all links", run: ({ world }) => world.network.mend() },
+];
+
+interface Event {
+  readonly weight: number;
+  readonly name: string;
+  readonly run: (context: Context) => unknown;
+}
+
+/** Turns a scenario into one of two or three servers, whose only faults are those of {@linkcode planDeploys}. */
+export function forDeploys(drawn: Scenario, random: Random): Scenario {
+  const none = { faults: [], collections: [], purges: [] };
+  return {
+    ...drawn,
+    ...none,
+    servers: random.between(2, 3),
+    forming: "sequence",
+    clients: 1,
+    minCopies: 1,
+    until: eventsMs.until,
+  };
+}
+
+/** Gives a world a site and its events, before its servers start. */
+export function planDeploys(world: World): void {
+  const random = world.random.fork("deploys");
+  const { from, until, pauseMin, pauseMax } = eventsMs;
+  world.firstPlaces = world.sitePlaces = ["www/", ...Object.keys(siteFiles)];
+  world.fetchDelayMs = () =>
+    world.now < until && random.chance(slowBodies.chance) ? random.integer(slowBodies.msMax) : 0;
+  for (let at = from; at < until; at += random.between(pauseMin, pauseMax)) {
+    world.schedule(at, () => {
+      const [server, { name, run }] = [random.pick(world.servers), random.weighted(events)];
+      if (server === undefined) return;
+      world.trace.line(world.now, "!", `${name}: ${server.name}`);
+      world.statistics.countFault(name);
+      if (run !== deploy) world.disturb({ harms: true, stalls: true });
+      run({ world, server, random });
+    });
+  }
+  for (let at = from; at < until; at += random.integer(visitPauseMsMax)) {
+    world.schedule(at, () => {
+      const { running } = random.pick(world.servers) ?? {};
+      for (const item of Object.keys(siteFiles)) if (random.chance(0.5)) running?.ask({ type: "GET", item }, () => {});
+    });
+  }
+  // The bounds on the time of an answer do not hold with slow bodies.
+  world.disturb({ stalls: true });
+  world.schedule(until, () => {
+    for (const server of world.servers) server.disk.keepsReserve = false;
+    for (const server of world.servers.filter(isDown)) server.start();
+  });
+}
+
+function isDown({ isUp, disk }: Server): boolean {
+  return !isUp && disk.load().members.length > 0;
+}
+
+/** Changes and deletes some files at one moment. */
+function deploy({ world, server: { running }, random }: Context): void {
+  const bodies = new Map<string, ReturnType<typeof fileOf>>();
+  const lines = Object.entries(siteFiles).filter(() => random.chance(changeChance)).map(
+    ([name, contentType]): ListedFile => {
+      if (random.chance(deletionChance)) return { name };
+      const file = fileOf(`${name} ${world.now}`);
+      bodies.set(name, file);
+      return { name, sha256: file.sha256, size: file.size, contentType };
+    },
+  );
+  const list = fileOf(encodeList(lines));
+  const asks = [...bodies.values(), list].map((file): FileRequest => (
+    { type: "PUT", item: stagingFolder + file.sha256, contentType: "", ...file }
+  ));
+  asks.push({ type: "CHANGE", item: changeName, list: { sha256: list.sha256, size: list.size } });
+  const sendNext = (): void => {
+    const ask = asks.shift();
+    if (ask === undefined || running?.state !== "running") return;
+    running.ask(ask, (answer) => answer !== "closed" && answer.status < 300 && world.schedule(1, sendNext));
+  };
+  if (lines.length > 0) sendNext();
+}
+
+/** A full disk has room for staged files, and either for all but one file of the site, or for nothing else. */
+function fillOrFree({ server: { disk }, random }: Context): void {
+  const large = random.pick([undefined, ...Object.keys(siteFiles)]);
+  disk.isFull = !disk.isFull;
+  disk.needsAllToFit = true;
+  disk.stillFits = (name) => isStaged(name) || (large !== undefined && name !== large && name in siteFiles);
+}
+
+function cutOff({ world: { servers, network }, server }: Context): void {
+  for (const { address } of servers.filter((other) => other !== server)) {
+    network.cut(server.address, address);
+    network.cut(address, server.address);
+  }
+}

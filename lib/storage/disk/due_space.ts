@@ -1,0 +1,224 @@
+/**
+ * The space for due records (`lib/ring/repair/due_records.ts`) in a data directory. They have to be saved on a disk that
+ * is full, so their files are allocated in advance, and overwritten in place.
+ *
+ * - `due.0` and `due.1` are logs. The first frame of a log has all entries, and each further one has some changes. When
+ *   a log is full, the next generation begins in the other file, so a crash always leaves a whole one.
+ * - `due.bodies` has the bodies of some of these records, each after its size. It is only a cache: a body counts if a
+ *   record has its hash.
+ *
+ * A log grows beyond its space if the disk has room. If it has none, the permissions are saved, and the mark that other
+ * records were omitted.
+ */
+import { Buffer } from "node:buffer";
+import { randomBytes } from "node:crypto";
+import { crc32, deflateRawSync, inflateRawSync } from "node:zlib";
+import { listOf, objectOf, readCount, readId, readName, readRecord } from "../../protocol/field.ts";
+import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import { isLive, type MemberId, membersMax } from "../../ring/membership/member.ts";
+import { type DueEntry, mergeDue, type SavedDue } from "../../ring/repair/due_records.ts";
+import { isPermission } from "../../ring/repair/urgency.ts";
+import type { SavedRing } from "../../ring/step.ts";
+import { ifFound, syncDirectory } from "./data_directory.ts";
+import { attempt, ifRoom } from "./disk_error.ts";
+
+/** The space of each log, in bytes: about 20,000 records. */
+export const logBytes = 1280 * 1024;
+
+/** How many bytes of a log beyond its space each entry may take, with its earlier states. */
+const entryBytesMax = 200;
+
+/** The space for bodies, in bytes. */
+export const dueBodyBytesMax = 6 * 1024 * 1024;
+
+/** The bytes before a frame: its length, and a checksum that includes the generation of its log. */
+const frameHeadBytes = 12;
+
+/** The bytes before a body. */
+export const bodyHeadBytes = 4;
+
+const formatVersion = 1;
+const fileMode = 0o600;
+
+const readIds = listOf(readId, membersMax);
+const readUnconfirmed = listOf(objectOf({ record: readRecord, holders: readIds }), Infinity);
+const readEntry = objectOf({ name: readName }, { confirmed: readRecord, unconfirmed: readUnconfirmed });
+const readFrame = objectOf({ version: readCount, entries: listOf(readEntry, Infinity), omittedAt: readIds });
+
+/** The end of the current log. */
+interface LogEnd {
+  readonly generation: number;
+  readonly offset: number;
+}
+
+/** The files of due records in one data directory. */
+export class DueSpace {
+  /** Whether a restart would lose due records. */
+  isUnsaved = false;
+  readonly #directory: string;
+  readonly #entries = new Map<string, DueEntry>();
+  /** The mark of omitted records, as the core has it. */
+  #omittedAt: readonly MemberId[] = [];
+  /** The members that were live at the last save, if there were any. */
+  #sources: readonly MemberId[] = [];
+  #end: LogEnd = { generation: 0, offset: Infinity };
+  #bodiesEnd = 0;
+  /** Whether the ring has a site folder, and whether all files have their size. */
+  #isUsed = false;
+  #isAllocated = false;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+    const logs = [0, 1].map((index) => readLog(this.#read(`due.${index}`)));
+    const [log] = logs.flatMap((log) => log ?? []).sort((a, b) => b.end.generation - a.end.generation);
+    if (log === undefined) return;
+    for (const { entries } of log.frames) mergeDue(this.#entries, entries);
+    [this.#end, this.#omittedAt, this.#isUsed] = [log.end, log.frames.at(-1)?.omittedAt ?? [], true];
+  }
+
+  /** The records of the last run; `undefined` if there are none. */
+  load(): SavedDue | undefined {
+    const isEmpty = this.#entries.size + this.#omittedAt.length === 0;
+    return isEmpty ? undefined : { entries: [...this.#entries.values()], omittedAt: this.#omittedAt };
+  }
+
+  /** Sets the space aside, and saves what could not be saved before. Call this again while it returns `false`. */
+  allocate(): boolean {
+    this.#isUsed = true;
+    const sizes = [["due.0", logBytes], ["due.1", logBytes], ["due.bodies", dueBodyBytesMax]] as const;
+    this.#isAllocated ||= sizes.every(([name, bytes]) => this.#extend(name, bytes));
+    if (this.isUnsaved) this.#beginLog();
+    return this.#isAllocated && !this.isUnsaved;
+  }
+
+  /** Makes the changes of a `save` durable, as far as there is room. */
+  save({ due, members }: SavedRing, self: MemberId): void {
+    if (due === undefined) return;
+    const others = members.filter((member) => member.id !== self && isLive(member)).map(({ id }) => id);
+    if (others.length > 0) this.#sources = others;
+    mergeDue(this.#entries, due.entries);
+    this.#omittedAt = due.omittedAt;
+    if (!this.#isUsed) this.isUnsaved = this.#entries.size > 0;
+    else if (this.isUnsaved || this.#entries.size === 0 || !this.#append(due)) this.#beginLog();
+  }
+
+  /** The bodies that were kept. Each may be damaged. */
+  loadBodies(): readonly Uint8Array[] {
+    const [bytes, bodies]: [Buffer, Uint8Array[]] = [this.#read("due.bodies"), []];
+    for (let at = 0; at + bodyHeadBytes <= bytes.length;) {
+      const end = at + bodyHeadBytes + bytes.readUInt32LE(at);
+      if (end === at + bodyHeadBytes || end > bytes.length) break;
+      bodies.push(Uint8Array.from(bytes.subarray(at + bodyHeadBytes, end)));
+      at = this.#bodiesEnd = end;
+    }
+    return bodies;
+  }
+
+  /** Keeps a further body. The caller keeps all within {@linkcode dueBodyBytesMax}. */
+  addBody(body: Uint8Array): void {
+    const bytes = withSize(body);
+    // The zeros end the list.
+    const isWritten = this.#write("due.bodies", {
+      bytes: Buffer.concat([bytes, Buffer.alloc(bodyHeadBytes)]),
+      at: this.#bodiesEnd,
+    });
+    if (isWritten) this.#bodiesEnd += bytes.length;
+  }
+
+  /** Keeps only these bodies, and erases all others: one may belong to a purged file. */
+  replaceBodies(bodies: readonly Uint8Array[]): void {
+    const kept = Buffer.concat(bodies.map(withSize));
+    const bytes = Buffer.concat([kept], Math.max(kept.length + bodyHeadBytes, this.#bodiesEnd));
+    if (this.#write("due.bodies", { bytes, at: 0, isDurable: true })) this.#bodiesEnd = kept.length;
+  }
+
+  /** Adds changes to the current log, unless that has outgrown both its space and its entries. */
+  #append(due: SavedDue): boolean {
+    const { generation, offset } = this.#end;
+    const limit = Math.max(logBytes, this.#entries.size * entryBytesMax);
+    return offset < limit && this.#writeFrame(due, { generation, offset });
+  }
+
+  /** Begins the next log with all entries. */
+  #beginLog(): void {
+    const start = { generation: this.#end.generation + 1, offset: 0 };
+    const entries = [...this.#entries.values()];
+    this.isUnsaved = !this.#writeFrame({ entries, omittedAt: this.#omittedAt }, start) && entries.length > 0;
+    // Without its own space, a server would close its site only because its disk is full.
+    if (!this.isUnsaved || !this.#isAllocated) return;
+    const omittedAt = [...new Set([...this.#omittedAt, ...this.#sources])];
+    const rest = [entries.filter(isPermission), []];
+    rest.some((entries) => this.#writeFrame({ entries, omittedAt }, start));
+  }
+
+  #writeFrame(due: SavedDue, { generation, offset }: LogEnd): boolean {
+    const data = deflateRawSync(JSON.stringify({ version: formatVersion, ...due }), { level: 1 });
+    const bytes = Buffer.concat([Buffer.alloc(frameHeadBytes), data]);
+    bytes.writeUInt32LE(generation, 4);
+    bytes.writeUInt32LE(data.length, 8);
+    bytes.writeUInt32LE(crc32(bytes.subarray(4)), 0);
+    if (!this.#write(`due.${generation % 2}`, { bytes, at: offset, isDurable: true })) return false;
+    this.#end = { generation, offset: offset + bytes.length };
+    return true;
+  }
+
+  /** Fills a file up to a size. Random bytes cannot be compressed by a file system. */
+  #extend(name: string, bytes: number): boolean {
+    const at = ifFound(() => Deno.statSync(`${this.#directory}/${name}`))?.size ?? 0;
+    if (at >= bytes) return true;
+    const filling = Buffer.alloc(bytes - at, randomBytes(Math.min(bytes - at, 256 * 1024)));
+    if (at === 0) filling.fill(0, 0, frameHeadBytes);
+    const isWritten = this.#write(name, { bytes: filling, at, isDurable: true });
+    if (at === 0) ifRoom("save the due records", () => syncDirectory(this.#directory));
+    return isWritten;
+  }
+
+  #read(name: string): Buffer {
+    const read = () => ifFound(() => Deno.readFileSync(`${this.#directory}/${name}`));
+    return Buffer.from(attempt("read the due records", read) ?? []);
+  }
+
+  /** Returns whether there was room. */
+  #write(name: string, { bytes, at, isDurable }: { bytes: Uint8Array; at: number; isDurable?: true }): boolean {
+    return ifRoom("save the due records", () => {
+      using file = Deno.openSync(`${this.#directory}/${name}`, { write: true, create: true, mode: fileMode });
+      file.seekSync(at, Deno.SeekMode.Start);
+      for (let done = 0; done < bytes.length;) done += file.writeSync(bytes.subarray(done));
+      if (isDurable) file.syncDataSync();
+      return true;
+    }) ?? false;
+  }
+}
+
+function withSize(body: Uint8Array): Buffer {
+  const bytes = Buffer.concat([Buffer.alloc(bodyHeadBytes), body]);
+  bytes.writeUInt32LE(body.length);
+  return bytes;
+}
+
+/** Reads the frames of a log up to the first one that is damaged, or of an earlier generation. */
+function readLog(bytes: Buffer): { readonly frames: readonly SavedDue[]; readonly end: LogEnd } | undefined {
+  const frames: SavedDue[] = [];
+  let end: LogEnd | undefined;
+  for (let at = 0; at + frameHeadBytes <= bytes.length; at = end.offset) {
+    const [generation, offset] = [bytes.readUInt32LE(at + 4), at + frameHeadBytes + bytes.readUInt32LE(at + 8)];
+    const isSound = offset <= bytes.length && crc32(bytes.subarray(at + 4, offset)) === bytes.readUInt32LE(at);
+    if (!isSound || generation !== (end?.generation ?? generation)) break;
+    const frame = decodeFrame(bytes.subarray(at + frameHeadBytes, offset));
+    if (frame === undefined) break;
+    frames.push(frame);
+    end = { generation, offset };
+  }
+  return end && { frames, end };
+}
+
+function decodeFrame(data: Uint8Array): SavedDue | undefined {
+  try {
+    const { version, ...due } = readFrame(JSON.parse(inflateRawSync(data).toString()), "the due records");
+    return version === formatVersion ? due : undefined;
+  } catch (error) {
+    // A later release has written it.
+    if (error instanceof ProtocolError) return undefined;
+    throw error;
+  }
+}
