@@ -15,6 +15,7 @@ import { type ConnectOptions, RingClient } from "./client.ts";
 import { connectToFirst } from "./first_answer.ts";
 import { BusyError, RingError } from "./ring_error.ts";
 import { UploadLimit, uploadsMax } from "./upload_limit.ts";
+import type { FileAnswer } from "../ring/request.ts";
 
 /** How long to wait for an answer before the next server of a joined ring is asked, too, in milliseconds. */
 const nextServerMs = 300;
@@ -67,7 +68,7 @@ export class Remote {
   #connectOptions: Promise<ConnectOptions> | undefined;
   #command: Required<InCommand> | undefined;
   /** The sentences about links that the command has printed. Parallel writes may each report the same end. */
-  readonly #linkNews = new Set<string>();
+  readonly #warnings = new Set<string>();
   #answering: Address | undefined;
   /** The only server to use, while {@linkcode useServerWithRoom} is in force. */
   #withRoom: Address | undefined;
@@ -107,7 +108,7 @@ export class Remote {
   /** Begins a command that writes. The log shows it as `what`, such as `sync site/`. */
   beginCommand(what: string): void {
     this.#command = { command: commandId(Date.now()), what: shortenWhat(what) };
-    this.#linkNews.clear();
+    this.#warnings.clear();
     // A connection belongs to the command in which it was opened.
     this.#closeKept();
   }
@@ -181,12 +182,31 @@ export class Remote {
   /** Gets each connection before it is used, also those of {@linkcode another}. A subclass can close it. */
   protected noteConnection(_client: RingClient): void {}
 
-  /** Gets the sentences about links that a write has moved or ended. A subclass can print them. */
+  /** Gets the sentences about the side effects of a write, such as a link that it has ended. A subclass can print them. */
   protected warn(_text: string): void {}
 
-  #tellLinkNews(sentence: string): void {
-    if (!this.#linkNews.has(sentence)) this.warn(printable(sentence));
-    if (this.#command !== undefined) this.#linkNews.add(sentence);
+  #warnOnce(sentence: string): void {
+    if (!this.#warnings.has(sentence)) this.warn(printable(sentence));
+    if (this.#command !== undefined) this.#warnings.add(sentence);
+  }
+
+  /** Sends a change of many files. Warns of each server for visitors that could not store it. */
+  async change(send: (client: RingClient) => Promise<FileAnswer>): Promise<FileAnswer> {
+    const answer = await this.ask(send);
+    if (answer.unstoredAt === undefined) return answer;
+    const { members = [] } = await this.ask((client) => client.status()).catch((error) => {
+      // The change has succeeded all the same.
+      if (error instanceof RingError) return { members: undefined };
+      throw error;
+    });
+    for (const id of answer.unstoredAt) {
+      const { name, address = id } = members.find((member) => member.id === id) ?? {};
+      this.#warnOnce(
+        `${name === undefined ? address : `${name} (${address})`} could not store this change. While no other server ` +
+          "is live, its visitors may get 503 for the new files. Make room there; see: ring status",
+      );
+    }
+    return answer;
   }
 
   /**
@@ -280,7 +300,7 @@ export class Remote {
             ...optional("command", this.#command),
             route: this.#routes.getOrInsert(address, new Route()),
             madePrivate: this.madePrivate,
-            onLinkNews: (sentence) => this.#tellLinkNews(sentence),
+            onLinkNews: (sentence) => this.#warnOnce(sentence),
             signal,
           }).catch((error) => {
             if (!signal.aborted) failed.add(address);

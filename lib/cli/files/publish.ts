@@ -90,7 +90,7 @@ async function publishPreview(
   const ruled = ruledFolders(files);
   await addMounted(context, { readers: before, places: ruled });
   try {
-    const { replaced = 0, copies, stamp, refused = [] } = await context.ask((client) => client.publish(sha256));
+    const { replaced = 0, copies, stamp, refused = [] } = await context.change((client) => client.publish(sha256));
     const put = written.map(({ name, size }) => ({ name, size }));
     // Others had deleted some of the files already.
     gone = gone.difference(new Set(refused.map(({ item }) => item)));

@@ -313,7 +313,7 @@ class Sender {
   async #change(steps: readonly Step[], deploy?: Deploy): Promise<readonly Result[]> {
     const lines: ListedFile[] = [];
     await forEachInTurns(steps, (step) => lines.push(...this.#linesOf([step])));
-    const { copies, stamp, replaced = 0, refused = [] } = await this.#remote.ask((client) =>
+    const { copies, stamp, replaced = 0, refused = [] } = await this.#remote.change((client) =>
       client.change(lines, { deploy })
     );
     const gone = new Set(refused.map(({ item }) => item.normalize()));
