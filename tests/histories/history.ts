@@ -60,6 +60,7 @@ import { type ByGuest, Dice, NoChoice, type Plan, type Scene } from "./steps/ste
 import { Transfers } from "./transfers.ts";
 import { truthAfter } from "./usual_troubles.ts";
 import { changedNames, look, storeBucket, type View } from "./view.ts";
+import { deploysAndFaults } from "./steps/deploys_and_faults.ts";
 
 /** The names for which all doors are tried after a step. */
 type Doors = "all" | "touched" | "none";
@@ -96,6 +97,15 @@ export async function playSeed({ seed, steps, isQuick, hasMirrors, isLarge }: Se
       await history.play(step, dice.id === steps ? "all" : isQuick ? "none" : "touched");
     }
   }
+  return history.played;
+}
+
+/** Plays the deploys and faults of a seed. */
+export async function playDeploys({ seed }: Seeded): Promise<Played> {
+  const setup = { servers: 1 };
+  await using history = await History.start(setup);
+  const dice = new Dice(new Random(`deploys ${seed}`), history.model, setup);
+  await history.play({ id: 1, do: "deploysAndFaults", ...deploysAndFaults.choose(dice) }, "none");
   return history.played;
 }
 

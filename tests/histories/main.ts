@@ -14,6 +14,7 @@ deno task histories [FLAGS]
   --steps N        the steps of each (30)
   --mirrors        let three machines run mirrors
   --troubles       let servers die, lack files and lose them, and check only the status
+  --deploys        let deploys, closings and faults meet at a server for visitors
   --large          give every history large files, not only a quarter
   --small-bounds   let memories, pages and batches hold a handful, so that few files take the paths of many
   --jobs N         how many are played at a time (one more than there are cores)
@@ -34,6 +35,7 @@ interface Options {
   readonly isVerbose: boolean;
   readonly hasMirrors: boolean;
   readonly hasTroubles: boolean;
+  readonly hasDeploys: boolean;
   readonly isLarge: boolean;
   readonly hasSmallBounds: boolean;
 }
@@ -46,7 +48,7 @@ if (import.meta.main) Deno.exit(await main(Deno.args));
 async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
     string: ["seeds", "seed", "steps", "jobs", "shrink", "replay"],
-    boolean: ["quick", "mirrors", "troubles", "large", "small-bounds", "verbose", "help"],
+    boolean: ["quick", "mirrors", "troubles", "deploys", "large", "small-bounds", "verbose", "help"],
   });
   const seedsDefault = flags.seed === undefined ? 100 : 1;
   const numbers = {
@@ -71,6 +73,7 @@ async function main(args: readonly string[]): Promise<number> {
     isVerbose: !!flags.verbose,
     hasMirrors: !!flags.mirrors,
     hasTroubles: !!flags.troubles,
+    hasDeploys: !!flags.deploys,
     isLarge: !!flags.large,
     hasSmallBounds: !!flags["small-bounds"],
   };
@@ -88,7 +91,7 @@ async function replayFile(path: string): Promise<boolean> {
 
 /** Plays random histories, and shrinks some that fail. Returns whether all hold. */
 async function playSeeds(
-  { seeds, first, steps, jobs, shrinks, isQuick, isVerbose, hasMirrors, hasTroubles, isLarge, hasSmallBounds }: Options,
+  { seeds, first, steps, jobs, shrinks, isVerbose, ...features }: Options,
 ): Promise<boolean> {
   const began = performance.now();
   const waiting = Array.from({ length: seeds }, (_, index) => first + index).values();
@@ -100,16 +103,7 @@ async function playSeeds(
     await using player = new Player();
     let spentMs = 0;
     for (const seed of waiting) {
-      const { played, cpuMs } = await player.run({
-        type: "seed",
-        seed,
-        steps,
-        isQuick,
-        hasMirrors,
-        hasTroubles,
-        isLarge,
-        hasSmallBounds,
-      });
+      const { played, cpuMs } = await player.run({ type: "seed", seed, steps, ...features });
       spentMs = cpuMs;
       all.push(played);
       if (performance.now() > progressAt) {

@@ -6,6 +6,7 @@ import type { Mutant } from "../simulator/mutants/mutant.ts";
 import { binBugs } from "./bin_bugs.ts";
 import { computerBugs } from "./computer_bugs.ts";
 import { deployBugs } from "./deploy_bugs.ts";
+import { dueBugs } from "./due_bugs.ts";
 import { linkBugs } from "./link_bugs.ts";
 import { mirrorBugs } from "./mirrors/planted_bugs.ts";
 import { photoBugs } from "./photo_bugs.ts";
@@ -406,6 +407,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...photoBugs,
   ...storageBugs,
   ...siteBugs,
+  ...dueBugs,
   ...statusBugs,
   ...mirrorBugs,
 ];

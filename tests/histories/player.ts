@@ -10,7 +10,7 @@ import "./disk.ts";
 import "./memory.ts";
 import process from "node:process";
 import { used } from "./coverage.ts";
-import { playSeed, replay } from "./history.ts";
+import { playDeploys, playSeed, replay } from "./history.ts";
 import { type Job, linesOf, type Report } from "./players.ts";
 import type { Played, Script } from "./script.ts";
 import { shrink } from "./shrink.ts";
@@ -49,7 +49,7 @@ async function playAgain(script: Script, options: { isQuick?: boolean } = {}): P
 async function work(job: Job): Promise<Played> {
   switch (job.type) {
     case "seed":
-      return withUncaught(await (job.hasTroubles ? playTroubles(job) : playSeed(job)));
+      return withUncaught(await (job.hasTroubles ? playTroubles : job.hasDeploys ? playDeploys : playSeed)(job));
     case "replay":
       return await playAgain(job.script, job);
     case "shrink":

@@ -67,6 +67,8 @@ export interface Seeded {
   readonly hasMirrors?: boolean;
   /** Whether its steps are troubles that last. Then the seed has another history. */
   readonly hasTroubles?: boolean;
+  /** Whether its only step is one of deploys and faults. */
+  readonly hasDeploys?: boolean;
   /** Whether it has large files in any case. Otherwise a quarter of the seeds have them. */
   readonly isLarge?: boolean;
   /** Whether the product has small bounds. The seed makes the same choices. */

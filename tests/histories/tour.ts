@@ -122,6 +122,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "setSite", place: "www/" },
   { do: "move", place: "ggg/x.txt", to: "www/x.txt", via: "cli" },
   { do: "siteFirst" },
+  { do: "deploysAndFaults", events: ["disk", "password", "film", "key", "home", "restart"] },
   { do: "fullServerSite", events: ["photos", "deploy", "deployAtFull", "absence"] },
   {
     do: "changeDomains",

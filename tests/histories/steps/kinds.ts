@@ -7,6 +7,7 @@ import { add, resume, upload } from "./additions.ts";
 import { lackingBackup, nights } from "./backups.ts";
 import { listDeleted, purgeDeleted, restoreMoved, undelete } from "./bin.ts";
 import { forget, join, listAccess } from "./computers.ts";
+import { deploysAndFaults } from "./deploys_and_faults.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { cancelledCommands } from "./cancelled_commands.ts";
@@ -106,6 +107,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     replace,
     siteFirst,
     fullServerSite,
+    deploysAndFaults,
     changeDomains,
     stopInDownload,
     movedSite,

@@ -5,6 +5,7 @@
 import { fileURLToPath } from "node:url";
 import { optionsOf } from "../../../lib/simulator/seed_kinds.ts";
 import { simulate } from "../../../lib/simulator/simulation.ts";
+import { dueBugs } from "../../histories/due_bugs.ts";
 import { mirrorBugs } from "../../histories/mirrors/planted_bugs.ts";
 import type { PlantedBug } from "../../histories/planted_bugs.ts";
 import { type Job, Player } from "../../histories/players.ts";
@@ -67,8 +68,17 @@ function* searchFor(bug: PlantedBug, seeds: number): Generator<Job> {
   for (const { script } of readShortest().reverse()) {
     if (hasMirrors ? script.setup.mirrors : hasTroubles && script.setup.hasTroubles) yield { type: "replay", script };
   }
+  const hasDeploys = dueBugs.includes(bug);
   for (let seed = 1; seed <= seeds; seed++) {
-    yield { type: "seed", seed, steps: 30, hasMirrors, hasTroubles, hasSmallBounds: bug.needsSmallBounds === true };
+    yield {
+      type: "seed",
+      seed,
+      steps: 30,
+      hasMirrors,
+      hasTroubles,
+      hasDeploys,
+      hasSmallBounds: bug.needsSmallBounds === true,
+    };
   }
 }
 
