@@ -6,7 +6,7 @@ import { statfs } from "node:fs/promises";
 import { eventually } from "../../../support/eventually.ts";
 import { pause } from "../../chaos/pause.ts";
 import type { Meeting, Outcome } from "./report.ts";
-import type { Server, Servers } from "./servers.ts";
+import { line, type Server, type Servers } from "./servers.ts";
 import type { Site } from "./site.ts";
 import { Visitors } from "./visitors.ts";
 
@@ -16,6 +16,9 @@ const holdMs = 3000;
 /** Two servers "meet again" from the end of their separation until this long after both list each other. */
 const meetingMs = 10_000;
 
+/** How long a server that has returned may take to list the site, in milliseconds. */
+const listMs = 1000;
+
 /** A cut that visitors would notice, but that is too short to split the ring. */
 const shortCutMs = 1300;
 
@@ -24,6 +27,10 @@ const album: readonly number[] = Array.from({ length: 150 }, (_, index) => index
 
 /** The size of a film, which is larger than the reserve that a server keeps on its disk. */
 const filmBytes = 12_000_000;
+
+/** The photos of a gallery, and their sizes in bytes. A thin line needs 40 s for them. */
+const photoBytes = 2_500_000;
+const gallery = Object.fromEntries(Array.from({ length: 10 }, (_, index) => [`photo-${index}.jpg`, photoBytes]));
 
 /** The things that a scene acts on, and its record. */
 interface Stage {
@@ -46,6 +53,8 @@ export const scenes: ReadonlyMap<string, Scene> = new Map([
   ["kill", playKill],
   ["new-server", playNewServer],
   ["deploy", playDeploy],
+  ["missed-deploy", playMissedDeploy],
+  ["oversized-deploy", playOversizedDeploy],
 ]);
 
 /** Plays a scene with visitors, until the ring is healthy again and all visitors have their answers. */
@@ -159,6 +168,49 @@ async function playDeploy(stage: Stage): Promise<void> {
     noteEvent(stage, `the deploy has ended, and visitors have asked each server for ${script}`);
     await pause(holdMs);
   }
+}
+
+/** The rented server misses a deploy with a gallery. Its visitors come as soon as it has met the other server. */
+async function playMissedDeploy(stage: Stage): Promise<void> {
+  const { servers: { rented, home }, site, visitors } = stage;
+  await visitors.leave(rented);
+  await rented.kill();
+  await waitUntilAlone(stage, home);
+  await site.deploy(home, gallery);
+  noteEvent(stage, "home has a new gallery, and rented starts");
+  await rented.start();
+  visitors.visit(rented, "starting");
+  await eventually(() => home.ringSize > 1, { what: "the servers to meet again" });
+  await pause(listMs);
+  visitors.visit(rented, "serving");
+  await pause(holdMs);
+  await confirmLack(stage, { server: rented, filesInAll: (await home.status()).files });
+  // Of equal photos, the first one in the list is fetched last.
+  const startMs = visitors.nowMs;
+  const status = await rented.probe("/photo-0.jpg").catch(() => "no answer");
+  const [seconds, lineSeconds] = [(visitors.nowMs - startMs) / 1000, 8 * photoBytes / (1e6 * line.megabits)];
+  noteEvent(stage, `a new photo gives ${status} after ${seconds.toFixed(1)} s; the line needs ${lineSeconds} s`);
+}
+
+/** The disk of the rented machine is full when a deploy brings a film. Then that server is alone, and restarts. */
+async function playOversizedDeploy(stage: Stage): Promise<void> {
+  const { servers, servers: { rented, home, disk }, site, visitors } = stage;
+  if (!disk.canFill) throw new Error("Cannot mount a small disk: this needs a loop device");
+  await disk.fill();
+  await site.deploy(home, { "film.mp4": filmBytes });
+  await confirmLack(stage, { server: rented, filesInAll: (await home.status()).files });
+  await pause(holdMs);
+  await servers.setCut(true);
+  await waitUntilAlone(stage, rented);
+  await pause(holdMs);
+  await visitors.leave(rented);
+  await rented.kill();
+  await start(stage, rented);
+  await pause(holdMs);
+  noteEvent(stage, `the film gives ${await rented.probe("/film.mp4")}`);
+  await disk.free();
+  await servers.setCut(false);
+  await meetAgain(stage);
 }
 
 /** Releases up to 1.1.0 have no first round, and no route for it. */

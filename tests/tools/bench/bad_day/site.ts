@@ -60,9 +60,15 @@ export class Site {
     for (const [name, text] of Object.entries(fixedFiles)) Deno.writeTextFileSync(join(directory, name), text);
   }
 
-  /** Deploys a new start page, script and picture to Caddy, and then to the ring. Returns the path of the script. */
-  async deploy(server: Server): Promise<string> {
+  /**
+   * Deploys a new start page, script and picture to Caddy, and then to the ring. Returns the path of the script. `media`
+   * has the sizes of further files, by their names.
+   */
+  async deploy(server: Server, media: Readonly<Record<string, number>> = {}): Promise<string> {
     const deploy = ++this.#begun;
+    for (const [name, size] of Object.entries(media)) {
+      await Deno.writeFile(join(this.directory, name), randomBytes(size));
+    }
     await Deno.writeFile(join(this.directory, `picture-${deploy}.jpg`), randomBytes(pictureBytes));
     await Deno.writeTextFile(join(this.directory, scriptPath(deploy)), script(deploy));
     await Deno.writeTextFile(join(this.directory, "index.new"), startPage(deploy));
