@@ -90,8 +90,10 @@ export class HeardRecords {
     const account = this.#accountOf(process);
     const message = input.type === "message" ? input.message : undefined;
     const members = process.members.map((one) => `${one.id} ${one.incarnation} ${isLive(one)}`).join();
+    const theirs = message !== undefined && "members" in message ? message.members : undefined;
+    const hasMissed = message?.type === "MISSED" || theirs?.some((one) => one.id === process.id && !isLive(one));
     if (
-      message?.type === "MISSED" || input.type === "first" || input.type === "damaged" || members !== account.members
+      hasMissed || input.type === "first" || input.type === "damaged" || members !== account.members
     ) {
       [account.disturbedAt, account.members] = [this.#world.now, members];
       account.listedAt.clear();

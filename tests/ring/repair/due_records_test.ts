@@ -1,5 +1,5 @@
 /** A record of the site counts as soon as a server knows of it. Its body follows. */
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { type FileRecord, pageRecordsMax } from "../../../lib/ring/file_record.ts";
 import { windowBytes } from "../../../lib/ring/repair/due_fetches.ts";
 import { type DueEntry, mergeDue } from "../../../lib/ring/repair/due_records.ts";
@@ -139,12 +139,25 @@ Deno.test("a part of a list does not count when its source dies", () => {
   assertEquals([server.node.due.isEmpty, server.disk.records.size], [true, 0]);
 });
 
-Deno.test("a write of this server wins against a due record from a clock that is ahead", () => {
-  const record = { ...fileOf("www/a"), stamp: stampAt(inFirstRound().now.wall + 30_000, "C") };
-  const server = afterList(record);
+Deno.test("a list is saved at once, with a ceiling that lets later writes of this server win", () => {
+  const ahead = { ...photoOf("www/b.jpg"), stamp: stampAt(inFirstRound().now.wall + 30_000, "C") };
+  const page = fileOf("www/a", { size: windowBytes });
+  assertEquals(last(afterList(page).effectsOf("save")).due?.entries, [{ name: "www/a", confirmed: page }]);
+  assert(last(afterList(page, ahead).effectsOf("save")).stampCeiling >= ahead.stamp);
+});
+
+Deno.test("a deploy at a lone server ends a due record", () => {
+  const server = afterList(fileOf("www/a"));
   leaveAlone(server);
   server.ask(putOf("www/a", "again"));
   assertEquals([server.node.due.isEmpty, get(server, "www/a")], [true, 200]);
+});
+
+Deno.test("a search does not bring back what an unconfirmed deploy has deleted", () => {
+  const { server } = withRefusedDeploy();
+  const request = server.ask({ type: "GET", item: "www/b" });
+  comeBack(server, { visited: everywhere });
+  assertEquals(server.answerTo(request)?.status, 404);
 });
 
 Deno.test("of a deploy with an unknown outcome, only the replacements and deletions count", () => {
@@ -173,7 +186,9 @@ Deno.test("the creator's report confirms a refused deploy, or ends it", () => {
     const { server, stamp } = withRefusedDeploy();
     server.hear({ type: "REPORT", ...envelope("C"), circle: circleOf("C"), deed, outcomeOf: stamp });
     const expected = deed === "stored" ? [stamp, stamp, stamp] : [older, older, undefined];
-    assertEquals([deployed(server), server.node.due.hasUnconfirmed], [expected, false]);
+    for (const one of [server, restarted(server)]) {
+      assertEquals([deployed(one), one.node.due.hasUnconfirmed], [expected, false]);
+    }
   }
 });
 

@@ -15,7 +15,7 @@ const bugs: readonly Mutant[] = [
     replace: "",
   },
   {
-    name: "due records are not saved before the report of a refused write",
+    name: "due records wait for the next save",
     file: records,
     find: "this.isUnsaved = true;",
     replace: "",
