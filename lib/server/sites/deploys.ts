@@ -11,6 +11,7 @@
  * 3. The server refuses the change if the folder, one in it, or one above it was deployed after that stamp.
  */
 import { type ChangingBackend, putStaged, type Refused } from "../../files/change.ts";
+import { readWhole } from "../../files/file_cache.ts";
 import { readStamp } from "../../protocol/field.ts";
 import { emptyOr, listOf, objectOf, oneOf, textUpTo } from "../../protocol/field.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
@@ -92,11 +93,25 @@ export class LastDeploys {
     return decodeDeploys(new TextDecoder().decode(bytes));
   }
 
+  /** A full server may lack the newest file for good. Without an answer of the others, it tries its own. */
+  async #readNewest(): Promise<{ readonly deploys: readonly Required<Deploy>[]; readonly stamp: Replaceable }> {
+    const { driver } = this.#options;
+    const found = driver.freshness.isCurrent
+      ? undefined
+      : await driver.request({ type: "GET", item: ownNames.deploys });
+    const { answer, body } = found ?? {};
+    const bytes = body && await readWhole(body.size, () => body);
+    if (answer?.stamp !== undefined && bytes !== undefined) {
+      return { stamp: answer.stamp, deploys: decodeDeploys(new TextDecoder().decode(bytes)) };
+    }
+    return { stamp: this.deployed, deploys: await this.read() };
+  }
+
   /** The line that replaces the record of the last deploys, or why this one is refused. */
   async lineFor(deploy: Deploy): Promise<ListedFile | Refused> {
     const { backend } = this.#options;
-    const replaces = this.deployed;
-    const text = addDeploy(await this.read(), deploy, replaces);
+    const { deploys, stamp: replaces } = await this.#readNewest();
+    const text = addDeploy(deploys, deploy, replaces);
     if (typeof text !== "string") return text;
     const kept = await putStaged(backend, new TextEncoder().encode(text));
     return "status" in kept ? kept : { name: ownNames.deploys, replaces, ...kept, contentType: "" };

@@ -69,6 +69,9 @@ testAsOwner("a server that lacks a film leaves the load balancer only while anot
   assertEquals(await statuses(owner.ring.server(), "/_ring/serving"), [200]);
   assertEquals(await statuses(second, "/", "/film.mp4", "/_ring/ready"), [200, 200, 503]);
   assertNotMatch((await owner.run("status")).output, /answers 503/);
+  owner.address = second.address;
+  owner.save({ "site/about.html": "through the full server" });
+  assertEquals((await owner.run("sync ~/site/")).exitCode, 0);
   await owner.ring.server().stop();
   await untilStatus(second, ["/_ring/serving", 200]);
   assertEquals(await statuses(second, "/", "/film.mp4", "/missing"), [200, 503, 404]);
