@@ -138,6 +138,11 @@ export interface Backend extends FileBackend {
    * trips. To ask the others about a single page takes a dozen.
    */
   waitForSite?(): Promise<unknown> | undefined;
+  /**
+   * Whether this server knows that it lacks files, can ask nobody, and one of them may have this name, or be in this
+   * folder. The owner can accept that by dismissing the problem.
+   */
+  mayLack?(name: string): boolean;
   /** The other live servers for visitors that have the whole site. A load balancer can send visitors there. */
   readonly othersWithSite?: readonly Member[];
   /** Which bodies of due files are not here. With `startPages`, no site has a start page that this server can get. */

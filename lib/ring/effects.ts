@@ -17,6 +17,7 @@ import type {
   CoreBound,
   Effect,
   Elsewhere,
+  FileCounts,
   Input,
   Link,
   ListCheck,
@@ -200,8 +201,7 @@ export interface Host {
   check(what: Omit<EffectOf<"check">, "type" | "token">, then: (result: ResultOf<"checked">) => void): void;
   digests(): string;
   pageDigests(range: PlaceRange): readonly string[];
-  /** How many files the store has. */
-  countFiles(): number;
+  countFiles(): FileCounts;
   compare(range: Omit<EffectOf<"compare">, "type" | "token">): ResultOf<"compared">;
   collect(range: Omit<EffectOf<"collect">, "type" | "token">): ResultOf<"collected">;
   /** Gets a body; `onMoving` is called about once a second while it arrives. */
@@ -260,14 +260,14 @@ export function perform(effect: Effect, host: Host): void {
         token: effect.token,
         digests: host.digests(),
         ...(effect.range && { pages: host.pageDigests(effect.range) }),
-        fileCount: host.countFiles(),
+        ...(!effect.range?.after && host.countFiles()),
       });
     case "compare":
       return host.handle({
         type: "compared",
         token: effect.token,
         ...host.compare(effect),
-        fileCount: host.countFiles(),
+        ...(effect.after === "" && host.countFiles()),
       });
     case "collect":
       return host.handle({ type: "collected", token: effect.token, ...host.collect(effect) });

@@ -199,6 +199,7 @@ export const problemKinds = [
   "left",
   "closed",
   "missing",
+  "partial",
   "unsaved",
   "full",
   "clock",

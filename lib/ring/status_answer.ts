@@ -146,6 +146,8 @@ export interface StatusAnswer extends Privacy {
   readonly deployed?: Replaceable;
   /** Present, and true, if the server was left alone without a list of the site. A deploy ends that. */
   readonly lacksSite?: true;
+  /** Present, and true, if the server's lists lack files that only servers which are gone have, unless that is dismissed. */
+  readonly isPartial?: true;
   /**
    * The folders whose files are in buckets. Absent if the server is of an older release, which cannot mount buckets.
    */

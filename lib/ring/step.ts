@@ -154,20 +154,17 @@ export type Input =
   }
   | { readonly type: "looked"; readonly token: Token; readonly record?: FileRecord }
   | ({ readonly type: "checked"; readonly token: Token } & ListCheck)
-  /** `fileCount` is the number of files in the store. Without it, a server notices fewer of the files that it lacks. */
-  | {
+  | FileCounts & {
     readonly type: "digested";
     readonly token: Token;
     readonly digests: string;
     readonly pages?: readonly string[];
-    readonly fileCount?: number;
   }
-  | {
+  | FileCounts & {
     readonly type: "compared";
     readonly token: Token;
     readonly records: readonly FileRecord[];
     readonly next?: string;
-    readonly fileCount?: number;
   }
   | {
     readonly type: "collected";
@@ -305,4 +302,11 @@ export interface SavedRing {
 export interface StoredRing extends Omit<SavedRing, "stampCeiling"> {
   /** The highest stamp of any record, or the ceiling if that is higher; `stampZero` at the first start. */
   readonly highestStamp: Stamp;
+}
+
+/** The numbers of files in a store. Without them, a server notices fewer of the files that it lacks. */
+export interface FileCounts {
+  readonly fileCount?: number;
+  /** Without the ring's own files and the first files. */
+  readonly privateFileCount?: number;
 }

@@ -452,7 +452,7 @@ export class Process implements Endpoint {
       },
       digests: () => this.#options.server.disk.digests,
       pageDigests: (range) => this.#options.server.disk.pageDigests(range, this.#overlay?.listed),
-      countFiles: () => this.#options.server.disk.fileCount,
+      countFiles: () => ({ fileCount: this.#options.server.disk.fileCount }),
       compare: (range) => this.#options.server.disk.compare(range, this.#overlay?.listed),
       collect: (range) => this.#collect(range),
       fetch: (wanted, then, onMoving) => {

@@ -39,6 +39,7 @@ const ofServer: Readonly<Record<string, (server: Holding, key: string) => string
 
 /** The same for the problems of the whole ring. */
 const ofRing: Readonly<Record<string, string>> = {
+  partial: "The lists of the ring are complete again",
   copies: "Enough servers are live again",
   certificate: "No certificate is missing or overdue any more",
   authority: "The servers name the same certificate authority again",
@@ -81,6 +82,8 @@ function mayLast({ kind, server }: SentProblem, { problems, servers }: Health): 
       const { isSiteOpen } = servers.find(({ id }) => id === server) ?? {};
       return isSiteOpen === undefined ? gone.length > 0 : !isSiteOpen;
     }
+    case "partial":
+      return gone.length > 0 || problems.some((problem) => problem.kind === "missing");
     case "room":
       return problems.some((problem) => problem.kind === "full" && problem.server === server);
     case "behind":

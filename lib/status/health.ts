@@ -26,6 +26,7 @@ import { findDomainProblems } from "./domain_problems.ts";
 import { type Circumstances, findAllClears, findFolderProblems, withoutDismissed } from "./folder_problems.ts";
 import { type Found, hashOf, idOf, isAccepted, keyOf } from "./found_problem.ts";
 import { isLive } from "./members.ts";
+import { findForgottenFiles, findPartialLists } from "./missing_files.ts";
 import * as words from "./problem_words.ts";
 import { nameOf } from "./problem_words.ts";
 import { describeSitePort, findClosedPort, findDueProblems, withSiteDown } from "./site_problems.ts";
@@ -234,14 +235,15 @@ function findLacks(about: Answered, servers: readonly SeenServer[]): Found[] {
     case "repairing": {
       const { text } = holdingOf(about, servers);
       // A full server has its own problem.
-      return readOnly ? [] : [{ kind: "behind", about, since: condition?.since.behind, ...words.behind(name, text) }];
+      const behind = { kind: "behind", about, since: condition?.since.behind, ...words.behind(name, text) } as const;
+      return [...findPartialLists(about.status, servers), ...readOnly ? [] : [behind]];
     }
     case "lacking":
     case "unsure": {
-      const { uncompared = [], lacking = 0 } = completeness ?? {};
-      if (servers.some(({ member }) => uncompared.includes(member.id))) return [];
+      const { uncompared = [] } = completeness ?? {};
+      if (servers.some(({ member }) => uncompared.includes(member.id))) return findPartialLists(about.status, servers);
       if (state === "unsure") return [{ kind: "behind", about, ...words.behind(name, "catching up") }];
-      return [{ kind: "missing", about: uncompared.toSorted().join(" "), mark: "", ...words.missing(lacking) }];
+      return [findForgottenFiles(about.status)];
     }
     default:
       return [];

@@ -89,14 +89,6 @@ export function lost({ name, count, isAnyGone }: { name: string; count: number; 
   };
 }
 
-export function missing(count: number): Words {
-  return {
-    title: `About ${countText(count, "file")} never came from a server that is forgotten now`,
-    risk: "No server of the ring has them, unless one that was off at that time had a copy.",
-    steps: ["Start that server again, or bring them back from a backup: `ring restore / --from BACKUP`"],
-  };
-}
-
 /** @param text as in a {@linkcode Holding} */
 export function behind(name: string, text: string): Words {
   return {

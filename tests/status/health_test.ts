@@ -102,8 +102,8 @@ Deno.test("each fact of a server is one problem, with a risk and something to do
     assertEquals([health.problems.map((one) => [one.kind, one.title]), health.copies], [[[kind, title]], copies]);
     assert(health.problems.every(({ risk, steps }) => risk.endsWith(".") && steps.length > 0), title);
   }
-  const ofSites = ["closed", "unserved", "unsaved"];
-  const played = new Set([...cases.map(([, kind]) => kind), "backup", "mirror", "unwatched", ...ofSites]);
+  const testedElsewhere = ["closed", "unserved", "unsaved", "partial"];
+  const played = new Set([...cases.map(([, kind]) => kind), "backup", "mirror", "unwatched", ...testedElsewhere]);
   assertEquals(played, new Set(problemKinds));
 });
 

@@ -29,7 +29,7 @@ import { readNames } from "../flags/ring_names.ts";
 import { resolveTime } from "../history/command_time.ts";
 import { writeOutput } from "../output.ts";
 import { findExisting, printPlanned } from "./dry_run.ts";
-import { expandNames, isInPrivatePart, type RemoteFile } from "./list.ts";
+import { expandNames, isInPrivatePart, type RemoteFile, warnIfPartial } from "./list.ts";
 import { Tally } from "./tally.ts";
 
 /** The path that discards a file. Deno does not open it. */
@@ -209,16 +209,17 @@ export async function getFiles(
 ): Promise<Outcome> {
   const tally = new Tally(context);
   const places = new Set<string>();
-  const { time, found, legacyCount } = await context.ask(async (client) => {
+  const { time, found, legacyCount, status } = await context.ask(async (client) => {
     const time = at === undefined ? undefined : await resolveTime(client, at, { retry: dryRunOf(names, folder) });
     if (time !== undefined) context.print(`as of ${formatTime(time)}`);
+    const status = await client.status();
     const found = await expandNames(client, names, {
       at: time,
       places,
-      privacy: await client.status(),
+      privacy: status,
       fail: (file, error) => tally.fail(file, error),
     });
-    return { time, found, legacyCount: time === undefined ? await countLegacyObjects(client, names) : 0 };
+    return { time, found, status, legacyCount: time === undefined ? await countLegacyObjects(client, names) : 0 };
   });
   const count = found.length + tally.failures.length;
   assertPathsDiffer(found);
@@ -258,7 +259,10 @@ export async function getFiles(
   if (places.size > 0) {
     context.print(`some are private: ${join(folder, privateListName)} keeps them so for \`ring put\``);
   }
-  return { exitCode: tally.exitCodeFor(count), json: { files: tally.files } };
+  return {
+    exitCode: tally.exitCodeFor(count),
+    json: { files: tally.files, ...warnIfPartial(context, status, names.filter(isFolderName)) },
+  };
 }
 
 /** Saves files in a folder, as they were at `time` if that is given, until the ring fails. Returns their bytes. */

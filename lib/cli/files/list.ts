@@ -15,10 +15,11 @@ import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText, sizeText } from "../../sync/words.ts";
 import { withWhereabouts } from "../bin/whereabouts.ts";
 import type { Command } from "../command.ts";
-import type { CommandContext, Outcome } from "../context.ts";
+import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import { atFlag } from "../flags/common_flags.ts";
 import type { PastTime } from "../flags/flag_value.ts";
 import { readPrefix } from "../flags/ring_names.ts";
+import type { StatusAnswer } from "../../ring/status_answer.ts";
 
 /** The width of a size, such as `1.23 kB`. */
 const sizeColumns = 7;
@@ -89,8 +90,17 @@ function listFiles(
     if (long && count > 1) {
       context.print(`${sizeText(bytes).padStart(sizeColumns)}  in ${numberText(count)} files`);
     }
-    return { json: { prefix, files } };
+    return { json: { prefix, files, ...warnIfPartial(context, await client.status(), [prefix]) } };
   });
+}
+
+/** Says that a list of these places may lack files. Returns the field for `--json`. */
+export function warnIfPartial(context: CommandContext, status: StatusAnswer, places: readonly string[]): JsonFields {
+  const { isPartial, site, lacksSite, published = [], mounts = [] } = status;
+  const complete = [...mounts, ...site === undefined || lacksSite ? [] : published];
+  if (!isPartial || places.every((place) => complete.some((folder) => place.startsWith(folder)))) return {};
+  context.warn("This may be incomplete: the server lacks files that only a server which is off has. See: ring status");
+  return { isPartial };
 }
 
 /** A line of a list: the size, the date in local time, and the name. */

@@ -58,6 +58,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   mirrors: true,
   deployed: true,
   lacksSite: true,
+  isPartial: true,
   pastBytes: true,
   mirrorDigest: true,
   mounts: false,

@@ -14,7 +14,7 @@ import type { Key } from "./key.ts";
  * The status for a guest: it has only this server, without its address. Fields that are not named here are left out.
  */
 export function statusForGuest(status: StatusAnswer): StatusAnswer {
-  const { type, version, id, members, readOnly, undoBytes, isPrivate, site, mounts = [] } = status;
+  const { type, version, id, members, readOnly, isPartial, undoBytes, isPrivate, site, mounts = [] } = status;
   return {
     type,
     status: status.status,
@@ -29,6 +29,7 @@ export function statusForGuest(status: StatusAnswer): StatusAnswer {
     mounts,
     ...(status.pieces && { pieces: true }),
     ...(readOnly && { readOnly }),
+    ...(isPartial && { isPartial }),
     ...(undoBytes !== undefined && { undoBytes }),
     ...(isPrivate && { isPrivate }),
     // The page asks before a move publishes files.

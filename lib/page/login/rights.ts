@@ -94,6 +94,7 @@ export function showRights(
   classList.toggle("adding", isAdder(status));
   classList.toggle("owner", hasSecret === true && needsLogin !== true && rights === undefined);
   setText(find("access", HTMLElement), access);
+  find("partial-hint", HTMLElement).hidden = status?.isPartial !== true || needsLogin === true;
   const hint = find("site-hint", HTMLElement);
   hint.hidden = site === undefined || folder !== "" || isGuest(status);
   setText(hint, `Your site is in ${site}. What you add outside the public folders is private.`);

@@ -102,7 +102,7 @@ const readMembers = listOf(readMember, membersMax);
 
 const readIds = listOf(readId, membersMax);
 
-const readLacks = listOf(objectOf({ id: readId, files: readCount }), membersMax);
+const readLacks = listOf(objectOf({ id: readId, files: readCount }, { known: readCount }), membersMax);
 
 /** Reads the members in a STATUS. */
 const readListedMembers = listOf(
@@ -268,6 +268,7 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
         partial: readTrue,
         level: readCount,
         fileCount: readCount,
+        privateFileCount: readCount,
         compared: readIds,
         lacks: readLacks,
         collectedUpTo: readStamp,
@@ -585,7 +586,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
           uncompared: readIds,
           lacking: readCount,
           collectedUpTo: readStamp,
-        }),
+        }, { onlyAt: listOf(objectOf({ id: readId, incarnation: readCount, files: readCount }), membersMax) }),
         condition: readCondition,
         health: readHealth,
         commands: listOf(readLabel, runningCommandsMax),
@@ -624,6 +625,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         expectsBackups: readTrue,
         deployed: emptyOr(readStamp),
         lacksSite: readTrue,
+        isPartial: readTrue,
         mounts: readMounts,
         mirrorDigest: readDigest,
       },

@@ -8,6 +8,7 @@
  *    member's files it is known to lack (`Peer.lacking`). It has compared after a pull without a failure, or if their
  *    digests are equal. A pull also brings the facts of its source: so a member that has been dead for long is no doubt
  *    while one server has stayed up.
+ *    A file that it lacks is *unknown*, unless it is one of the ring's own, or due. Its lists leave unknown files out.
  * 2. Up to which stamp tombstones were dropped. A later file of which it has no record was not deleted.
  * 3. Until a new server has pulled the first files (`first_files.ts`) for the first time: the members that have them.
  *
@@ -17,7 +18,7 @@
  * No server can know of writes on the other side of a partition, or that its own disk is an old copy if it is alone.
  * The second fact holds then, too.
  */
-import type { MemberId } from "../membership/member.ts";
+import { isLive, type MemberId } from "../membership/member.ts";
 import type { Page } from "../message.ts";
 import type { Parts } from "../parts.ts";
 import { type Stamp, stampZero } from "../stamp.ts";
@@ -25,6 +26,15 @@ import { type Stamp, stampZero } from "../stamp.ts";
 /** A member, and how many of its files a server is known to lack. */
 export interface Lack {
   readonly id: MemberId;
+  readonly files: number;
+  /** How many of them are the ring's own, or due. Older releases do not say that. */
+  readonly known?: number;
+}
+
+/** A member that is gone, and how many users' files only it may have. */
+export interface GoneHolder {
+  readonly id: MemberId;
+  readonly incarnation: number;
   readonly files: number;
 }
 
@@ -46,6 +56,8 @@ export interface CompletenessReport {
    * estimate.
    */
   readonly lacking: number;
+  /** Present if it lacks unknown files, and no live member can list them in its place. */
+  readonly onlyAt?: readonly GoneHolder[];
   /** A file with a greater stamp was not deleted unless there is a tombstone. */
   readonly collectedUpTo: Stamp;
 }
@@ -74,23 +86,37 @@ export class Completeness {
     this.#firstFilesAt = firstFilesAt;
     this.#collectedUpTo = collectedUpTo;
     this.#savedLacks = lacks;
-    for (const { id, files } of lacks) this.#parts.peers.of(id).lacking = files;
+    for (const lack of lacks) this.noteLack(lack);
   }
 
   /** The facts for a STATUS. `isCurrent` says whether this server may answer from its store. */
   report({ isCurrent }: { readonly isCurrent: boolean }): CompletenessReport {
     const { self, membership, peers, due } = this.#parts;
     const uncompared = membership.all.filter(({ id, status }) => {
-      const { lacking } = peers.of(id);
-      return id !== self && lacking !== undefined && (lacking > 0 || status !== "forgotten");
+      const { lacking, refusedUnknown } = peers.of(id);
+      return id !== self && lacking !== undefined && (lacking + refusedUnknown > 0 || status !== "forgotten");
     }).map(({ id }) => id);
+    const { lacks = [] } = this.#lasting;
+    const canAsk = !isCurrent &&
+      membership.others.some(({ id, status }) => status === "alive" && !peers.of(id).isPartial);
+    const onlyAt = canAsk ? [] : this.#goneHoldersOf(lacks);
     return {
       isComplete: isCurrent && uncompared.length === 0 && due.confirmedCount === 0,
       uncompared,
       // The members mostly have the same files.
-      lacking: Math.max(due.confirmedCount, ...this.#lasting.lacks?.map(({ files }) => files) ?? []),
+      lacking: Math.max(due.confirmedCount, ...lacks.map(({ files }) => files)),
+      ...(onlyAt.length > 0 && { onlyAt }),
       collectedUpTo: this.#collectedUpTo,
     };
+  }
+
+  #goneHoldersOf(lacks: readonly Lack[]): readonly GoneHolder[] {
+    return lacks.flatMap((lack) => {
+      const [member, files] = [this.#parts.membership.get(lack.id), unknownOf(lack)];
+      return member === undefined || isLive(member) || files === 0
+        ? []
+        : [{ id: lack.id, incarnation: member.incarnation, files }];
+    });
   }
 
   /** The facts for a member that begins to pull from this server. */
@@ -119,24 +145,60 @@ export class Completeness {
     this.#parts.peers.of(id).lacking ??= 0;
   }
 
-  /** A member has so many files that this server lacks. Saves the number only when it has halved or doubled. */
-  noteLack(id: MemberId, files: number): void {
-    this.#parts.peers.of(id).lacking = files;
-    const saved = this.#savedLacks.find((lack) => lack.id === id)?.files ?? 0;
-    this.isUnsaved ||= files > 2 * saved || saved > 2 * files;
+  /** A member has so many files that this server lacks. */
+  noteLack(lack: Lack): void {
+    const peer = this.#parts.peers.of(lack.id);
+    [peer.lacking, peer.lackingUnknown] = [lack.files, unknownOf(lack)];
+    this.#noteChange(lack.id);
+  }
+
+  /** This server has refused the write of an unknown file. Under a steady upload, no pull may find that for hours. */
+  noteRefused(): void {
+    const { membership, peers } = this.#parts;
+    for (const { id } of membership.others) {
+      peers.of(id).refusedUnknown++;
+      this.#noteChange(id);
+    }
+  }
+
+  /** A pull has listed all files of a member, and has counted those that this server lacks. */
+  noteCounted(id: MemberId): void {
+    this.#parts.peers.of(id).refusedUnknown = 0;
+    this.#noteChange(id);
+  }
+
+  /** Saves a lack only when it has halved or doubled. */
+  #noteChange(id: MemberId): void {
+    const [saved = { id, files: 0 }, lack] = [this.#savedLacks.find((lack) => lack.id === id), this.#lackOf(id)];
+    const differ = (a: number, b: number) => a > 2 * b || b > 2 * a;
+    this.isUnsaved ||= differ(lack.files, saved.files) || differ(unknownOf(lack), unknownOf(saved));
+  }
+
+  /** A source has sent its first page. If it lacks files of a member that is gone, so does this server. */
+  noteSource(id: MemberId, { lacks = [] }: SourceFacts): void {
+    const holders = this.#goneHoldersOf(lacks).map((holder) => holder.id);
+    this.#parts.peers.of(id).isPartial = holders.length > 0;
+    for (const lack of lacks) if (holders.includes(lack.id) && this.#isOpen(lack.id)) this.noteLack(lack);
   }
 
   /** This server has everything that a member has. `facts` are those of the member before it sent its records. */
   noteCompared(id: MemberId, { compared = [], lacks = [], collectedUpTo = stampZero }: SourceFacts = {}): void {
-    const { membership, peers, due, effects } = this.#parts;
-    const isOpen = (id: MemberId) => membership.get(id) !== undefined && peers.of(id).lacking !== undefined;
-    for (const lack of lacks) if (lack.id !== this.#parts.self && isOpen(lack.id)) this.noteLack(lack.id, lack.files);
+    const { peers, due, effects } = this.#parts;
+    const isOpen = (id: MemberId) => this.#isOpen(id);
+    for (const lack of lacks) if (lack.id !== this.#parts.self && isOpen(lack.id)) this.noteLack(lack);
     for (const other of [id, ...compared].filter(isOpen)) {
-      this.noteLack(other, 0);
+      this.noteCounted(other);
+      this.noteLack({ id: other, files: 0 });
       peers.of(other).lacking = undefined;
     }
     this.noteCollected(collectedUpTo);
     due.noteList(id, { records: [], begunAt: effects.now.monotonic });
+  }
+
+  /** Whether a member may have files that this server lacks. */
+  #isOpen(id: MemberId): boolean {
+    const { membership, peers } = this.#parts;
+    return membership.get(id) !== undefined && peers.of(id).lacking !== undefined;
   }
 
   /** Whether this server is new, and has not fetched the first files yet. */
@@ -211,9 +273,13 @@ export class Completeness {
     this.#collectedUpTo = stampZero;
   }
 
+  #lackOf(id: MemberId): Lack {
+    const { lacking = 0, lackingUnknown, refusedUnknown } = this.#parts.peers.of(id);
+    return lackOf(id, { files: lacking, unknown: Math.max(lackingUnknown, refusedUnknown) });
+  }
+
   get #lasting(): SavedCompleteness {
-    const lacks = [...this.#parts.peers.all].map(([id, { lacking = 0 }]) => ({ id, files: lacking }))
-      .filter(({ files }) => files > 0);
+    const lacks = [...this.#parts.peers.all].map(([id]) => this.#lackOf(id)).filter(({ files }) => files > 0);
     const [collectedUpTo, firstFilesAt] = [this.#collectedUpTo, this.#firstFilesAt];
     return {
       ...(lacks.length > 0 && { lacks }),
@@ -221,4 +287,13 @@ export class Completeness {
       ...(firstFilesAt.length > 0 && { firstFilesAt }),
     };
   }
+}
+
+/** The lack of at least so many files, of which so many are unknown. */
+export function lackOf(id: MemberId, { files, unknown }: { readonly files: number; readonly unknown: number }): Lack {
+  return files > unknown ? { id, files, known: files - unknown } : { id, files: unknown };
+}
+
+function unknownOf({ files, known = 0 }: Lack): number {
+  return Math.max(0, files - known);
 }

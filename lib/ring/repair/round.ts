@@ -146,6 +146,7 @@ export class Round {
   handlePullEnd(pull: Pull, reason: "complete" | "silent"): void {
     const { source, begunIn, hasFailed, isPartial, facts } = pull;
     const { membership, peers, ownDelays, repair: { completeness } } = this.#parts;
+    if (reason === "complete" && !this.isFirst && !this.#mustStartOver) completeness.noteCounted(source);
     if (reason === "complete" && !hasFailed && !this.#mustStartOver) {
       if (this.isFirst) completeness.noteListed(facts);
       else completeness.noteFirstFiles(facts);

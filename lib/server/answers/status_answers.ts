@@ -76,6 +76,7 @@ export class StatusAnswers {
       ...(this.#driver.node.acceptsPacks ? { packs: true } : {}),
       ...(this.#backend.isCurrent ? { deployed: this.#backend.siteChanges.deploys.deployed } : {}),
       ...(["lacking", "closed"].includes(this.#backend.siteState) && { lacksSite: true }),
+      ...(this.#backend.mayLack("") && { isPartial: true }),
       mounts: this.#options.folders.mounted,
       ...(validFrom === undefined ? {} : { certifiedFrom: validFrom.getTime() }),
       ...(validTo === undefined ? {} : { certifiedUntil: validTo.getTime() }),

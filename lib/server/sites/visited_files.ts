@@ -15,7 +15,7 @@ import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, nameBytesMax, ownFolder } from "../../ring/file_record.ts";
 import { placesMax } from "../../ring/message.ts";
 import type { Privacy } from "../../ring/request.ts";
-import type { RecordWrite, StoredRing } from "../../ring/step.ts";
+import type { FileCounts, RecordWrite, StoredRing } from "../../ring/step.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Driver } from "../driver.ts";
 import { decodeDeploys } from "./deploys.ts";
@@ -99,6 +99,17 @@ export class VisitedFiles implements Job {
     if (!node.isCurrent || !statuses.has("forgotten") || statuses.has("dead") || statuses.has("left")) return;
     const names = known.unservedNewFiles;
     if (names.length > 0) this.#driver.handle({ type: "abandon", names });
+  }
+
+  /** Counts the files on this server's disk, and those outside the published folders. */
+  countFiles(): FileCounts {
+    const { files: fileCount } = this.#store.summary();
+    const { site, published = [] } = this.#privacy;
+    const others = [ownFolder, ...site === undefined ? [] : published].map((folder) =>
+      this.#store.count(folder)?.files ?? NaN
+    );
+    const privateFileCount = Math.max(0, others.reduce((rest, count) => rest - count, fileCount));
+    return Number.isNaN(privateFileCount) ? { fileCount } : { fileCount, privateFileCount };
   }
 
   #allocate(): boolean {

@@ -312,7 +312,7 @@ export class FormatMark {
 }
 
 const readCompleteness = objectOf({}, {
-  lacks: listOf(objectOf({ id: readId, files: readCount }), membersMax),
+  lacks: listOf(objectOf({ id: readId, files: readCount }, { known: readCount }), membersMax),
   collectedUpTo: readStamp,
   firstFilesAt: listOf(readId, membersMax),
 });

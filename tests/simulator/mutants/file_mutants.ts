@@ -110,7 +110,7 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a server that missed a write stays alive",
     file: "lib/ring/replication/writes.ts",
-    find: "repair.noteUnstored({ records, holders, settledAt: this.#settledAt(circle, command) });",
+    find: "repair.noteUnstored({ ...failure, holders, settledAt: this.#settledAt(circle, command) });",
     replace: "",
   },
   {
@@ -153,8 +153,9 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a server that has stored one of several writes reports all as stored",
     file: "lib/ring/replication/writes.ts",
-    find: 'if (result.status === "failed") failures.push(result);',
-    replace: 'if (result.status === "failed") failures.push(result); else failures.length = 0;',
+    find: 'if (result.status === "failed") failures.push({ write: record, records: result.firstFiles });',
+    replace:
+      'if (result.status === "failed") failures.push({ write: record, records: result.firstFiles }); else failures.length = 0;',
   },
   {
     name: "a creator that has stored one of several writes counts all as stored",

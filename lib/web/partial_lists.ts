@@ -1,0 +1,71 @@
+/**
+ * Partial lists: a program gets a complete list, or an error.
+ *
+ * A server may know that it lacks files, and have nobody to ask (`Backend.mayLack`). A program that syncs would take
+ * these files for deleted, and delete its copies. So over S3, WebDAV and restic's REST, such a server answers 503 to each
+ * request that needs all names of a folder, or the absence of a name. Browsers get what is there.
+ */
+import { andThen, type Problem } from "../files/problem.ts";
+import type { Backend } from "../files/server_backend.ts";
+import { releaseReply, type Reply } from "./http/reply.ts";
+import { isFromBrowser, isFromDav, isRestic, queryOf, type WebRequest } from "./http/request.ts";
+
+/** The refusal of such a request. */
+export const partialList: Problem = {
+  status: 503,
+  detail: "This server lacks files that only a server which is off has, so its lists are incomplete. Start that " +
+    "server; `ring status` has the other remedies",
+};
+
+/** Whether a name is no file of this server, and the server may lack a file of that name, or in that folder. */
+export function isUnknown(backend: Backend, name: string): boolean {
+  if (!backend.mayLack?.(name === "" || name.endsWith("/") ? name : `${name}/`)) return false;
+  const record = backend.look(name);
+  return record === undefined || record.deleted === true;
+}
+
+/**
+ * Answers a request over HTTP, WebDAV or restic's REST with `handle`, unless the answer depends on files that this server
+ * lacks. `hasLogin` says whether the client has the secret or a key.
+ */
+export function unlessPartial(
+  request: WebRequest,
+  { backend, name, hasLogin, handle }: {
+    readonly backend: Backend;
+    readonly name: string;
+    readonly hasLogin: () => boolean;
+    readonly handle: () => Reply | Promise<Reply>;
+  },
+): Reply | Promise<Reply> {
+  const isRead = request.method === "GET" || request.method === "HEAD";
+  // KDE calls itself a browser.
+  const isProgram = isFromDav(request) || isRestic(request) ||
+    (isRead ? request.headers.authorization !== undefined && hasLogin() : !isFromBrowser(request));
+  if (!isProgram) return handle();
+  if (needsAllNames(request, name) && isUnknown(backend, name)) return partialList;
+  return andThen(handle(), (reply) => {
+    if (reply.status !== 404 || !isUnknown(backend, name)) return reply;
+    releaseReply(reply);
+    return partialList;
+  });
+}
+
+/** Whether a request lists a folder, acts on all its files, or acts only if a file is missing. */
+function needsAllNames(request: WebRequest, name: string): boolean {
+  const { method, headers, url } = request;
+  switch (method) {
+    case "GET":
+      return isRestic(request) && (name === "" || name.endsWith("/"));
+    case "PROPFIND":
+      return headers.depth !== "0";
+    case "DELETE":
+    case "MOVE":
+    case "COPY":
+      return true;
+    case "PUT":
+    case "POST":
+      return (headers["if-none-match"] ?? headers["if-match"]) !== undefined || queryOf(url) === "?create=true";
+    default:
+      return false;
+  }
+}
