@@ -3,7 +3,10 @@ import { RingError } from "../../client/ring_error.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import type { Forgotten } from "../../ring/computer_request.ts";
-import { agrees, askYesNo, mayAsk } from "../../runtime/question.ts";
+import { isLive } from "../../ring/membership/member.ts";
+import type { StatusAnswer } from "../../ring/status_answer.ts";
+import { countText } from "../../runtime/counts.ts";
+import { agrees, askYesNo, declines, mayAsk } from "../../runtime/question.ts";
 import { isMeant } from "../../server/peers/gone_member.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
@@ -42,8 +45,10 @@ async function confirmOwn(context: CommandContext, name: string): Promise<void> 
 }
 
 async function forget(context: CommandContext, name: string, { yes }: { yes: boolean }): Promise<Outcome> {
-  const { members, knowsComputers, rotates } = await context.status();
+  const status = await context.status();
+  const { members, knowsComputers, rotates } = status;
   const isServer = members.some((member) => isMeant(member, name));
+  confirmLoss(context, { status, name, yes });
   let first: Forgotten | undefined;
   try {
     if (knowsComputers && rotates && isServerName(name)) first = await forgetComputer(context, name);
@@ -65,6 +70,23 @@ async function forget(context: CommandContext, name: string, { yes }: { yes: boo
   }
   const server = isServer || first === undefined ? await forgetServer(context, name) : {};
   return { json: { ...server, ...(first && { computers }) } };
+}
+
+/** Warns if the ring is known to lack files of the server, and asks at a terminal. */
+function confirmLoss(
+  context: CommandContext,
+  { status: { members, completeness }, name, yes }: { status: StatusAnswer; name: string; yes: boolean },
+): void {
+  const meant = members.filter((member) => !isLive(member) && isMeant(member, name)).map(({ id }) => id);
+  const { onlyAt = [], uncompared = [], lacking = 0 } = completeness ?? {};
+  // A lone server also lacks the files of the site whose records it knows.
+  const isAlone = members.filter(isLive).length === 1 && uncompared.some((id) => meant.includes(id));
+  const files = isAlone ? lacking : onlyAt.find(({ id }) => meant.includes(id))?.files ?? 0;
+  if (files === 0) return;
+  context.warn(
+    `About ${countText(files, ["file is", "files are"])} only on ${name}. Keep its data folder, or start it again`,
+  );
+  if (declines("Forget it all the same?", { yes })) throw new LocalError("Nothing was forgotten");
 }
 
 async function forgetComputer(context: CommandContext, name: string): Promise<Forgotten | undefined> {

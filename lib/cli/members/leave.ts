@@ -1,14 +1,16 @@
 /** `ring leave`: removes a running server from the ring. */
 import type { RingClient } from "../../client/client.ts";
 import { Remote } from "../../client/remote.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { BusyError, RingError } from "../../client/ring_error.ts";
 import type { JoinedRing } from "../../library/joined_rings.ts";
 import { type Address, isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
+import { isLive } from "../../ring/membership/member.ts";
 import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
-import { askYesNo, mayAsk } from "../../runtime/question.ts";
+import { askYesNo, declines, mayAsk } from "../../runtime/question.ts";
+import { nameOf } from "../../status/problem_words.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
-import type { CommandContext } from "../context.ts";
+import type { CommandContext, Outcome } from "../context.ts";
 import { yesFlag } from "../flags/common_flags.ts";
 import { stopMsMax } from "../server/stopping.ts";
 
@@ -18,33 +20,58 @@ const lookMs = 100;
 /** The wait for the server's end is explained after so many milliseconds. */
 const unexplainedMs = 3000;
 
+/** The pause between two lines about the wait for another server, in milliseconds. */
+const progressMs = 5000;
+
 /** `ring leave`. */
 export const leaveCommand: Command = {
   usage: `\
   ring leave --ip 10.0.0.1
-  ring leave --ip 10.0.0.1 --yes     even if the others lack older versions of files
+  ring leave --ip 10.0.0.1 --yes     even if the others lack files, or older versions
 
 Without --ip, it only stops a server on this machine. It takes one of the ring that you
 have joined if it finds no other, and if exactly one runs here; a terminal asks first.
-It waits until another server has all older versions of files, for \`ring undo\`, and
-then until the server has stopped.
+It waits until another server has all files and their older versions, and then until
+the server has stopped. If no other server can take the files, it refuses. If all others
+are off, it warns, and a terminal asks. Ctrl-C during the wait leaves the server running.
 `,
   flags: [yesFlag],
   ring: "stopsServer",
   async run(context, given) {
-    await chooseServer(context, { asks: mayAsk({ yes: given.has("yes") }) });
-    return await context.askPast(async (client) => {
-      await client.leave({ safely: !given.has("yes") });
-      context.print(`${client.address} leaves the ring`);
-      if (!await closesWithin(client, unexplainedMs)) {
-        context.remark("Waiting until it has finished its downloads and other requests");
-        if (!await closesWithin(client, stopMsMax)) context.warn("The server may still be running: see `ring status`");
+    const yes = given.has("yes");
+    await chooseServer(context, { asks: mayAsk({ yes }) });
+    for (let progressAt = -Infinity;;) {
+      try {
+        return await context.ask((client) => leave(context, { client, yes }));
+      } catch (error) {
+        if (!(error instanceof BusyError)) throw error;
+        if (performance.now() - progressAt < progressMs) continue;
+        const advice = progressAt === -Infinity ? ". With --yes, the command does not wait" : "";
+        context.remark(`Waiting: ${error.message.replace(/^Cannot [^:]*: /, "")}${advice}`);
+        progressAt = performance.now();
       }
-      context.remark("This server counts as a problem until it is back. If it is gone for good: ring forget ADDRESS");
-      return { json: { address: client.address } };
-    }, "Waiting until another server has the older versions of files; with --yes, the command does not wait");
+    }
   },
 };
+
+async function leave(context: CommandContext, { client, yes }: { client: RingClient; yes: boolean }): Promise<Outcome> {
+  const { id, members } = await client.status();
+  const others = members.filter((member) => member.id !== id);
+  if (others.length > 0 && !others.some(isLive)) {
+    context.warn(
+      `All other servers are off: ${others.map(nameOf).join(", ")}. Only this one may have the newest files`,
+    );
+    if (declines("Stop it all the same?", { yes })) throw new LocalError("Nothing was stopped");
+  }
+  await client.leave({ safely: !yes });
+  context.print(`${client.address} leaves the ring`);
+  if (!await closesWithin(client, unexplainedMs)) {
+    context.remark("Waiting until it has finished its downloads and other requests");
+    if (!await closesWithin(client, stopMsMax)) context.warn("The server may still be running: see `ring status`");
+  }
+  context.remark("This server counts as a problem until it is back. If it is gone for good: ring forget ADDRESS");
+  return { json: { address: client.address } };
+}
 
 /** Waits until the server closes the connection. It has left the ring then, so that `ring forget` can follow. */
 async function closesWithin(client: RingClient, msMax: number): Promise<boolean> {

@@ -15,7 +15,7 @@ import { openVersion } from "../../files/version_requests.ts";
 import { type Computer, computerPassword } from "../../protocol/own_files/computer.ts";
 import { invitingForComputers } from "../../protocol/wire/invitation.ts";
 import { internalRefusal } from "../../runtime/internal_errors.ts";
-import type { Bound, Refusals } from "../../status/traffic/activity.ts";
+import type { Activity, Bound, Refusals } from "../../status/traffic/activity.ts";
 import { handleFor, type Requester } from "../../files/client_changes.ts";
 import { logger } from "../../runtime/log.ts";
 import { listBytesMax } from "../../protocol/change_list.ts";
@@ -658,7 +658,7 @@ export class Session {
     const missing = { type: "FETCH", status: 404, sha256, error } as const;
     try {
       const body = store.openBody(sha256);
-      if (body !== undefined) return fetchedReply(body, { sha256, offset });
+      if (body !== undefined) return fetchedReply(counted(body, this.#options.backend.activity), { sha256, offset });
       if (!store.mayRecover(sha256)) return { answer: missing };
     } catch (error) {
       if (!isTooManyOpenFiles(error)) throw error;
@@ -744,4 +744,19 @@ async function answerOf(answer: Promise<ClientAnswer>): Promise<QueuedAnswer> {
 function errorAnswerOf(error: unknown): ErrorAnswer {
   if (error instanceof ResourceError) return { type: "ERROR", status: error.status, error: error.message };
   throw error;
+}
+
+/** Counts the chunks of a large body while they are sent. */
+function counted(body: BodyReader, activity: Pick<Activity, "sentChunks">): BodyReader {
+  if (body.bytes !== undefined) return body;
+  return {
+    size: body.size,
+    close: () => body.close(),
+    async *chunks(range, options) {
+      for await (const chunk of body.chunks(range, options)) {
+        activity.sentChunks++;
+        yield chunk;
+      }
+    },
+  };
 }

@@ -64,6 +64,8 @@ export class Activity {
   readonly circles = new Map<string, number>();
   /** How many records other servers have sent because their files differed from those here (PAGE). */
   repaired = 0;
+  /** How many chunks of large bodies other servers have fetched from this one. */
+  sentChunks = 0;
   /** The version of the ring's own files: grows with each change, so that caches notice it. */
   ownFiles = 0;
   /** How many records and bodies were found damaged. */

@@ -50,6 +50,11 @@ export class Gaps {
     return { until: files[limit]?.until ?? this.#until, files: files.slice(0, limit) };
   }
 
+  /** Whether each gap of another set is in this one. */
+  includes(other: Gaps): boolean {
+    return other.#until <= this.#until && other.#files.entries().every(([name, until]) => until <= this.until(name));
+  }
+
   /** The gaps that are in either set. */
   plus(other: Gaps): Gaps {
     return this.#combine(other, Math.max);

@@ -1,0 +1,115 @@
+/**
+ * Only copies: says whether a server that is asked to leave has current files that no other live server has.
+ *
+ * Another server has them all if it is alive, or has compared its files with this one. Otherwise this server stays while
+ * one of the others makes progress, and refuses to leave when none does.
+ */
+import { setTimeout as delay } from "node:timers/promises";
+import type { Member } from "../../ring/membership/member.ts";
+import type { ErrorAnswer, StatusAnswer } from "../../ring/request.ts";
+import { countText } from "../../runtime/counts.ts";
+import { logger } from "../../runtime/log.ts";
+import { nameOf } from "../../status/problem_words.ts";
+import type { Dialler } from "./dialler.ts";
+
+/**
+ * How long the others may be without progress, in milliseconds. A full server tries again within the shorter time. The
+ * end of a large file may wait in the buffers of a thin line for most of the longer one.
+ */
+export const stallMsMax = { full: 12_000, fetching: 60_000 };
+
+/** How long the first request waits for a server that has only just restarted, in milliseconds. */
+const patienceMs = 2000;
+const lookMs = 250;
+
+/** The pause before the answer to a further request, in milliseconds. After three times as long, a new wait begins. */
+const repeatMs = 1000;
+
+/** How long another server may take for its status, in milliseconds. */
+const answerMsMax = 3000;
+
+const log = logger("fetch");
+
+/** Dependencies of {@linkcode OnlyCopies}. */
+export interface OnlyCopiesOptions {
+  readonly status: () => StatusAnswer;
+  /** The other live members. */
+  readonly others: () => readonly Member[];
+  readonly dialler: Pick<Dialler, "ask">;
+  /** How many chunks of large bodies other servers have fetched from this one. */
+  readonly sentChunks: () => number;
+}
+
+/** The server that lacks the fewest files of this one. */
+interface Gap {
+  readonly server: string;
+  readonly files: number;
+  /** Whether all others are full. */
+  readonly isFull: boolean;
+  /** Changes when a server makes progress. */
+  readonly mark: string;
+}
+
+/** Checks the requests to leave of one server. */
+export class OnlyCopies {
+  readonly #options: OnlyCopiesOptions;
+  /** The wait of a command that repeats its request. Times are those of `performance.now()`. */
+  #wait: { readonly mark: string; readonly movedAt: number; readonly answeredAt: number } | undefined;
+
+  constructor(options: OnlyCopiesOptions) {
+    this.#options = options;
+  }
+
+  /** Why this server should not leave yet. The error is `busy` while another server is fetching the files. */
+  async findLoss(): Promise<ErrorAnswer | undefined> {
+    const began = performance.now();
+    const wait = this.#wait && began - this.#wait.answeredAt < 3 * repeatMs ? this.#wait : undefined;
+    let gap = await this.#findGap();
+    while (gap !== undefined && wait === undefined && performance.now() < began + patienceMs) {
+      await delay(lookMs);
+      gap = await this.#findGap();
+    }
+    if (gap === undefined) return undefined;
+    const { server, files, isFull, mark } = gap;
+    const movedAt = mark === wait?.mark ? wait.movedAt : performance.now();
+    const count = `about ${countText(files, "file")}`;
+    if (performance.now() - movedAt >= stallMsMax[isFull ? "full" : "fetching"]) {
+      this.#wait = undefined;
+      const error = `Only this server has ${count}: ${server} ${isFull ? "is full" : "does not fetch them"}. ` +
+        "Make room there, or add a server. To leave nevertheless, use ring leave --yes, and keep the data folder";
+      return { type: "ERROR", status: 409, error };
+    }
+    // The server does not leave at the end of this pause: the user may have cancelled the command.
+    if (wait !== undefined) await delay(repeatMs);
+    this.#wait = { mark, movedAt, answeredAt: performance.now() };
+    return { type: "ERROR", status: 503, error: `The server ${server} still lacks ${count}`, busy: true };
+  }
+
+  async #findGap(): Promise<Gap | undefined> {
+    const others = this.#options.others();
+    if (others.length === 0 || others.some(({ status }) => status === "alive")) return undefined;
+    const statuses = await Promise.all(others.map((member) => this.#ask(member)));
+    const own = this.#options.status();
+    const counts = statuses.map((status) => countLacking(status, own));
+    const files = Math.min(...counts);
+    const best = own.members.find(({ id }) => id === others[counts.indexOf(files)]?.id);
+    if (files === 0 || best === undefined) return undefined;
+    const isFull = statuses.every((status) => status?.readOnly);
+    // A full server fetches files for its visitors, too.
+    const mark = `${statuses.map((status) => status?.files)} ${isFull ? "" : `${files} ${this.#options.sentChunks()}`}`;
+    return { server: nameOf(best), files, isFull, mark };
+  }
+
+  async #ask({ id, address }: Member): Promise<StatusAnswer | undefined> {
+    const answer = await this.#options.dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax })
+      .catch((error) => log.debug(() => `Cannot ask ${address} for its status: ${String(error)}`));
+    return answer?.type === "STATUS" && answer.id === id ? answer : undefined;
+  }
+}
+
+/** About how many files of this server another one lacks; all of them if it does not answer. */
+function countLacking(other: StatusAnswer | undefined, own: StatusAnswer): number {
+  if (other === undefined || own.files === 0) return own.files;
+  if (other.digest === own.digest || other.completeness?.uncompared.includes(own.id) === false) return 0;
+  return Math.min(own.files, Math.max(1, own.files - other.files, other.completeness?.lacking ?? 0));
+}
