@@ -17,6 +17,7 @@ import { describeFailure } from "./failure.ts";
 import type { CommonSettings } from "./flags/common_flags.ts";
 import { OutputClosedError, printLine, printNote } from "./output.ts";
 import { ProgressBar } from "./progress.ts";
+import type { UnreachedServer } from "../ring/request.ts";
 
 /** The most notes in the object of `--json`. A mirror may run for months. */
 const notesMax = 10_000;
@@ -42,6 +43,8 @@ export class CommandContext extends Remote implements Report {
   onNoConnection: ((error: unknown) => void) | undefined;
   /** Called before a connection is used. If it takes up a new secret, a connection with the former one is closed. */
   onConnection: (() => void) | undefined;
+  /** Present while the servers that have not stored a revocation are collected for the command's last line. */
+  unreached: Map<string, UnreachedServer> | undefined;
   #options: CommonSettings & FoundRing;
   readonly #name: string | undefined;
   readonly #notes: string[] = [];
@@ -58,6 +61,11 @@ export class CommandContext extends Remote implements Report {
     super(remoteOptionsOf(options));
     this.#name = options.name;
     this.#options = options;
+  }
+
+  protected override noteUnreached(servers: readonly UnreachedServer[]): void {
+    if (this.unreached === undefined) return super.noteUnreached(servers);
+    for (const server of servers) this.unreached.set(server.address, server);
   }
 
   /** Whether stdout gets nothing but one JSON object. */

@@ -11,6 +11,8 @@ import { asksFor, reportFailure } from "./failure.ts";
 import { helpText } from "./flags/help.ts";
 import { printText } from "./output.ts";
 import { catchUncaught } from "./uncaught_errors.ts";
+import { describeUnreached } from "../status/unreached.ts";
+import { printable } from "../protocol/records/name.ts";
 
 /** Runs the command of this process, and ends the process. */
 export async function runProcess(): Promise<never> {
@@ -58,7 +60,15 @@ async function runCall(call: RunCall): Promise<ExitCode> {
 
 /** Calls the function of a command. */
 export async function perform({ command, options }: RunCall, context: CommandContext): Promise<Outcome> {
-  using _ = command.reconnects?.(options) ? undefined : context.keepConnection();
+  const isLasting = command.reconnects?.(options);
+  using _ = isLasting ? undefined : context.keepConnection();
   using _questions = context.json ? askOnStderr(() => context.showNotes()) : undefined;
-  return await command.run(context, options);
+  if (isLasting) return await command.run(context, options);
+  const servers = context.unreached = new Map();
+  try {
+    const outcome = await command.run(context, options);
+    return servers.size === 0 ? outcome : { ...outcome, json: { ...outcome.json, unreached: [...servers.values()] } };
+  } finally {
+    if (servers.size > 0) context.warn(printable(describeUnreached([...servers.values()])));
+  }
 }

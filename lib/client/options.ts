@@ -17,6 +17,7 @@ import type {
 } from "../ring/request.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { RateLimit } from "./rate_limit.ts";
+import type { UnreachedServer } from "../ring/request.ts";
 
 /** How to connect. */
 export interface ConnectOptions {
@@ -55,6 +56,8 @@ export interface ConnectOptions {
   readonly madePrivate?: Set<string>;
   /** Gets each sentence about links that a write has moved, ended or brought back. */
   readonly onLinkNews?: (sentence: string) => void;
+  /** Gets the servers that have not stored a write which ends an access (`unreached` in an answer). */
+  readonly onUnreached?: (servers: readonly UnreachedServer[]) => void;
 }
 
 /** The same as a program may give them: the secret can be a text, and the timeout is 10 seconds by default. */

@@ -15,7 +15,8 @@ import { type ConnectOptions, RingClient } from "./client.ts";
 import { connectToFirst } from "./first_answer.ts";
 import { BusyError, RingError } from "./ring_error.ts";
 import { UploadLimit, uploadsMax } from "./upload_limit.ts";
-import type { FileAnswer } from "../ring/request.ts";
+import type { FileAnswer, UnreachedServer } from "../ring/request.ts";
+import { describeUnreached } from "../status/unreached.ts";
 
 /** How long to wait for an answer before the next server of a joined ring is asked, too, in milliseconds. */
 const nextServerMs = 300;
@@ -67,7 +68,7 @@ export class Remote {
   #options: RemoteOptions;
   #connectOptions: Promise<ConnectOptions> | undefined;
   #command: Required<InCommand> | undefined;
-  /** The sentences about links that the command has printed. Parallel writes may each report the same end. */
+  /** The warnings that the command has printed. Parallel writes may each report the same. */
   readonly #warnings = new Set<string>();
   #answering: Address | undefined;
   /** The only server to use, while {@linkcode useServerWithRoom} is in force. */
@@ -185,6 +186,11 @@ export class Remote {
   /** Gets the sentences about the side effects of a write, such as a link that it has ended. A subclass can print them. */
   protected warn(_text: string): void {}
 
+  /** Gets the servers that have not stored a write which ends an access. A subclass can report them later. */
+  protected noteUnreached(servers: readonly UnreachedServer[]): void {
+    this.#warnOnce(describeUnreached(servers));
+  }
+
   #warnOnce(sentence: string): void {
     if (!this.#warnings.has(sentence)) this.warn(printable(sentence));
     if (this.#command !== undefined) this.#warnings.add(sentence);
@@ -301,6 +307,7 @@ export class Remote {
             route: this.#routes.getOrInsert(address, new Route()),
             madePrivate: this.madePrivate,
             onLinkNews: (sentence) => this.#warnOnce(sentence),
+            onUnreached: (servers) => this.noteUnreached(servers),
             signal,
           }).catch((error) => {
             if (!signal.aborted) failed.add(address);

@@ -1,4 +1,7 @@
-/** Tells a client over HTTP about the links that its request has moved or ended. The page shows these sentences. */
+/**
+ * Tells a client over HTTP about the links that its request has moved or ended, and about the servers that have not stored
+ * a revocation. The page shows these sentences.
+ */
 import { andThen } from "../files/problem.ts";
 import { handleFor, type Requester } from "../files/client_changes.ts";
 import { type Reply, withFields } from "./http/reply.ts";

@@ -109,7 +109,7 @@ export async function purge(
   }
   const { members } = await context.status();
   const away = members.filter((member) => !isLive(member)).map(({ address }) => address);
-  if (away.length > 0) {
+  if (away.some((address) => !context.unreached?.has(address))) {
     const what = isFolder ? "files" : "file";
     context.warn(`These servers are not running, and will delete the ${what} when they return: ${away.join(", ")}`);
   }

@@ -473,6 +473,7 @@ const fileOptions = {
   stamp: readStamp,
   copies: readCount,
   unstoredAt: readIds,
+  unreached: listOf(objectOf({ address: readAddress }, { name: readLabel, isFull: readTrue }), membersMax),
   isNew: readBoolean,
   replaced: readCount,
   changed: readChanged,

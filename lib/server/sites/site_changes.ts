@@ -70,6 +70,7 @@ import type { ChangeLists } from "./change_lists.ts";
 import { addDeploy, LastDeploys } from "./deploys.ts";
 import { StagedFiles } from "./staged_files.ts";
 import { StoredPreviews } from "./stored_previews.ts";
+import type { Revocations } from "../access/revocations.ts";
 
 /** About how many bytes the refused files in an answer have at most. */
 const refusedBytesMax = 512 * 1024;
@@ -100,6 +101,7 @@ export interface SiteChangesOptions {
   readonly counter: ChangeCounter;
   readonly objects: ObjectIndex;
   readonly links: LinkEnds;
+  readonly revocations: Revocations;
   readonly privacyKeeper: PrivacyKeeper;
   /** The address by which other servers know the machine of a client. */
   readonly machineOf: (client: string) => string;
@@ -377,7 +379,8 @@ export class SiteChanges {
    */
   #changeTogether(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
     // The links wait until the store has trimmed its versions, which it cannot while these are held.
-    return this.#options.links.handleWrite(changes, (lines) => this.#holdAndChange(lines, deploy));
+    const send = () => this.#options.links.handleWrite(changes, (lines) => this.#holdAndChange(lines, deploy));
+    return this.#options.revocations.handleWrite(changes, send);
   }
 
   async #holdAndChange(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {

@@ -1,0 +1,156 @@
+/**
+ * Revocations: the writes that take a reader's access away. A server that has not stored such a write may still let that
+ * reader in. So the answer names each one that the reader can use, whether it is absent or full.
+ *
+ * | write                                                       | readers  |
+ * | ----------------------------------------------------------- | -------- |
+ * | a new or changed password, `ring private`, a deleted page   | visitors |
+ * | the end of a link                                           | visitors |
+ * | the end of a key or a login, or a new password for a key    | keys     |
+ *
+ * Visitors and guests reach only the servers for visitors. A key may also be used behind a router.
+ */
+import { aclOf } from "../../files/access/private_folders.ts";
+import { currentRequester } from "../../files/client_changes.ts";
+import { folderOf } from "../../files/folder.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { decodeRules } from "../../files/site/path_table.ts";
+import { SiteHeaders } from "../../files/site/site_headers.ts";
+import { decodeKey, keyNameError } from "../../protocol/own_files/access_key.ts";
+import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
+import { isPublished, privacyAfter } from "../../protocol/own_files/privacy.ts";
+import { isHashedName } from "../../protocol/records/hashed_name.ts";
+import { headersName, isHeadersFile, isOwnFile } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import { isLive, type Member } from "../../ring/membership/member.ts";
+import { isRuleFile } from "../../ring/repair/urgency.ts";
+import type { FileAnswer, ListedFile, UnreachedServer } from "../../ring/request.ts";
+import { describeUnreached } from "../../status/unreached.ts";
+import type { Driver } from "../driver.ts";
+
+/** The readers whose access a write ends. */
+type Readers = "visitors" | "keys";
+
+/** A line of a change, or a single write, which may have its body with it. */
+type Line = ListedFile & { readonly body?: Uint8Array | undefined };
+
+/** Dependencies of {@linkcode Revocations}. */
+export interface RevocationsOptions {
+  readonly driver: Driver;
+  readonly isForVisitors: (member: Member) => boolean;
+}
+
+/** Tells the clients of one server which servers their writes have not reached. */
+export class Revocations {
+  readonly #backend: Backend;
+  readonly #options: RevocationsOptions;
+
+  constructor(backend: Backend, options: RevocationsOptions) {
+    this.#backend = backend;
+    this.#options = options;
+  }
+
+  /**
+   * Sends a write. Its answer gets `unreached` if it ends an access. It keeps `unstoredAt` only for the files of a site,
+   * and the servers for visitors.
+   */
+  async handleWrite(lines: readonly Line[], send: () => Promise<FileAnswer>): Promise<FileAnswer> {
+    const { driver: { node }, isForVisitors } = this.#options;
+    const client = currentRequester();
+    const isTold = client !== undefined && !client.isGuest && node.members.length > 1;
+    const readers = isTold ? this.#readersOf(lines) : undefined;
+    const { unstoredAt = [], ...answer } = await send();
+    if (!isTold || answer.status >= 300 || (readers === undefined && unstoredAt.length === 0)) return answer;
+    const lacking = this.#backend.status().members.filter((one) => !isLive(one) || unstoredAt.includes(one.id));
+    const unreached = lacking.filter((one) => readers === "keys" || (readers === "visitors" && isForVisitors(one)))
+      .map(({ address, name, ...one }): UnreachedServer => ({
+        address,
+        ...(name !== undefined && { name }),
+        ...(unstoredAt.includes(one.id) && { isFull: true }),
+      }));
+    if (unreached.length > 0) client.linkNews?.push(describeUnreached(unreached));
+    const isDeploy = answer.type === "CHANGE" && lines.some(({ name }) => !isOwnFile(name) && node.isFirstFile(name));
+    const ids = isDeploy ? lacking.filter((one) => isLive(one) && isForVisitors(one)).map(({ id }) => id) : [];
+    return { ...answer, ...(ids.length > 0 && { unstoredAt: ids }), ...(unreached.length > 0 && { unreached }) };
+  }
+
+  #readersOf(lines: readonly Line[]): Readers | undefined {
+    const ends = lines.flatMap((line) => isOwnFile(line.name) ? this.#endOfAccess(line) ?? [] : []);
+    if (ends.includes("keys")) return "keys";
+    const closes = ends.length > 0 || this.#closesFolders(lines) ||
+      lines.some((line) => this.#makesPrivate(line) || this.#changesPassword(line)) || this.#deletesPage(lines);
+    return closes ? "visitors" : undefined;
+  }
+
+  /** The readers of a key, a link or a login that a line ends. */
+  #endOfAccess({ name, sha256 }: Line): Readers | undefined {
+    if (name.startsWith(ownNames.logins)) return sha256 === undefined ? "keys" : undefined;
+    const keyName = name.slice(ownNames.keys.length);
+    const before = name.startsWith(ownNames.keys) && keyNameError(keyName) === undefined
+      ? this.#fileOf(name)
+      : undefined;
+    if (before === undefined || before.sha256 === sha256) return undefined;
+    const bytes = this.#bytesOf(before);
+    return bytes && decodeKey(keyName, new TextDecoder().decode(bytes))?.isLink ? "visitors" : "keys";
+  }
+
+  #closesFolders(lines: readonly Line[]): boolean {
+    const before = this.#backend.privacy.now;
+    const after = privacyAfter(before, lines);
+    if (!after.isPrivate) return false;
+    return !before.isPrivate || (before.published ?? []).some((place) => !after.published?.includes(place));
+  }
+
+  /** Whether a line marks a public file as private, or a public folder with files. */
+  #makesPrivate(line: Line): boolean {
+    if (line.more === undefined || line.sha256 === undefined || aclOf(line) !== "private") return false;
+    const [place, before] = [placeOf(line.name), this.#fileOf(line.name)];
+    if (place === undefined || aclOf(before) === "private" || !isPublished(this.#backend.privacy.now, place)) {
+      return false;
+    }
+    if (place === line.name) return before !== undefined;
+    return this.#options.driver.read((store) => store.scan({ prefix: place, limit: 1, tombstones: false })).length > 0;
+  }
+
+  /** Whether a `_headers` shuts out somebody whom the last one has let in. */
+  #changesPassword(line: Line): boolean {
+    const { name, sha256 } = line;
+    if (sha256 === undefined || !isHeadersFile(name)) return false;
+    const former = this.#fileOf(name);
+    if (former?.sha256 === sha256 || (name !== headersName && !isPublished(this.#backend.privacy.now, name))) {
+      return false;
+    }
+    const [old, next] = [former && this.#bytesOf(former), line.body ?? this.#bytesOf({ sha256 })];
+    // A full server may lack the new content.
+    if (next === undefined) return line.size !== 0;
+    const [before, after] = [old ?? new Uint8Array(), next].map((bytes) => new SiteHeaders(decodeRules(bytes)));
+    return after?.protectedPaths.some((path) => {
+      const [was, is] = [before?.protectionOf(path)?.users, after.protectionOf(path)?.users ?? []];
+      return was === undefined || was.some((user) => !is.includes(user));
+    }) ?? false;
+  }
+
+  /** Whether a file of the site is deleted. A renamed one stays public, and so does an asset with a hash in its name. */
+  #deletesPage(lines: readonly Line[]): boolean {
+    const privacy = this.#backend.privacy.now;
+    if (privacy.site === undefined) return false;
+    const inSite = lines.filter(({ name }) => isPublished(privacy, name) && !isRuleFile(name));
+    const staying = new Set(inSite.map(({ sha256 }) => sha256));
+    return inSite.some(({ name, sha256 }) =>
+      sha256 === undefined && !isHashedName(name) && folderOf(this.#backend, name).hasRecords &&
+      !staying.has(this.#fileOf(name)?.sha256 ?? "")
+    );
+  }
+
+  #fileOf(name: string): FileRecord | undefined {
+    const record = this.#options.driver.look(name.normalize());
+    return record?.deleted ? undefined : record;
+  }
+
+  /** A small body on this server's disk. */
+  #bytesOf({ sha256 }: Pick<FileRecord, "sha256">): Uint8Array | undefined {
+    const body = this.#backend.openBody(sha256);
+    body?.close();
+    return body?.bytes;
+  }
+}

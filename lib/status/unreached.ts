@@ -1,0 +1,13 @@
+/** The sentence about the servers that have not stored a revocation (`lib/server/access/revocations.ts`). */
+import { localAddressOf } from "../ring/address.ts";
+import type { UnreachedServer } from "../ring/request.ts";
+
+/** For example `attic (10.0.0.1:4043, offline) has not stored this change: …`. */
+export function describeUnreached(servers: readonly UnreachedServer[]): string {
+  const names = servers.map(({ name, address, isFull }) => {
+    const [at, state] = [localAddressOf(address), isFull ? "full" : "offline"];
+    return name === undefined ? `${at} (${state})` : `${name} (${at}, ${state})`;
+  });
+  return `${names.join(", ")} ${names.length === 1 ? "has" : "have"} not stored this change: ` +
+    "readers who have lost access may still get in there";
+}
