@@ -11,7 +11,7 @@ import { asksFor, reportFailure } from "./failure.ts";
 import { helpText } from "./flags/help.ts";
 import { printText } from "./output.ts";
 import { catchUncaught } from "./uncaught_errors.ts";
-import { describeUnreached } from "../status/unreached.ts";
+import { describeUnreached } from "../protocol/unreached.ts";
 import { printable } from "../protocol/records/name.ts";
 
 /** Runs the command of this process, and ends the process. */

@@ -16,7 +16,7 @@ import { connectToFirst } from "./first_answer.ts";
 import { BusyError, RingError } from "./ring_error.ts";
 import { UploadLimit, uploadsMax } from "./upload_limit.ts";
 import type { FileAnswer, UnreachedServer } from "../ring/request.ts";
-import { describeUnreached } from "../status/unreached.ts";
+import { describeUnreached } from "../protocol/unreached.ts";
 
 /** How long to wait for an answer before the next server of a joined ring is asked, too, in milliseconds. */
 const nextServerMs = 300;
@@ -67,7 +67,7 @@ export interface EachOptions<Item, Result> {
 export class Remote {
   #options: RemoteOptions;
   #connectOptions: Promise<ConnectOptions> | undefined;
-  #command: Required<InCommand> | undefined;
+  #command: (InCommand & Required<Pick<InCommand, "command" | "what">>) | undefined;
   /** The warnings that the command has printed. Parallel writes may each report the same. */
   readonly #warnings = new Set<string>();
   #answering: Address | undefined;
@@ -107,8 +107,8 @@ export class Remote {
   }
 
   /** Begins a command that writes. The log shows it as `what`, such as `sync site/`. */
-  beginCommand(what: string): void {
-    this.#command = { command: commandId(Date.now()), what: shortenWhat(what) };
+  beginCommand(what: string, { forPreview = false } = {}): void {
+    this.#command = { command: commandId(Date.now()), what: shortenWhat(what), ...(forPreview && { forPreview }) };
     this.#warnings.clear();
     // A connection belongs to the command in which it was opened.
     this.#closeKept();
@@ -234,6 +234,21 @@ export class Remote {
     }
   }
 
+  /** As {@linkcode ask}, for a request about older versions. If the server is full and refuses it, asks another one. */
+  async askOrStandIn<T>(request: (client: RingClient) => Promise<T>): Promise<T> {
+    try {
+      return await this.ask(request);
+    } catch (error) {
+      const addresses = error instanceof RingError && error.kind === "unavailable"
+        ? standInsOf(await this.status())
+        : [];
+      if (addresses.length === 0) throw error;
+      const client = await this.#connectToAny(addresses);
+      this.noteConnection(client);
+      return await request(client).finally(() => client.close());
+    }
+  }
+
   /**
    * Uses the other server with the most room, until the result is disposed of. Call this if there was no room for these
    * files. Returns `undefined` if the user has named the server, or no other one can help.
@@ -261,13 +276,17 @@ export class Remote {
   }
 
   async #findAnswering(addresses: readonly Address[]): Promise<Address> {
+    const client = await this.#connectToAny(addresses);
+    client.close();
+    return client.address;
+  }
+
+  async #connectToAny(addresses: readonly Address[]): Promise<RingClient> {
     const options = await this.connectOptions();
-    const client = await connectToFirst(addresses, {
+    return await connectToFirst(addresses, {
       connect: (address, signal) => RingClient.connect(address, { ...options, signal }),
       delayMs: nextServerMs,
     });
-    client.close();
-    return client.address;
   }
 
   /** The options for connections to any server of the ring. Throws what `readOptions` throws. */

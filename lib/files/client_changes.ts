@@ -28,6 +28,8 @@ export interface Requester extends Origin {
   readonly computerId?: string | undefined;
   /** Whether it has a link: its files are only data (`lib/protocol/records/guest_files.ts`). */
   readonly isGuest?: boolean;
+  /** Whether its command makes a preview. */
+  readonly forPreview?: true;
   /** Gets the sentences about the links that its writes have moved or ended, and the servers that they have missed. */
   readonly linkNews?: string[];
 }

@@ -78,7 +78,10 @@ export async function restoreVersion(
  */
 export async function purgeFile(
   backend: PastBackend,
-  { item }: Extract<HistoryRequest, { type: "PURGE" }>,
+  { item, isPreviewed }: Extract<HistoryRequest, { type: "PURGE" }> & {
+    /** Whether a preview has a file of this name. */
+    readonly isPreviewed?: () => Promise<boolean>;
+  },
 ): Promise<FileAnswer> {
   const type = "PURGE";
   if (nameForms(item).some((form) => isLongerThan(purgedFolder + form, nameBytesMax))) {
@@ -91,12 +94,14 @@ export async function purgeFile(
   const marked = await markPurged(backend, { name: item });
   if (marked.status >= 400) return { ...marked, type, item };
   if (!isKnown) {
+    if (await isPreviewed?.()) return { ...marked, type, item };
     return { type, item, status: 404, error: "There is no such file, and no older version of it" };
   }
   const { answer } = await backend.request({ type: "DELETE", item });
   if (answer.status >= 400 && answer.status !== 404) return { ...answer, type };
-  const { linkNews } = answer;
-  return { ...await markPurged(backend, { name: item }), type, item, ...(linkNews && { linkNews }) };
+  const { linkNews, unreached } = answer;
+  const news = { ...(linkNews && { linkNews }), ...(unreached && { unreached }) };
+  return { ...await markPurged(backend, { name: item }), type, item, ...news };
 }
 
 /** Marks a name as purged, in all its Unicode forms. With `before`, only its older records are purged. */

@@ -137,7 +137,7 @@ export async function send(
   }
 }
 
-/** The sentences about links that have moved or ended since the last call, each after a full stop. */
+/** The server's sentences about links and unreached servers since the last call, each after a full stop. */
 export function takeLinkNews(): string {
   const { dataset } = document.body;
   const { news = "" } = dataset;

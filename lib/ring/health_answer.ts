@@ -179,6 +179,10 @@ export interface Condition {
   /** The URL of its site port, and its `--site-url`. Absent without HTTP, and in older releases. */
   readonly site?: { readonly web: string; readonly siteUrl?: string };
   readonly siteLooks?: readonly SiteLook[];
+  /** The site ports of live members that it has tried twice, and has never reached. */
+  readonly neverReached?: readonly Pick<SiteLook, "server" | "port">[];
+  /** The mounted folders whose stores have failed for minutes, and since when the first of them does. */
+  readonly failingMounts?: { readonly since: number; readonly count: number; readonly names: readonly string[] };
   /** The names of its lasting flags, and the flags of an earlier start that it lacks. */
   readonly flags?: readonly string[];
   readonly missingFlags?: readonly MissingFlag[];
@@ -198,6 +202,7 @@ export const problemKinds = [
   "gone",
   "left",
   "closed",
+  "mount",
   "missing",
   "partial",
   "unsaved",
@@ -273,6 +278,8 @@ export interface Holding {
   readonly refusesComputers?: true;
   /** Whether another server reaches its site port. Absent if none that answers ever has. */
   readonly isSiteOpen?: boolean;
+  /** Its site port, if others have tried it, and none has ever reached it. A firewall may allow only visitors. */
+  readonly unreachedPort?: number;
   /** Its room for more files, if it has reported that. */
   readonly freeBytes?: number;
   /** The names of its lasting flags, if it has reported them. */

@@ -361,6 +361,7 @@ export class ServerParts {
       this.backend.domains,
       this.backend.links,
       this.backend.mirrors,
+      this.backend.mountWatch,
       ...computerKeeper === undefined ? [] : [computerKeeper, computerKeeper.disclosures, computerKeeper.secretUses],
       this.#names,
       ...this.#staging.jobs,

@@ -21,6 +21,7 @@ const ofServer: Readonly<Record<string, (server: Holding, key: string) => string
   gone: ({ name }) => `${name} is back`,
   left: ({ name }) => `${name} is back`,
   closed: ({ name }) => `The site port of ${name} is open again`,
+  mount: ({ name }) => `${name} can use the stores of its mounted folders again`,
   lost: ({ name }) => `${name} has no lost files any more`,
   unserved: ({ name }) => `${name} sends all files of the site again`,
   unsaved: ({ name }) => `${name} has saved the changes of the site`,

@@ -29,7 +29,14 @@ import { isLive } from "./members.ts";
 import { findForgottenFiles, findPartialLists } from "./missing_files.ts";
 import * as words from "./problem_words.ts";
 import { nameOf } from "./problem_words.ts";
-import { describeSitePort, findClosedPort, findDueProblems, withSiteDown } from "./site_problems.ts";
+import {
+  describeSitePort,
+  findClosedPort,
+  findDueProblems,
+  findFailingMounts,
+  findUnreachedPort,
+  withSiteDown,
+} from "./site_problems.ts";
 import { formatDuration } from "./units.ts";
 
 /**
@@ -80,6 +87,7 @@ export function healthOf(facts: HealthFacts): Health {
     ...servers.filter((server) => !hasAnswered(server)).map((server) => findGone(server, facts)),
     ...answered.flatMap((server) => [...findLacks(server, servers), ...findReportedProblems(server, facts)]),
     ...answered.flatMap((server) => [...findClosedPort(server, facts), ...findDueProblems(server)]),
+    ...answered.flatMap(findFailingMounts),
     ...findDifference(facts),
     ...findUnwatched(servers),
     ...findFolderProblems(listed, facts),
@@ -94,7 +102,11 @@ export function healthOf(facts: HealthFacts): Health {
     dismissed: distinct.length - problems.length,
     dismissedKeys: [...allKeys.difference(new Set(problems.map(keyOf)))],
     allClears: findAllClears(listed, facts),
-    servers: servers.map((server) => ({ ...holdingOf(server, servers), ...describeSitePort(server, facts) })),
+    servers: servers.map((server) => ({
+      ...holdingOf(server, servers),
+      ...describeSitePort(server, facts),
+      ...findUnreachedPort(server, facts),
+    })),
     ...(copies !== undefined && { copies }),
   };
 }

@@ -71,6 +71,34 @@ export function describeSitePort(server: SeenServer, facts: HealthFacts): Pick<H
   return looks.length === 0 ? {} : { isSiteOpen: looks.some(({ isOpen }) => isOpen) };
 }
 
+/** The site port of a server for visitors, if the others have tried it, and none has ever reached it. */
+export function findUnreachedPort(server: SeenServer, facts: HealthFacts): Pick<Holding, "unreachedPort"> {
+  const reports = facts.servers.flatMap(({ status }) => status?.condition?.neverReached ?? []);
+  const { port } = reports.find((report) => report.server === server.member.id) ?? {};
+  const isNews = port !== undefined && facts.hasSite && server.status !== undefined &&
+    looksAt(server, facts).length === 0;
+  return isNews ? { unreachedPort: port } : {};
+}
+
+/** The problem of a server whose mounted folders fail. */
+export function findFailingMounts(about: SeenServer): Found[] {
+  const { since, count = 0, names = [] } = about.status?.condition?.failingMounts ?? {};
+  if (since === undefined || about.status?.id !== about.member.id) return [];
+  return [{
+    kind: "mount",
+    about,
+    since,
+    names,
+    mark: since,
+    title: `${nameOf(about.member)} cannot use the store of ${countText(count, "mounted folder")}`,
+    risk: "Requests for the files there fail.",
+    steps: [
+      "Check the store, and its access key. The server's log has the error: `journalctl -u ring`",
+      "If the store is gone for good: `ring unmount FOLDER/`",
+    ],
+  }];
+}
+
 /** If no server for visitors answers, the problem of the last one says so, and comes first. */
 export function withSiteDown(problems: readonly Found[], facts: HealthFacts): readonly Found[] {
   const { servers, hasSite, now } = facts;

@@ -215,7 +215,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a staged file that looks like a preview can be published",
     rule: "hashes",
     file: "lib/files/change.ts",
-    find: ", more: contentFacts };",
+    find: ", more: withFacts(contentFacts, need) };",
     replace: " };",
   },
   {

@@ -27,6 +27,12 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
   [{ condition: { since, isRepairing: true } }, "behind", "b:4043 is repairing damaged files", 1],
   [{ completeness: lacks("z", 7) }, "missing", "About 7 files never came from a server that is forgotten now", 1],
   [{ condition: { since, lost } }, "lost", "b:4043 has lost 30 files", 1],
+  [
+    { condition: { since, failingMounts: { since: 1, count: 1, names: ["films/"] } } },
+    "mount",
+    "b:4043 cannot use the store of 1 mounted folder",
+    2,
+  ],
   [{ readOnly: true }, "full", "b:4043 is full, and takes no new files", 2],
   [
     { condition: { since, clock: { seconds: 7200, side: "behind" } } },

@@ -42,7 +42,13 @@ interface Scene {
 function testOnFullDisk(name: string, test: (scene: Scene) => void | Promise<void>): void {
   testInDirectory(name, (directory) =>
     visit(directory, async (store) => {
-      const previews = { areRead: true, has: () => false, noteStaged() {} };
+      const previews = {
+        areRead: true,
+        has: () => false,
+        evictOldest: () => false,
+        isEvicted: () => false,
+        noteStaged() {},
+      };
       store.abandoned.needs.users = { previews, commands: { isRunning: (id) => id === running, noteStaged() {} } };
       const [photo, films] = [randomBytes(size), new Array<FileRecord>()];
       await put(store, "photo", photo);

@@ -173,7 +173,7 @@ async function assertIsSite(
  */
 async function compareAndSync(context: CommandContext, wanted: PlacedSync, watched?: WatchedFolder): Promise<Outcome> {
   const { folder, prefix, dryRun, preview } = wanted;
-  context.beginCommand(`sync ${folder}${prefix === "" ? "" : ` --to ${prefix}`}`);
+  context.beginCommand(`sync ${folder}${prefix === "" ? "" : ` --to ${prefix}`}`, { forPreview: preview });
   const changedAt = watched?.changedAt ?? 0;
   // `--verbose` and `--json` name every file that is kept.
   const needsAll = wanted.changesRules || wanted.deletesPrivate || context.isVerbose || context.json;

@@ -68,6 +68,11 @@ export function holdingLines({ servers, copies }: Health): string[] {
     ),
     ...servers.filter(({ has }) => has !== "everything").map(({ name, text }) => `server   ${name}: ${text}`),
     `copies   ${count} the least safe file`,
+    ...servers.flatMap(({ name, unreachedPort: port }) =>
+      port === undefined
+        ? []
+        : `note     no other server has ever reached port ${port} of ${name}. If visitors cannot either, open it in the firewall`
+    ),
   ];
 }
 

@@ -106,6 +106,8 @@ const factChoice: Choice<Facts> = {
   restores: false,
   sender: false,
   isContent: false,
+  following: false,
+  forPreview: false,
   stagedAgainBy: false,
 };
 

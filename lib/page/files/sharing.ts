@@ -2,7 +2,7 @@
 import type { Share, SharedPlace } from "../../protocol/http_replies.ts";
 import { topOf } from "../../protocol/records/name.ts";
 import { home } from "../addresses.ts";
-import { call } from "../command.ts";
+import { call, takeLinkNews } from "../command.ts";
 import { icon } from "../controls/icon.ts";
 import { linkLine } from "../controls/link_line.ts";
 import { element, setText } from "../shared/element.ts";
@@ -162,7 +162,7 @@ export async function openSharing(
         }.`
         : action === "relink"
         ? `The link for ${label} now opens ${place}, at its old address.`
-        : `The share with ${label} has ended.`,
+        : `The share with ${label} has ended${takeLinkNews()}.`,
     );
     close.focus();
     await (loading = load());
@@ -459,7 +459,8 @@ function accessLine(place: string, onChange: () => Promise<void>) {
     const warning = `${server} was started with --private: its next start makes the ring private again.`;
     const names = `${secrets.slice(0, 5).join(", ")}${secrets.length > 5 ? " and more" : ""}`;
     const kept = `These may be secrets, and stay private: ${names}.`;
-    setText(problem, [server && warning, names && kept].filter(Boolean).join(" "));
+    const news = takeLinkNews().slice(". ".length);
+    setText(problem, [server && warning, names && kept, news && `${news}.`].filter(Boolean).join(" "));
     await onChange();
   });
   const label = place === "" ? "Keep all files private" : "Keep this folder private";

@@ -1,6 +1,6 @@
 /** "Who has access": a dialog that lists all that can get into the ring, each with the way to end it. */
 import { type AccessRow, describeAccess } from "../../status/access.ts";
-import { call } from "../command.ts";
+import { call, takeLinkNews } from "../command.ts";
 import { ask } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
 import { element } from "../shared/element.ts";
@@ -68,7 +68,9 @@ export async function showAccess(): Promise<void> {
     if (asks && await ask({ title: `${verb} ${name}?`, text, confirm: verb }) === undefined) return;
     const answer = await call(path, { [parameter]: row.name });
     const lines = "json" in answer && "lines" in answer.json ? answer.json.lines : [];
-    const outcome = "error" in answer ? `Not ended: ${answer.error}` : `The access of ${name} has ended.`;
+    const outcome = "error" in answer
+      ? `Not ended: ${answer.error}`
+      : `The access of ${name} has ended${takeLinkNews()}.`;
     result.replaceChildren(
       ...[outcome, ...lines].map((line) =>
         element("p", line.startsWith(" ") ? { class: "reason" } : {}, withCode(line))

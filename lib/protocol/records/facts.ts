@@ -165,6 +165,9 @@ export interface Facts {
    * whatever they look like: a preview may name any hash.
    */
   readonly isContent?: true | undefined;
+  /** Only in the staging area: the bytes that its command has yet to upload, and whether that makes a preview. */
+  readonly following?: number | undefined;
+  readonly forPreview?: true | undefined;
   /** Only in the staging area of one store: the last commands that have staged the same bytes after `command`. */
   readonly stagedAgainBy?: readonly string[] | undefined;
   /** Whether the file is in a bucket. Only lists for clients have this; `etag` is then the tag from the bucket. */
@@ -218,6 +221,8 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     executable: readTrue,
     series: readSeries,
     isContent: readTrue,
+    following: readCount,
+    forPreview: readTrue,
     stagedAgainBy: listOf(readCommand, factsBytesMax),
     mounted: readTrue,
   } satisfies { readonly [Key in keyof Facts]-?: Reader<Facts[Key]> },

@@ -42,7 +42,7 @@ const readCommandId = textThat(isCommandId, "the ID of a command: 10 letters and
 const readWhat = textUpTo(whatBytesMax);
 
 /** The fields of a write that name the command to which it belongs. */
-export const inCommand = { command: readCommandId, what: readWhat };
+export const inCommand = { command: readCommandId, what: readWhat, forPreview: readTrue };
 
 /** Reads where a page of a plan ends: a name, or a stamp and a name. */
 const readPlanPlace = textUpTo(nameBytesMax + 64);

@@ -450,7 +450,7 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
         visited: readIds,
         size: readBodySize,
       },
-      { label: readDigest, isInParts: readTrue },
+      { label: readDigest, isInParts: readTrue, following: readCount, forPreview: readTrue },
     ),
   ],
   ["FETCH", objectOf({ type: oneOf(["FETCH"]), sha256: readDigest }, { offset: readCount })],

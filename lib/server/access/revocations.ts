@@ -25,7 +25,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import { isLive, type Member } from "../../ring/membership/member.ts";
 import { isRuleFile } from "../../ring/repair/urgency.ts";
 import type { FileAnswer, ListedFile, UnreachedServer } from "../../ring/request.ts";
-import { describeUnreached } from "../../status/unreached.ts";
+import { describeUnreached } from "../../protocol/unreached.ts";
 import type { Driver } from "../driver.ts";
 
 /** The readers whose access a write ends. */

@@ -118,6 +118,8 @@ export class HistoryAnswers {
   /** Asks first whether the file may be deleted, as a purge begins with the older versions. */
   async #purge(ask: Extract<HistoryRequest, { type: "PURGE" }>): Promise<FileAnswer> {
     const deletion = await this.#backend.permissions.ofChange([{ name: ask.item }]);
-    return "status" in deletion ? { type: ask.type, item: ask.item, ...deletion } : await purgeFile(this.#backend, ask);
+    if ("status" in deletion) return { type: ask.type, item: ask.item, ...deletion };
+    const isPreviewed = () => this.#backend.siteChanges.previews.hasFile(ask.item);
+    return await purgeFile(this.#backend, { ...ask, isPreviewed });
   }
 }

@@ -17,6 +17,8 @@ import { fetchPieces, mayHaveBase } from "./fetch_pieces.ts";
 import { GrowingBody } from "./growing_body.ts";
 import type { PartialBodies } from "./partial_bodies.ts";
 import type { PieceLists } from "./piece_lists.ts";
+import { factsOf } from "../../protocol/records/facts.ts";
+import { needOf } from "../../storage/space/staged_need.ts";
 
 /**
  * How long a source may stall while it sends a fetched body, in milliseconds: its disk may be slow, and TCP needs a
@@ -119,8 +121,8 @@ export class BodyFetches {
 
   #newBody({ record, isVersion }: FetchTask): GrowingBody {
     const isList = isStaged(record.name) && !isContent(record);
-    const [following, isInParts] = [isVersion ? Infinity : 0, isPart(record)];
-    return new GrowingBody(this.#options.store, { size: record.size, following, isInParts, isList });
+    const need = isVersion ? { following: Infinity } : isStaged(record.name) ? needOf(factsOf(record)) : {};
+    return new GrowingBody(this.#options.store, { size: record.size, ...need, isInParts: isPart(record), isList });
   }
 
   /** Returns whether to ask the sources once more, after a pause. */

@@ -38,6 +38,8 @@ import { GrowingBody, type StoredBody } from "./growing_body.ts";
 import { PartialBodies } from "./partial_bodies.ts";
 import { PieceLists } from "./piece_lists.ts";
 import { openRemoteBody } from "./remote_body.ts";
+import type { StagedNeed } from "../../storage/space/staged_need.ts";
+import { needAtOthers } from "./announced_need.ts";
 
 /**
  * How long a record waits for the upload of its body to begin, in milliseconds. Record and body arrive on two
@@ -65,8 +67,11 @@ export interface Upload {
   /** Identifies the upload in the whole ring. */
   readonly name: string;
   readonly size: number;
-  /** See `NewBody.following`. Only the first server knows it: the others have to store what that one has accepted. */
+  /** See `NewBody`. */
   readonly following?: number | undefined;
+  readonly forPreview?: true | undefined;
+  /** The need for the next server. */
+  readonly passed?: StagedNeed;
   readonly isInParts?: boolean | undefined;
   /** The servers that have the body or are receiving it; none, if it comes from a client. */
   readonly visited: readonly MemberId[];
@@ -145,7 +150,8 @@ export class BodyTransfers {
       // Refuses before a byte is read, or sent to the next server.
       const rest = size - (transfer?.offset ?? 0);
       if (!store.canHold({ size: rest, following, isInParts })) throw fullError("write a body");
-      const fresh = { name: upload, size, following, isInParts };
+      const passed = needAtOthers(store, { size: rest, following });
+      const fresh = { name: upload, size, following, forPreview: passed.forPreview, isInParts, passed };
       if (transfer) return await this.#receiveTransfer(chunks, { ...fresh, transfer });
       return { ...await this.receive(chunks, { ...fresh, visited: [] }), upload };
     }
@@ -183,7 +189,7 @@ export class BodyTransfers {
   /** @throws {PatchError} If the kept part has another size than the client expects, or the body another hash. */
   async #receiveTransfer(
     chunks: AsyncIterable<Uint8Array>,
-    { transfer, ...fresh }: Pick<Upload, "name" | "size" | "following" | "isInParts"> & { transfer: Transfer },
+    { transfer, ...fresh }: Omit<Upload, "visited"> & { transfer: Transfer },
   ): Promise<ReceivedBody> {
     const { label, offset, sha256, connection: source } = transfer;
     const part = offset === 0 ? undefined : this.#partialBodies.find(label);
@@ -201,7 +207,7 @@ export class BodyTransfers {
    * the store fails.
    */
   receive(chunks: AsyncIterable<Uint8Array>, upload: Upload, part?: GrowingBody): Promise<StoredBody> {
-    const { name, size, following, isInParts } = upload;
+    const { name, size, following, forPreview, isInParts } = upload;
     if (size === 0) {
       this.#partialBodies.abandon(name);
       this.#sendNothing(upload);
@@ -209,7 +215,7 @@ export class BodyTransfers {
     }
     if (upload.label !== undefined) this.#partialBodies.dropFile(upload.label);
     const isRead = this.#receivers(upload).length > 0;
-    const body = part ?? new GrowingBody(this.#options.store, { isRead, size, following, isInParts });
+    const body = part ?? new GrowingBody(this.#options.store, { isRead, size, following, forPreview, isInParts });
     const received = this.#receive(chunks, body, upload);
     const arrival = { upload, body, received, isAwaited: false };
     this.#arrivals.set(name, arrival);
@@ -327,7 +333,7 @@ export class BodyTransfers {
         log.debug(() => `sent BODY of ${size} bytes to ${address}`);
         const head = { type: "BODY", from: self, to: id, upload: name, visited, size } as const;
         const more = { ...optional("label", upload.label), ...(upload.isInParts && { isInParts: true as const }) };
-        next.connection.send(encodeRequest({ ...head, ...more })).catch(() => {});
+        next.connection.send(encodeRequest({ ...head, ...more, ...upload.passed })).catch(() => {});
         next.connection.sendBody(size, body.chunks()).then(() => connections.keep(next), (error) => {
           log.debug(() => `cannot send the rest of a BODY to ${address}: ${String(error)}`);
           next[Symbol.dispose]();

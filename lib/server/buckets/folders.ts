@@ -32,6 +32,7 @@ import { Turns } from "../../runtime/turn.ts";
 import { describeProtection, refusalForLack } from "../answers/room_refusals.ts";
 import type { ServerBackend, ServerBackendOptions } from "../backend.ts";
 import { askOn } from "../peers/dialler.ts";
+import { MountWatch } from "./mount_watch.ts";
 import { type KeptObject, MountedFolder } from "./mounted_folder.ts";
 import { UploadSlots } from "./upload_slots.ts";
 
@@ -76,6 +77,7 @@ type FolderParts = Pick<ServerBackendOptions, "driver" | "transfers" | "dialler"
 export class Folders {
   /** All files that are not in a mounted folder. */
   readonly ring: RingFiles;
+  readonly watch: MountWatch = new MountWatch(() => this.#current.values());
   readonly #options: FolderParts;
   readonly #kept = new ByteCache<KeptObject>(keptBytesMax);
   readonly #slots = new UploadSlots();

@@ -39,6 +39,9 @@ import { findFolderConflict, isAmbiguous } from "./key_rules.ts";
 import type { UploadSlots } from "./upload_slots.ts";
 import { WriteQueues } from "./write_queues.ts";
 
+/** The errors that may concern all files of a store. */
+const storeFaults: readonly string[] = ["unavailable", "noBucket", "refused", "clock"];
+
 /** How many uploads wait for their PUT request at most, and for how long, in milliseconds. */
 const heldMax = 64;
 const heldMsMax = 60_000;
@@ -100,6 +103,8 @@ export class MountedFolder implements ServedFolder {
   readonly #held = new Map<string, HeldUpload>();
   readonly #writes = new WriteQueues();
   #lastUpload = 0;
+  /** Present while the last request has failed because of the store; `since` is in milliseconds since 1970. */
+  failing: { readonly since: number; readonly reason: string } | undefined;
   /** The last request that the store did not answer. */
   #failure: { readonly error: MountError; readonly at: number } | undefined;
 
@@ -387,9 +392,14 @@ export class MountedFolder implements ServedFolder {
     const { error: last, at = -Infinity } = this.#failure ?? {};
     if (last !== undefined && performance.now() < at + pauseMs) throw last;
     try {
-      return await ask(bucket);
+      const result = await ask(bucket);
+      this.failing = undefined;
+      return result;
     } catch (cause) {
       const error = this.asMountError(cause);
+      if (cause instanceof BucketError && storeFaults.includes(cause.kind)) {
+        this.failing = { since: this.failing?.since ?? Date.now(), reason: error.message };
+      }
       const isSilent = cause instanceof BucketError && cause.kind === "unavailable" && cause.status === undefined;
       if (isSilent) this.#failure = { error, at: performance.now() };
       throw error;

@@ -34,7 +34,7 @@ export interface OwnConditionOptions {
   readonly driver: Driver;
   readonly notes: HealthNotes;
   readonly flags: LastingFlags;
-  readonly backend: Pick<ServerBackend, "look" | "domains" | "siteState">;
+  readonly backend: Pick<ServerBackend, "look" | "domains" | "siteState" | "mountWatch">;
   readonly minCopies: number | undefined;
   readonly pauseMs?: number | undefined;
   readonly scrub: Pick<Scrub, "isRepairing">;
@@ -127,6 +127,7 @@ export class OwnCondition implements Job {
     const domains = readDomainCondition(backend.domains, this.#notes);
     const [dropped, unserved] = [this.#readDropped(), this.#readUnserved()];
     const hasUnsavedRecords = backend.siteState !== "whole" && store.dueSpace?.isUnsaved === true;
+    const failingMounts = backend.mountWatch.condition;
     const aheadMs = 1000 * Math.round(node.wrongClockMs / 1000);
     const side = aheadMs > 0 ? "ahead of" : "behind";
     const clock = aheadMs !== 0 && { seconds: Math.abs(aheadMs) / 1000, side } as const;
@@ -154,6 +155,7 @@ export class OwnCondition implements Job {
       lost?.lastAt,
       rebuiltAt,
       hasUnsavedRecords || "",
+      failingMounts?.count,
       dropped?.lastAt,
       ...certificates.map(({ hosts }) => hosts),
       ...Object.values(domains).map((fact) => JSON.stringify(fact)),
@@ -176,6 +178,7 @@ export class OwnCondition implements Job {
       ...(lost && { lost }),
       ...(dropped && { dropped }),
       ...(unserved && { unserved }),
+      ...(failingMounts && { failingMounts }),
       ...(hasUnsavedRecords && { hasUnsavedRecords }),
       ...(driver.reserve.isHoldingBack && { siteReserveBytes: driver.reserve.bytes }),
       ...(rebuiltAt !== undefined && { rebuiltAt }),

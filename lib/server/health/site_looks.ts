@@ -26,6 +26,9 @@ const lookMs = 60_000;
 const answerMsMax = 5000;
 const closedMsMax = 5 * 60_000;
 
+/** A port that was never open is tried again after so many milliseconds: its server may only just have started. */
+const secondLookMs = 5000;
+
 const log = logger("server");
 
 /** Dependencies and settings of {@linkcode SiteLooks}. */
@@ -66,14 +69,19 @@ export class SiteLooks implements Job {
   }
 
   /** The part of this server's condition. */
-  get condition(): Pick<Condition, "site" | "siteLooks"> {
+  get condition(): Pick<Condition, "site" | "siteLooks" | "neverReached"> {
     const { site, notes } = this.#options;
     const siteLooks = [...notes.sites].flatMap(([server, { port, dismissals, closedSince }]): SiteLook[] => {
       if (port === undefined || dismissals === undefined) return [];
       const isOpen = this.#last.get(server)?.isOpen ?? false;
       return [{ server, port, dismissals, isOpen, ...optional("closedSince", closedSince) }];
     });
-    return { ...optional("site", site), siteLooks };
+    const neverReached = [...this.#last].flatMap(([server, { at, failingSince = at }]) => {
+      const { port, hasSiteUrl } = notes.sites.get(server) ?? {};
+      const hasFailedTwice = this.#isNeverReached(server) && at - failingSince >= secondLookMs;
+      return port === undefined || hasSiteUrl || !hasFailedTwice ? [] : [{ server, port }];
+    });
+    return { ...optional("site", site), siteLooks, ...(neverReached.length > 0 && { neverReached }) };
   }
 
   /**
@@ -104,8 +112,15 @@ export class SiteLooks implements Job {
 
   #isDue(member: Member): boolean {
     const last = this.#last.get(member.id);
-    return last === undefined || this.#clock.now() - last.at >= lookMs ||
+    const isFirstFailure = last !== undefined && last.failingSince === last.at && this.#isNeverReached(member.id);
+    return last === undefined || this.#clock.now() - last.at >= (isFirstFailure ? secondLookMs : lookMs) ||
       member.incarnation !== last.member.incarnation || isLive(member) !== isLive(last.member);
+  }
+
+  /** Whether this server looks at the site port of a member, and has never found it open. */
+  #isNeverReached(id: MemberId): boolean {
+    const [noted, last] = [this.#options.notes.sites.get(id), this.#last.get(id)];
+    return noted?.port !== undefined && noted.dismissals === undefined && !isHidden(last?.member.address ?? "");
   }
 
   async #look(member: Member, signal: AbortSignal): Promise<void> {

@@ -6,8 +6,8 @@
  *
  * 1. It asks every other server for the versions that have ended since it last had all of them: a new server for all.
  *    It also asks for all if the history of the other server begins earlier than its own.
- * 2. It fetches missing bodies by their hashes. If there is no room for all versions, it leaves out those that ended
- *    first. Versions of large files come last, the newest first. Each becomes a difference from the one before, and
+ * 2. It fetches missing bodies by their hashes. If there is no room for all versions, it leaves out those that a tight
+ *    disk would drop. Versions of large files come last, the newest of each file first. Each becomes a difference from the one before, and
  *    only then the next one is fetched: so this server needs no more room for them than the other.
  * 3. Until all servers have answered, the store reports that older versions may be missing (`Store.versionsFrom`), and
  *    this server does not plan what to restore. A server that has older versions does not leave the ring before another
@@ -33,6 +33,7 @@ import { utcText } from "../../ring/utc_text.ts";
 import { every } from "../../runtime/shared_timer.ts";
 import type { Store } from "../../storage/store.ts";
 import { keptBody } from "../../storage/store_rules.ts";
+import { OfferedVersions } from "../../storage/versions/offered_versions.ts";
 import { Gaps } from "../../storage/versions/version_gaps.ts";
 import { bytesOfVersion, keepMsDefault } from "../../storage/versions/version_rules.ts";
 import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
@@ -99,7 +100,8 @@ interface Progress {
   after: string;
   /** The versions that this server may still lack when the fetch is finished. */
   readonly gaps: Gaps;
-  /** How many bytes of versions there is no room for here. */
+  /** The bodies for which there is no room here, and how many more bytes of the oldest versions are left out. */
+  readonly omitted: ReadonlySet<string>;
   surplus: number;
   /** The versions that may become differences, and are fetched after the last page. The newest is at the end. */
   readonly large: EndedVersion[];
@@ -375,28 +377,44 @@ export class MissedVersions {
     const recent = theirs.until() <= until + skewMs ? namedAfter(theirs, until) : theirs;
     const gaps = isWhole || before === undefined ? theirs : before.plus(recent);
     const room = this.#use((store) => store.versionBytesMax);
-    const sharedBytes = isWhole && bytes > room ? await this.#countShared(connection, page) : 0;
-    return { after: this.#firstAfter({ until }), gaps, surplus: isWhole ? bytes - sharedBytes - room : 0, large: [] };
+    const choice = isWhole && bytes > room
+      ? await this.#chooseSurplus(connection, { first: page, bytes: bytes - room })
+      : {};
+    return { after: this.#firstAfter({ until }), gaps, omitted: new Set(), surplus: 0, large: [], ...choice };
   }
 
-  /** The bytes that the other server counts for versions whose bodies are here, or come with an earlier version. */
-  async #countShared(connection: FrameConnection, first: EndedAnswer): Promise<number> {
-    const seen = new Set<string>();
-    let bytes = 0;
-    for (let page = first;; page = await askFor(connection, page.next)) {
-      for (const { record } of page.versions) {
-        if (seen.has(record.sha256) || this.#hasBody(record)) bytes += record.size;
+  /** Reads all versions of the other server, which take so many more `bytes` than there is room for here. */
+  async #chooseSurplus(
+    connection: FrameConnection,
+    { first, bytes }: { readonly first: EndedAnswer; readonly bytes: number },
+  ): Promise<Pick<Progress, "omitted" | "surplus">> {
+    const [offered, seen] = [new OfferedVersions(), new Set<string>()];
+    let surplus = bytes;
+    for (let page: EndedAnswer | undefined = first; page !== undefined;) {
+      for (const version of page.versions) {
+        const { record } = version;
+        offered.add(version);
+        // The other server also counts the bodies that are here, or come with an earlier version.
+        if (seen.has(record.sha256) || this.#hasBody(record)) surplus -= record.size;
         else if (hasLargeBody(record)) seen.add(record.sha256);
       }
-      if (page.next === undefined) return bytes;
+      page = page.next === undefined ? undefined : await askFor(connection, page.next);
     }
+    const chosen = await offered.chooseSurplus(Math.max(0, surplus), {
+      look: (name) => this.#use((store) => store.look(name)),
+      hasBody: (sha256) => this.#use((store) => store.hasBody(sha256)),
+      protection: this.#options.store.protection,
+    });
+    return { omitted: chosen.bodies, surplus: surplus - chosen.bytes };
   }
 
-  /** Leaves out the first versions for which this server has no room, and notes that. */
+  /** Leaves out the versions for which this server has no room, and notes that. */
   #withoutSurplus(versions: readonly EndedVersion[], progress: Progress): readonly EndedVersion[] {
     return versions.filter(({ record, ended }) => {
-      if (progress.surplus <= 0 || (record.size > 0 && this.#hasBody(record))) return true;
-      progress.surplus -= bytesOfVersion(record);
+      if (!progress.omitted.has(record.sha256)) {
+        if (progress.surplus <= 0 || (record.size > 0 && this.#hasBody(record))) return true;
+        progress.surplus -= bytesOfVersion(record);
+      }
       progress.gaps.add(ended, record.name);
       return false;
     });
@@ -407,9 +425,10 @@ export class MissedVersions {
     return sha256 === undefined || this.#use((store) => store.hasBody(sha256));
   }
 
-  /** Stores versions that may become differences, from the newest to the oldest. */
+  /** Stores versions that may become differences, the newest first. The room may run out, so last copies come first. */
   async #keepLarge(versions: readonly EndedVersion[], from: Origin): Promise<void> {
-    for (const version of versions.toReversed()) {
+    const byFile = [...Map.groupBy(versions.toReversed(), ({ record }) => record.name).values()];
+    for (const version of [...byFile.flatMap((all) => all.slice(0, 1)), ...byFile.flatMap((all) => all.slice(1))]) {
       await this.#keep([version], from);
       await this.#use((store) => store.compact());
     }

@@ -89,6 +89,8 @@ import { SessionCommand } from "./session_command.ts";
 import { readSmallBodies } from "./small_bodies.ts";
 import { letOthersAnswerFirst, stoppingAnswer } from "./stopping_answer.ts";
 import type { TlsAcceptor } from "./tls_acceptor.ts";
+import { needOf } from "../../storage/space/staged_need.ts";
+import { needAtOthers } from "../bodies/announced_need.ts";
 
 /** How long a connection may be silent, in milliseconds. */
 const sessionIdleMs = 300_000;
@@ -521,8 +523,8 @@ export class Session {
   }
 
   /** Handles a request so that its writes name the client, and its command if there is one. */
-  #handle<Result>({ command, what }: InCommand & Incoming, handle: () => Promise<Result>): Promise<Result> {
-    const inCommand = { ...(command && { command }), ...(what && { what }) };
+  #handle<Result>({ command, what, forPreview }: InCommand & Incoming, handle: () => Promise<Result>): Promise<Result> {
+    const inCommand = { ...(command && { command }), ...(what && { what }), ...(forPreview && { forPreview }) };
     return this.#command.during(handleFor({ ...this.#requester, ...inCommand }, handle));
   }
 
@@ -591,7 +593,9 @@ export class Session {
         if (!beside) {
           return await this.#access.files.request({ ...ask, ...facts, ...condition }, limits);
         }
-        const { answer } = await this.#access.files.request(stagingRequest(ask));
+        const { answer } = await this.#access.files.request(
+          stagingRequest(ask, needAtOthers(backend, { size: ask.size, following })),
+        );
         backend.siteChanges.staged.noteUploads([ask], this.#access.refusalToWrite);
         return { answer: { ...answer, item, isNew: backend.siteChanges.isNew(item) } };
       }));
@@ -621,14 +625,26 @@ export class Session {
   }
 
   /** Stores another server's large body, and sends it on. */
-  async #receiveBody({ upload, visited, size, label, isInParts, from, to }: BodyMessage): Promise<void> {
+  async #receiveBody(
+    { upload, visited, size, label, isInParts, from, to, following, forPreview }: BodyMessage,
+  ): Promise<void> {
     const { connection, store, driver, transfers } = this.#options;
     const isMember = driver.node.members.some(({ id }) => id === from);
     if (to !== store.id || !isMember) {
       throw new ConnectionError("Cannot accept a body: the sender is no member, or it is for another server");
     }
     try {
-      const arrival = { name: upload, size, label, isInParts, visited: [...visited, from], source: connection };
+      const passed = { ...optional("following", following), ...optional("forPreview", forPreview) };
+      const arrival = {
+        name: upload,
+        size,
+        label,
+        isInParts,
+        ...needOf(passed),
+        passed,
+        visited: [...visited, from],
+        source: connection,
+      };
       await this.#receiving(() => transfers.receive(connection.body(), arrival));
     } catch (error) {
       const refusal = storeRefusal(error, driver);

@@ -16,12 +16,13 @@ import { stampZero } from "../../ring/stamp.ts";
 import type { BodyName, ListCheck, RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import { PendingRecords } from "../../storage/pending_records.ts";
 import type { Claim } from "../../storage/space/staging_needs.ts";
-import { BodyDamagedError, type BodyReader, type Store, type StoreWrite } from "../../storage/store.ts";
+import { BodyDamagedError, type BodyReader, type NewBody, type Store, type StoreWrite } from "../../storage/store.ts";
 import { growthOf } from "../../storage/store_rules.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
 import type { FileVersions } from "../file_versions.ts";
 import type { DueView } from "../../ring/repair/due_records.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
 
 /** How many bodies are fetched at the same time. */
 const fetchesMax = 16;
@@ -61,6 +62,9 @@ export interface PreparedChange extends StoreWrite {
   /** By how many bytes the files grow. */
   readonly bytes: number;
 }
+
+/** A list whose files are fetched. */
+type FetchedList = BodyName & Pick<NewBody, "forPreview">;
 
 /** A body for the staging area. */
 type Staged = Pick<FileRecord, "sha256" | "size" | "more">;
@@ -166,7 +170,7 @@ export class ChangeLists {
   }
 
   /** Fetches the list of a change, and all bodies that are missing here. */
-  async fetch(list: BodyName, sources: readonly Address[]): Promise<Fetched> {
+  async fetch(list: FetchedList, sources: readonly Address[]): Promise<Fetched> {
     const fetched = await this.#claim(list, () => this.#fetch(list, sources));
     if (!fetched.ok) this.endClaim(list);
     return fetched;
@@ -181,12 +185,13 @@ export class ChangeLists {
     return this.#store.abandoned?.needs.claim(sha256, read) ?? read();
   }
 
-  async #fetch(list: BodyName, sources: readonly Address[]): Promise<Fetched> {
+  async #fetch({ forPreview, ...list }: FetchedList, sources: readonly Address[]): Promise<Fetched> {
+    const more = withFacts(contentFacts, { forPreview });
     if (!this.#store.hasBody(list.sha256)) await this.#fetchStaged(list, sources);
     const missing = new Map<string, Staged>();
     const isRead = await this.#read(list, (file) => {
       const { sha256 = "", size = 0 } = file;
-      if (!this.#hasBody(file)) missing.set(sha256, { sha256, size, more: contentFacts });
+      if (!this.#hasBody(file)) missing.set(sha256, { sha256, size, more });
     });
     let isWhole = isRead;
     const act = async (body: Staged) => isWhole = await this.#fetchStaged(body, sources) && isWhole;

@@ -24,6 +24,8 @@ export class PreviewedBodies implements Job {
   readonly #unread = new Set<string>();
   /** Whether the files from before the start were added to `#unread`. */
   #isListed = false;
+  /** The previews that end up to this time have made room for newer ones. */
+  #evictedUpTo = 0;
 
   constructor(options: PreviewedBodiesOptions) {
     this.#options = options;
@@ -34,7 +36,20 @@ export class PreviewedBodies implements Job {
   }
 
   has(sha256: string): boolean {
-    return (this.#until.get(shortHash(sha256)) ?? 0) >= Date.now();
+    const until = this.#until.get(shortHash(sha256)) ?? 0;
+    return until >= Date.now() && !this.isEvicted(until);
+  }
+
+  isEvicted(until: number): boolean {
+    return until <= this.#evictedUpTo;
+  }
+
+  evictOldest(): boolean {
+    const now = Date.now();
+    const ends = this.#until.values().filter((until) => until >= now && !this.isEvicted(until));
+    const oldest = ends.reduce((first, until) => Math.min(first, until), Infinity);
+    if (oldest < Infinity) this.#evictedUpTo = oldest;
+    return oldest < Infinity;
   }
 
   noteStaged({ sha256 }: FileRecord): void {

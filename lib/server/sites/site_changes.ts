@@ -71,6 +71,7 @@ import { addDeploy, LastDeploys } from "./deploys.ts";
 import { StagedFiles } from "./staged_files.ts";
 import { StoredPreviews } from "./stored_previews.ts";
 import type { Revocations } from "../access/revocations.ts";
+import { needAtOthers } from "../bodies/announced_need.ts";
 
 /** About how many bytes the refused files in an answer have at most. */
 const refusedBytesMax = 512 * 1024;
@@ -496,7 +497,8 @@ export class SiteChanges {
     const body = encodePack(packed);
     const [sha256, size] = [sha256Of(body), body.length];
     const put = { type: "PUT", item: "", sha256, size, contentType: packType, body } as const;
-    const { answer: { status, error } } = await backend.request(stagingRequest(put));
+    const need = needAtOthers(backend, { size, following });
+    const { answer: { status, error } } = await backend.request(stagingRequest(put, need));
     if (status >= 300) return { type, status, ...(error !== undefined && { error }) };
     this.staged.noteUploads(packed, refusalToWrite);
     return { type, status: 200, files: facts };

@@ -243,21 +243,39 @@ export class StoredPreviews {
       const elsewhere = await this.#findElsewhere(start);
       if (elsewhere === undefined) return found;
       if ("status" in elsewhere) return elsewhere;
-      await lists.fetch(elsewhere, this.#others);
+      await lists.fetch({ ...elsewhere, forPreview: true }, this.#others);
       found = await this.#findHere(start);
     }
     if ("status" in found) return found;
     const { list } = found;
-    const { ok } = await lists.fetch(list, this.#others);
+    const { ok } = await lists.fetch({ ...list, forPreview: true }, this.#others);
     const bytes = await driver.read((store) => readBody(store, list.sha256));
     const files = bytes && await readList(this.#options.names, bytes);
     if (files !== undefined && "status" in files) return files;
     // A purge has removed the contents of its files. The others are still there.
     const isWhole = ok || files?.every((file) => this.#isPurged(file, found.facts.until) || this.#hasBody(file));
-    if (files === undefined || !isWhole) {
-      return { status: 503, error: "Some files of this preview are on no server now; try again" };
+    return files === undefined || !isWhole ? this.#explainLoss(found.facts) : { ...found, files };
+  }
+
+  /** Why no live server has some files of a preview. */
+  #explainLoss({ until = 0 }: PreviewFacts): Refused {
+    const isEvicted = this.#options.driver.read((store) => store.abandoned?.needs.users?.previews.isEvicted(until));
+    if (isEvicted) return { status: 404, error: "This preview was evicted to make room for newer ones: make it again" };
+    const error = "Some files of this preview are on no running server. Start the other servers, or make it again: " +
+      "on a full disk, newer previews evict older ones";
+    return { status: 503, error };
+  }
+
+  /** Whether a preview on this server's disk has a file of this name. */
+  async hasFile(name: string): Promise<boolean> {
+    const { driver, names } = this.#options;
+    for (const { id } of await this.list()) {
+      const bytes = await driver.read((store) => readBody(store, id));
+      const files = bytes && await readList(names, bytes);
+      if (files === undefined || "status" in files) continue;
+      if (files.some((file) => file.sha256 !== undefined && file.name.normalize() === name.normalize())) return true;
     }
-    return { ...found, files };
+    return false;
   }
 
   #hasBody({ sha256, size = 0 }: ListedFile): boolean {
@@ -365,6 +383,7 @@ function markOf({ sha256 }: BodyName): Uint8Array {
 }
 
 function missing(start: string): Refused {
-  const error = `There is no preview ${start}: previews are kept for a week`;
+  const error =
+    `There is no preview ${start}: previews are kept for a week, and only by the servers that ran when they were made`;
   return { status: 404, error };
 }

@@ -19,6 +19,7 @@ import { isLive, type MemberId, membersMax } from "../../ring/membership/member.
 import { type DueEntry, mergeDue, type SavedDue } from "../../ring/repair/due_records.ts";
 import { isPermission } from "../../ring/repair/urgency.ts";
 import type { SavedRing } from "../../ring/step.ts";
+import type { DueStore } from "../store.ts";
 import { ifFound, syncDirectory } from "./data_directory.ts";
 import { attempt, ifRoom } from "./disk_error.ts";
 
@@ -52,8 +53,7 @@ interface LogEnd {
 }
 
 /** The files of due records in one data directory. */
-export class DueSpace {
-  /** Whether a restart would lose due records. */
+export class DueSpace implements DueStore {
   isUnsaved = false;
   readonly #directory: string;
   readonly #entries = new Map<string, DueEntry>();
@@ -82,7 +82,6 @@ export class DueSpace {
     return isEmpty ? undefined : { entries: [...this.#entries.values()], omittedAt: this.#omittedAt };
   }
 
-  /** Sets the space aside, and saves what could not be saved before. Call this again while it returns `false`. */
   allocate(): boolean {
     this.#isUsed = true;
     const sizes = [["due.0", logBytes], ["due.1", logBytes], ["due.bodies", dueBodyBytesMax]] as const;
@@ -102,7 +101,6 @@ export class DueSpace {
     else if (this.isUnsaved || this.#entries.size === 0 || !this.#append(due)) this.#beginLog();
   }
 
-  /** The bodies that were kept. Each may be damaged. */
   loadBodies(): readonly Uint8Array[] {
     const [bytes, bodies]: [Buffer, Uint8Array[]] = [this.#read("due.bodies"), []];
     for (let at = 0; at + bodyHeadBytes <= bytes.length;) {
@@ -114,7 +112,6 @@ export class DueSpace {
     return bodies;
   }
 
-  /** Keeps a further body. The caller keeps all within {@linkcode dueBodyBytesMax}. */
   addBody(body: Uint8Array): void {
     const bytes = withSize(body);
     // The zeros end the list.
@@ -125,7 +122,6 @@ export class DueSpace {
     if (isWritten) this.#bodiesEnd += bytes.length;
   }
 
-  /** Keeps only these bodies, and erases all others: one may belong to a purged file. */
   replaceBodies(bodies: readonly Uint8Array[]): void {
     const kept = Buffer.concat(bodies.map(withSize));
     const bytes = Buffer.concat([kept], Math.max(kept.length + bodyHeadBytes, this.#bodiesEnd));

@@ -233,6 +233,7 @@ export class StoreParts {
       unsized: bodies.uncompacted,
     });
     this.batches = new BatchWriter({
+      self: this.id,
       writer: this.writer,
       space: this.space,
       room: this.room,

@@ -8,12 +8,16 @@ import type { BodyCleaner } from "../body.ts";
 import { ifRoom } from "../disk/disk_error.ts";
 import type { DiskSpace } from "./disk_space.ts";
 import type { RecordWriter, WriteOptions, Written } from "../database/record_writer.ts";
-import type { Room } from "./room.ts";
+import type { Need, Room } from "./room.ts";
 import { isPart } from "../store_rules.ts";
 import type { Protection } from "../versions/protection.ts";
 import { lastGroupFor } from "../versions/version_choice.ts";
-import { bytesOfName } from "../versions/version_rules.ts";
+import { bytesOfName, isStaged } from "../versions/version_rules.ts";
 import type { VersionTrimmer } from "../versions/version_trimmer.ts";
+import { factsOf } from "../../protocol/records/facts.ts";
+import type { MemberId } from "../../ring/membership/member.ts";
+import { stampOwner } from "../../ring/stamp.ts";
+import { needOf } from "./staged_need.ts";
 
 /**
  * The most bytes that writing a record adds to the log, as an average over several records: its own body, the replaced
@@ -31,6 +35,7 @@ const fewRecords = 32;
 
 /** The parts of a store that {@linkcode BatchWriter} uses. */
 export interface BatchWriterParts {
+  readonly self: MemberId;
   readonly writer: RecordWriter;
   readonly space: DiskSpace;
   readonly room: Room;
@@ -43,6 +48,7 @@ export interface BatchWriterParts {
 export class BatchWriter {
   /** How many records were written since the last sync began. */
   unsyncedWrites = 0;
+  readonly #self: MemberId;
   readonly #writer: RecordWriter;
   readonly #space: DiskSpace;
   readonly #room: Room;
@@ -51,6 +57,7 @@ export class BatchWriter {
   readonly #protection: Protection;
 
   constructor(parts: BatchWriterParts) {
+    this.#self = parts.self;
     this.#writer = parts.writer;
     this.#space = parts.space;
     this.#room = parts.room;
@@ -73,7 +80,9 @@ export class BatchWriter {
     );
     const bytes = contents.reduce((sum, { body }) => sum + (body?.length ?? 0), 0);
     const upTo = lastGroupFor({ size: bytes, isInParts: contents.every(({ record }) => isPart(record)) });
-    for (const _ of contents.length === 0 ? [] : this.#room.attempts(() => ({ bytes, upTo }))) {
+    for (
+      const _ of contents.length === 0 ? [] : this.#room.attempts(() => ({ bytes, upTo, ...this.#needOf(contents) }))
+    ) {
       const outcomes = write(false);
       if (outcomes !== undefined) return outcomes;
     }
@@ -82,6 +91,16 @@ export class BatchWriter {
     const fits = others.length === 0 || this.#room.borrow(bytesOfRows(others)) ||
       others.every((record) => this.#writer.makesRoom(record));
     return (fits ? write(true) : undefined) ?? this.#writeHalves(batch);
+  }
+
+  /** The need of staged files. This server has checked the files of its own clients before it received them. */
+  #needOf(writes: readonly RecordWrite[]): Pick<Need, "besides" | "forPreview"> {
+    const needs = writes.map(({ record }) => {
+      const { following = 0, forPreview } = isStaged(record.name) ? needOf(factsOf(record)) : {};
+      return { following: stampOwner(record.stamp) === this.#self ? 0 : following, forPreview };
+    });
+    const besides = needs.reduce((least, { following }) => Math.min(least, following), Infinity);
+    return { besides, forPreview: needs.every(({ forPreview }) => forPreview) || undefined };
   }
 
   #isAdmitted(writes: readonly RecordWrite[]): boolean {

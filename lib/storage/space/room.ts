@@ -6,7 +6,7 @@
  *    Then abandoned files go (`abandoned_files.ts`), as many as the write needs.
  * 3. Versions go last, in the order of `version_choice.ts`. They go only for new content, and only if that is known to
  *    fit then. They go in steps, while the upload needs them: it may still be cancelled. An upload of unknown size
- *    takes no last copy.
+ *    takes no last copy. A preview evicts older previews before it takes one.
  * 4. A write without new content uses the reserve instead (`disk_space.ts`).
  *
  * A question whether there is room drops nothing, and neither does a disk that others have filled.
@@ -84,6 +84,7 @@ export interface Need {
   readonly besides?: number;
   /** The last group of versions that may go; all if absent. */
   readonly upTo?: Group;
+  readonly forPreview?: true | undefined;
 }
 
 /** A census, and the store that it describes. */
@@ -207,13 +208,13 @@ export class Room {
   }
 
   #needOf(body: NewBody, writer?: FileWriter): Need {
-    const [{ size, following = 0 }, upTo] = [body, lastGroupFor(body)];
+    const [{ size, following = 0, forPreview }, upTo] = [body, lastGroupFor(body)];
     if (size === undefined) return { bytes: writeBytesMin, upTo };
-    if (writer === undefined) return { bytes: size, besides: following, upTo };
+    if (writer === undefined) return { bytes: size, besides: following, upTo, forPreview };
     // The other uploads have to fit, too: they might take the room.
     const rest = Math.max(following, this.#arrivingBytes(writer));
     // Its record needs room, too.
-    return { bytes: writer.missingBytes + writeBytesMin, besides: rest, upTo };
+    return { bytes: writer.missingBytes + writeBytesMin, besides: rest, upTo, forPreview };
   }
 
   /** Measures the room for files and versions together. This is quick, and may find less room than there is. */
@@ -282,13 +283,15 @@ export class Room {
   }
 
   /** Drops the versions for the next part of a write. Returns whether it has dropped anything. */
-  #dropVersions({ bytes: own, besides = 0, upTo = "rows" }: Need): boolean {
+  #dropVersions({ bytes: own, besides = 0, upTo = "rows", forPreview }: Need): boolean {
     const { abandoned, drop, totals, space } = this.#options;
     // Refuses the write: in a moment, it is known which staged files can go instead.
     if (abandoned.needs.isInDoubt && abandoned.bytes > 0) return false;
     const all = Math.max(own, writeBytesMin) + space.missingBytes;
     const bytes = stepOf(all);
     const chosen = this.#choose({ bytes, besides: all - bytes + besides, upTo });
+    // The files of that preview are abandoned then, and go in the next step.
+    if (forPreview && chosen.some(({ group }) => group !== "older") && abandoned.needs.evictPreview()) return true;
     const before = totals().versionBytes;
     const hasDropped = drop(chosen);
     const census = this.#census;

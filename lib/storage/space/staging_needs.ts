@@ -26,6 +26,10 @@ export interface StagingUsers {
     /** Whether {@linkcode has} knows all previews in the store. */
     readonly areRead: boolean;
     has(sha256: string): boolean;
+    /** Lets the oldest preview stop needing its files. Returns whether there was one. */
+    evictOldest(): boolean;
+    /** Whether the preview that ends at this time was evicted since the start. */
+    isEvicted(until: number): boolean;
     /** Gets each staged file that may be a preview, after it is written. */
     noteStaged(record: FileRecord): void;
   };
@@ -71,6 +75,13 @@ export class StagingNeeds {
     const { users } = this;
     if (users === undefined || mayBePreview(file)) return true;
     return commandsOf(file).some((command) => users.commands.isRunning(command)) || users.previews.has(file.sha256);
+  }
+
+  /** Evicts the oldest preview. Returns whether there was one. */
+  evictPreview(): boolean {
+    const isEvicted = this.users?.previews.evictOldest() ?? false;
+    if (isEvicted) this.version++;
+    return isEvicted;
   }
 
   /** Whether a body is the list of a claimed change, or is in that list. */

@@ -36,6 +36,8 @@ const all: Required<Facts> = {
   sender: "9f86d081",
   mounted: true,
   isContent: true,
+  following: 5,
+  forPreview: true,
   stagedAgainBy: ["0000000001"],
 };
 

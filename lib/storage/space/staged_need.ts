@@ -1,0 +1,17 @@
+/**
+ * The need of a staged file: what its command has announced, for the servers that get the file from another one. They
+ * evict versions for it by the same rules as the first server (`room.ts`).
+ */
+import type { Facts } from "../../protocol/records/facts.ts";
+import type { NewBody } from "../store.ts";
+
+/** The need as records and messages have it. */
+export type StagedNeed = Pick<Facts, "following" | "forPreview">;
+
+/** The value of `following` if the first server cannot store the whole folder. JSON has no infinity. */
+export const refusedFollowing = Number.MAX_SAFE_INTEGER;
+
+/** The need as a store takes it. */
+export function needOf({ following, forPreview }: StagedNeed): Pick<NewBody, "following" | "forPreview"> {
+  return { following: following === refusedFollowing ? Infinity : following, forPreview };
+}
