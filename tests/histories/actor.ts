@@ -45,6 +45,12 @@ export interface Result {
   readonly wrongRotation?: readonly string[];
   /** The visitors who got a wrong answer, or whose server has asked the others. */
   readonly unserved?: readonly string[];
+  /** The lists and reads that pass a part off as the whole, and those that are refused without need. */
+  readonly partialLists?: readonly string[];
+  /** The servers that have gone with only copies in silence, or had to stay without need. */
+  readonly silentLeaves?: readonly string[];
+  /** The commands that have not named a server which lacks their revocation, or have named one without need. */
+  readonly silentRevocations?: readonly string[];
   /** The host names with a wrong site, and the wrong problems about them. */
   readonly wrongSites?: readonly string[];
   /** The differences between a list of deleted files and the model. */

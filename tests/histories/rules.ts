@@ -89,6 +89,15 @@ export const rules = {
   /** A server that has the site answers visitors without a message to another one, whatever else it lacks. */
   visitors: ({ result }: Evidence) => result.unserved ?? [],
 
+  /** A list for a program is complete, or an error. It is an error only while files are out of reach. */
+  wholeLists: ({ result }: Evidence) => result.partialLists ?? [],
+
+  /** No server leaves or is forgotten in silence with the only copy of a file, and no other one has to stay. */
+  onlyCopies: ({ result }: Evidence) => result.silentLeaves ?? [],
+
+  /** A command names exactly the servers that have not stored its revocation. */
+  revocations: ({ result }: Evidence) => result.silentRevocations ?? [],
+
   /** A server refuses exactly the names whose sites only others show. After five minutes, that is a problem. */
   domains: ({ result }: Evidence) => result.wrongSites ?? [],
 

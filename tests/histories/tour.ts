@@ -123,6 +123,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "move", place: "ggg/x.txt", to: "www/x.txt", via: "cli" },
   { do: "siteFirst" },
   { do: "deploysAndFaults", events: ["disk", "password", "film", "key", "home", "restart"] },
+  { do: "onlyCopies", room: 4, events: ["photos", "leave", "first", "restart", "forget", "dismiss"] },
   { do: "fullServerSite", events: ["photos", "deploy", "deployAtFull", "absence"] },
   {
     do: "changeDomains",

@@ -95,10 +95,10 @@ export const deploysAndFaults: StepKind<{ readonly events: readonly EventName[] 
         actor.say(`# ${name}`);
         await events[name].run(club);
         await club.check();
-        if (club.found.length > 0) break;
+        if (club.found.length + club.silentRevocations.length > 0) break;
       }
       actor.server.crashes.push(...ring.servers.flatMap(({ crashes }) => crashes));
-      return { isOk: true, text: "", unserved: club.found };
+      return { isOk: true, text: "", unserved: club.found, silentRevocations: club.silentRevocations };
     },
   }),
 };
@@ -119,6 +119,7 @@ interface Edits {
 /** The two servers, their faults, and the model. */
 class Club implements Disposable {
   readonly found: string[] = [];
+  readonly silentRevocations: string[] = [];
   readonly #options: ClubOptions;
   readonly #replaced = new DisposableStack();
   readonly #disk: SmallDisk;
@@ -189,12 +190,14 @@ class Club implements Disposable {
   async deploy(edits: Edits): Promise<void> {
     const { home, rented } = this.#options;
     if (!home.isRunning) return await this.#deployAgain();
+    const isRevocation = edits.deleted !== undefined || edits.member !== undefined;
     this.#latest = this.#edit(edits);
     const { text } = this.#require(await this.#sync(home));
     const isNamed = text.includes("could not store");
     if (isNamed !== (rented.isRunning && this.#isFull)) {
       this.found.push(`the deploy ${isNamed ? "names" : "does not name"} ${rented.name}`);
     }
+    this.#checkWarning(text, { isRevocation });
     this.#noteContact();
   }
 
@@ -218,10 +221,14 @@ class Club implements Disposable {
       private: () => owner.ring("private", "docs/"),
       purge: () => owner.ring("purge", "www/secret.html", "--yes"),
       key: () => owner.ring("key", "remove", "key"),
-      link: () => owner.http({ method: "POST", path: "_ring/unshare?name=link" }),
+      async link() {
+        const answer = await owner.http({ method: "POST", path: "_ring/unshare?name=link" });
+        return { ...answer, text: answer.text + decodeURIComponent(/^ring-links: .*/im.exec(answer.head)?.[0] ?? "") };
+      },
       login: () => owner.ring("login", "end", this.#loginId),
     };
-    this.#require(await hurry("a command ends", commands[closing]()));
+    const { text } = this.#require(await hurry("a command ends", commands[closing]()));
+    this.#checkWarning(text, { isRevocation: true });
     const files = new Map(this.#latest.files);
     if (closing === "purge" && files.delete("secret.html")) Deno.removeSync(`${folder}secret.html`);
     this.#latest = { ...this.#latest, files, closed: new Set([...this.#latest.closed, closing]) };
@@ -292,6 +299,14 @@ class Club implements Disposable {
     this.#require(await this.#sync(rented));
     this.#heard = { ...this.#latest, closed: this.#heard.closed };
     this.#lacking.clear();
+  }
+
+  /** A revocation has to name the rented server in one line, if that is off or full. */
+  #checkWarning(text: string, { isRevocation }: { readonly isRevocation: boolean }): void {
+    const { rented } = this.#options;
+    const lines = text.split("\n").filter((line) => line.includes("may still get in") && line.includes(rented.address));
+    const right = isRevocation && (!rented.isRunning || this.#isFull) ? 1 : 0;
+    if (lines.length !== right) this.silentRevocations.push(`${lines.length} lines name ${rented.name}: ${text}`);
   }
 
   /** If both servers run, the rented one has heard of all commands. */

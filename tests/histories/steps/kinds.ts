@@ -33,6 +33,7 @@ import { stopInDownload } from "./stop_in_download.ts";
 import { changeDomains } from "./domains.ts";
 import { fullServerSite, siteFirst } from "./visits.ts";
 import { startWith, wholeRing } from "./whole_ring.ts";
+import { onlyCopies } from "./only_copies.ts";
 
 /** All kinds of steps. */
 export const kinds: ReadonlyMap<string, StepKind> = new Map(
@@ -108,6 +109,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     siteFirst,
     fullServerSite,
     deploysAndFaults,
+    onlyCopies,
     changeDomains,
     stopInDownload,
     movedSite,

@@ -1,0 +1,208 @@
+/**
+ * A step in which only one of two servers has some photos: the second one is small, was off, or has a stalled line. The
+ * first one is stopped, leaves, or is forgotten, and programs list the photos at the second.
+ *
+ * The second server knows of a photo if both servers have run together since its upload.
+ */
+import type { Actor, Result } from "../actor.ts";
+import { hurry, passTime } from "../clock.ts";
+import type { HttpAnswer } from "../http_connection.ts";
+import { visitors } from "../people.ts";
+import { resticFields, Ring, type Server } from "../servers.ts";
+import type { StepKind } from "./step.ts";
+import { put } from "./visits.ts";
+
+const photoBytes = 100_000;
+
+/** In milliseconds: until servers have compared their files, and until one has found that the other is gone. */
+const pausesMs = { compare: 12_000, death: 8000 };
+
+const events = {
+  photos: { weight: 4, run: (album) => album.addPhotos() },
+  /** The second server misses some photos, and their bodies do not arrive when it returns. */
+  missed: { weight: 2, run: (album) => album.missPhotos() },
+  release: { weight: 1, run: (album) => album.release() },
+  first: { weight: 4, run: (album) => album.stopOrStartFirst() },
+  restart: { weight: 2, run: (album) => album.restartSecond() },
+  leave: { weight: 2, run: (album) => album.leave() },
+  forget: { weight: 1, run: (album) => album.forget() },
+  dismiss: { weight: 1, run: (album) => album.dismiss() },
+} satisfies Record<string, { weight: number; run: (album: Album) => Promise<void> }>;
+
+type EventName = keyof typeof events;
+
+interface OnlyCopies {
+  /** How many photos fit on the second server. */
+  readonly room: number;
+  readonly events: readonly EventName[];
+}
+
+/** Plays the events in a new ring. The ring of the history stays as it is. */
+export const onlyCopies: StepKind<OnlyCopies> = {
+  weight: 1,
+  choose(dice) {
+    const all = Object.entries(events).map(([name, { weight }]) => ({ name: name as EventName, weight }));
+    return { room: dice.pick([4, 4, 99]), events: Array.from({ length: 7 }, () => dice.weighted(all).name) };
+  },
+  plan: ({ id, room, events: names }, { actor, setup }) =>
+    setup.hasBreaks ? undefined : {
+      async run() {
+        actor.say(`# in a new ring, server 2 has room for ${room} photos`);
+        await using ring = await Ring.start({ servers: 1, site: "www/" }, `${Deno.cwd()}/ring${id}`);
+        await put(ring.at(0), { "www/index.html": "Welcome" });
+        const second = await ring.startNewcomer({ bytesMax: (room + 0.5) * photoBytes });
+        await ring.settle();
+        const album = new Album({ actor, first: ring.at(0), second });
+        await album.addPhotos();
+        for (const name of names) {
+          actor.say(`# ${name}`);
+          await events[name].run(album);
+          await album.check();
+          if (Object.values(album.findings).flat().length > 0) break;
+        }
+        actor.server.crashes.push(...ring.servers.flatMap(({ crashes }) => crashes));
+        return { isOk: true, text: "", ...album.findings };
+      },
+    },
+};
+
+/** The two servers, and the model. */
+class Album {
+  readonly findings: Record<"partialLists" | "silentLeaves", string[]> = { partialLists: [], silentLeaves: [] };
+  readonly #actor: Actor;
+  readonly #first: Server;
+  readonly #second: Server;
+  readonly #photos: string[] = [];
+  #isForgotten = false;
+  /** Whether the owner has dismissed the problem since the first server has stopped. */
+  #isDismissed = false;
+
+  constructor({ actor, first, second }: { readonly actor: Actor; readonly first: Server; readonly second: Server }) {
+    [this.#actor, this.#first, this.#second] = [actor, first, second];
+  }
+
+  async addPhotos(): Promise<void> {
+    if (!this.#first.isRunning) return;
+    // A stall would hold the uploads up.
+    if (this.#second.isRunning && this.#second.faults.stall !== undefined) await this.release();
+    const names = [0, 1, 2].map((index) => `photos/${this.#photos.length + index}.jpg`);
+    await put(this.#first, Object.fromEntries(names.map((name) => [name, name.padEnd(photoBytes)])));
+    this.#photos.push(...names);
+  }
+
+  async missPhotos(): Promise<void> {
+    if (!this.#first.isRunning) return;
+    await this.#second.stop();
+    await passTime(pausesMs.death);
+    await this.addPhotos();
+    this.#second.faults.stall = "bodies";
+    await this.#second.start();
+    await passTime(pausesMs.compare);
+  }
+
+  async release(): Promise<void> {
+    this.#second.faults.release();
+    await passTime(pausesMs.compare);
+  }
+
+  async stopOrStartFirst(): Promise<void> {
+    if (this.#isForgotten) return;
+    this.#isDismissed = false;
+    if (this.#first.isRunning) await this.#first.stop({ isKilled: true });
+    else await this.#first.start();
+    await passTime(pausesMs.compare);
+  }
+
+  async restartSecond(): Promise<void> {
+    await this.#second.stop({ isKilled: true });
+    await this.#second.start();
+    await passTime(pausesMs.compare);
+  }
+
+  /** The first server may leave exactly if the second has all photos by then. */
+  async leave(): Promise<void> {
+    if (!this.#first.isRunning) return;
+    const { isOk, text } = await this.#run(this.#first, ["leave"]);
+    const lacking = this.#lacking.length;
+    if (isOk !== (lacking === 0)) {
+      this.findings.silentLeaves.push(`ring leave ${isOk ? "succeeds" : "fails"}, and ${lacking} photos have one copy`);
+    } else if (!isOk && !/about \d+ file/.test(text)) this.findings.silentLeaves.push("ring leave gives no number");
+    if (!isOk) return;
+    await this.#first.stop();
+    await passTime(pausesMs.death);
+  }
+
+  async forget(): Promise<void> {
+    if (this.#first.isRunning || this.#isForgotten) return;
+    const { isOk, text } = await this.#run(this.#second, ["forget", this.#first.address]);
+    const lacking = this.#lacking.length;
+    this.#isForgotten = true;
+    if (isOk && text.includes("only on") === (lacking > 0)) return;
+    this.findings.silentLeaves.push(`${lacking} photos have one copy, and ring forget says: ${text}`);
+  }
+
+  async dismiss(): Promise<void> {
+    if (this.#first.isRunning || this.#lacking.length === 0) return;
+    const { text } = await this.#run(this.#second, ["status", "--json"]);
+    const problems: { kind: string; id: string }[] = JSON.parse(/^\{.*/m.exec(text)?.[0] ?? text).health.problems;
+    for (const { id } of problems.filter(({ kind }) => kind === "partial" || kind === "missing")) {
+      await this.#run(this.#second, ["status", "--dismiss", id]);
+    }
+    this.#isDismissed = true;
+  }
+
+  /** Compares the answers of the second server with the model. */
+  async check(): Promise<void> {
+    const [server, found] = [this.#second, this.findings.partialLists];
+    const lacking = this.#first.isRunning ? [] : this.#lacking;
+    const isRefused = lacking.length > 0 && !this.#isDismissed;
+    const listed = this.#photos.filter((name) => !lacking.includes(name));
+    for (const [way, { list, read }] of Object.entries(waysAt(server))) {
+      const { status, text } = await hurry("a list ends", list());
+      const missing = listed.filter((name) => !new RegExp(`[/>"]${name.slice("photos/".length)}`).test(text));
+      if (isRefused ? status !== 503 : status >= 300 || missing.length > 0) {
+        found.push(`${way} lists with ${status}, and ${lacking.length} photos are missing; the list lacks ${missing}`);
+      }
+      for (const [name, right] of [["photos/0.jpg", 200], ["photos/none.jpg", isRefused ? 503 : 404]] as const) {
+        const { status } = await hurry("a read ends", read(name));
+        if (status !== right) found.push(`${way} answers ${status} for ${name}, not ${right}`);
+      }
+    }
+    const { isOk, text } = await this.#run(server, ["list", "photos/"]);
+    if (!isOk || text.includes("incomplete") !== isRefused) found.push(`ring list says: ${text}`);
+    for (const [path, right] of [["index.html", 200], ["none.html", 404]] as const) {
+      const { status } = await hurry("a visit ends", server.send(visitors.stranger, { ...visit, path }));
+      if (status !== right) found.push(`a visitor gets ${status} for /${path}`);
+    }
+  }
+
+  /** The photos that only the first server has. */
+  get #lacking(): readonly string[] {
+    return this.#photos.filter((name) => this.#second.store.look(name) === undefined);
+  }
+
+  #run(server: Server, words: readonly string[]): Promise<Result> {
+    return hurry(`ring ${words[0]} ends`, this.#actor.with({ server, person: server.owner }).ring(...words));
+  }
+}
+
+const visit = { method: "GET", origin: "site" } as const;
+
+/** The requests by which a program lists the photos, and finds out whether a file exists. */
+interface Way {
+  readonly list: () => Promise<HttpAnswer>;
+  readonly read: (name: string) => Promise<HttpAnswer>;
+}
+
+function waysAt(server: Server): Readonly<Record<string, Way>> {
+  const { owner } = server;
+  const send = (method: string, path: string, fields = {}) => server.send(owner, { method, path, fields });
+  return {
+    S3: {
+      list: () => server.sendS3(owner, { method: "GET", name: "photos", query: { "list-type": "2" } }),
+      read: (name) => server.sendS3(owner, { method: "HEAD", name }),
+    },
+    WebDAV: { list: () => send("PROPFIND", "photos/", { depth: "1" }), read: (name) => send("HEAD", name) },
+    restic: { list: () => send("GET", "photos/", resticFields), read: (name) => send("HEAD", name, resticFields) },
+  };
+}
