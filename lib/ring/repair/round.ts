@@ -185,6 +185,8 @@ export class Round {
     if (isLost) {
       for (const [id, result] of this.#results) if (result === "complete") this.#results.delete(id);
     }
+    // A full server pauses between its tries. Left alone, it has nothing to wait for.
+    if (isLost && others.length === 0) this.#restartAt = Infinity;
     const pull = this.pull;
     if (pull !== undefined && ((isLost && pull.isPartial) || !live.has(pull.source))) {
       this.#breakOff();

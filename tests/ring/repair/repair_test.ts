@@ -326,6 +326,15 @@ Deno.test("a server that cannot catch up tries again for ever, at least every re
   assertEquals(restartMsMax, 8000);
 });
 
+Deno.test("a server that cannot catch up does not wait for its next try once it is alone", () => {
+  const server = returning(memberOf("B"));
+  page(server, "B", { records: [recordOf("a", "text")] });
+  for (const fetch of server.jobs("fetch")) server.fetched(fetch, false);
+  assertEquals(server.own?.status, "joining");
+  server.learn("B", memberOf("B", { status: "left" }));
+  assertEquals(server.own?.status, "alive");
+});
+
 Deno.test("compared counts the records that a joining server has compared", () => {
   const server = returning(memberOf("B"));
   assertEquals(server.node.compared, 0);
