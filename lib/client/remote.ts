@@ -234,21 +234,6 @@ export class Remote {
     }
   }
 
-  /** As {@linkcode ask}, for a request about older versions. If the server is full and refuses it, asks another one. */
-  async askOrStandIn<T>(request: (client: RingClient) => Promise<T>): Promise<T> {
-    try {
-      return await this.ask(request);
-    } catch (error) {
-      const addresses = error instanceof RingError && error.kind === "unavailable"
-        ? standInsOf(await this.status())
-        : [];
-      if (addresses.length === 0) throw error;
-      const client = await this.#connectToAny(addresses);
-      this.noteConnection(client);
-      return await request(client).finally(() => client.close());
-    }
-  }
-
   /**
    * Uses the other server with the most room, until the result is disposed of. Call this if there was no room for these
    * files. Returns `undefined` if the user has named the server, or no other one can help.
@@ -276,17 +261,13 @@ export class Remote {
   }
 
   async #findAnswering(addresses: readonly Address[]): Promise<Address> {
-    const client = await this.#connectToAny(addresses);
-    client.close();
-    return client.address;
-  }
-
-  async #connectToAny(addresses: readonly Address[]): Promise<RingClient> {
     const options = await this.connectOptions();
-    return await connectToFirst(addresses, {
+    const client = await connectToFirst(addresses, {
       connect: (address, signal) => RingClient.connect(address, { ...options, signal }),
       delayMs: nextServerMs,
     });
+    client.close();
+    return client.address;
   }
 
   /** The options for connections to any server of the ring. Throws what `readOptions` throws. */

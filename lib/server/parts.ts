@@ -240,6 +240,7 @@ export class ServerParts {
       domains: options.web?.domains ?? [],
       hasSiteUrl: options.web?.siteUrl !== undefined,
       isForVisitors,
+      fetcher: this.fetcher,
       authority: options.authority?.directory,
       jobs,
       driver: this.driver,
@@ -262,8 +263,6 @@ export class ServerParts {
     this.secretParts = new SecretParts(opened, {
       backend: this.backend,
       driver: this.driver,
-      dialler,
-      fetcher: this.fetcher,
       certificates,
     });
 

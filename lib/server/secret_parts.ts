@@ -3,17 +3,13 @@
  * replaces the parts that remember keys, logins and replies, so that nothing stays valid that the former secret
  * admitted.
  */
-import { standInsOf } from "../protocol/wire/stand_ins.ts";
 import type { RotateAnswer, RotateRequest } from "../ring/request.ts";
 import { Keys } from "../web/auth/keys.ts";
 import { Site } from "../web/site.ts";
 import type { ServerBackend } from "./backend.ts";
-import type { Fetcher } from "./bodies/fetcher.ts";
 import type { ServerCertificates } from "./certificates.ts";
 import type { Driver } from "./driver.ts";
 import type { Opened } from "./open_server.ts";
-import type { Dialler } from "./peers/dialler.ts";
-import { RemoteStandIn } from "./peers/stand_in.ts";
 import type { RingPort } from "./port/ring_port.ts";
 import type { Session } from "./port/session.ts";
 import type { SiteCertificate } from "./sites/site_certificate.ts";
@@ -22,8 +18,6 @@ import type { SiteCertificate } from "./sites/site_certificate.ts";
 interface SecretPartsOptions {
   readonly backend: ServerBackend;
   readonly driver: Driver;
-  readonly dialler: Dialler;
-  readonly fetcher: Fetcher;
   readonly certificates: ServerCertificates;
 }
 
@@ -60,7 +54,7 @@ export class SecretParts {
   /** Makes and starts the parts for the current secret, and closes those of the former one. */
   start(): void {
     const { options, secrets, store, web } = this.#opened;
-    const { backend, driver, dialler, fetcher, certificates } = this.#options;
+    const { backend, driver, certificates } = this.#options;
     const secret = secrets?.admitted;
     this.#formerClosed = Promise.all([this.#formerClosed, this.#site?.close(), this.#order?.close()]);
     this.#keys = secret && new Keys(backend, secret);
@@ -70,11 +64,7 @@ export class SecretParts {
         ...options.web,
         ...(secret === undefined ? {} : { secret }),
         pictures: store.pictures,
-        findStandIn: () => {
-          const [address] = standInsOf(backend.status());
-          if (address === undefined) return undefined;
-          return new RemoteStandIn(address, { dialler, fetcher });
-        },
+        findStandIn: () => backend.findStandIn(),
         takesInvitations: secret !== undefined && options.credentials === undefined,
         // If all clients come from one address, as through a proxy, they may use all listeners.
         ...(options.connectionsPerAddressMax === 0 ? { listenersPerAddressMax: 0 } : {}),

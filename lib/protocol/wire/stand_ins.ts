@@ -2,8 +2,8 @@
  * Stand-ins: the servers that answer requests about older versions in place of a full one.
  *
  * A server that had no room for a file lacks it until there is room, and cannot tell what an undo has to change. The
- * commands then connect to a stand-in (`lib/cli/context.ts`). For the page, the full server asks the
- * stand-in (`lib/server/peers/stand_in.ts`).
+ * commands then connect to a stand-in (`lib/cli/context.ts`). For the web UI, and for lists of versions, the full
+ * server asks the stand-in (`lib/server/peers/stand_in.ts`).
  */
 import type { Address } from "../../ring/address.ts";
 import type { StatusAnswer } from "../../ring/request.ts";

@@ -60,6 +60,9 @@ export class HistoryAnswers {
       await this.#driver.writes.whenChangeApplied();
       return this.#options.missedVersions.list(ask.after);
     }
+    // A mirror asks for versions before it replaces a file, and may reach no other server.
+    const relayed = ask.type === "VERSIONS" ? this.#backend.findStandIn()?.listVersions(ask) : undefined;
+    if (relayed !== undefined) return await relayed;
     // If this server lacks files, it may also lack versions.
     if (!await waitUntil(() => this.#driver.freshness.isCurrent)) return incomplete;
     // Clients ask for lost files after each deploy. With enough room, they need not wait until its records are applied.

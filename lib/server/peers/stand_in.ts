@@ -1,5 +1,5 @@
 /**
- * Asks a stand-in (`lib/protocol/wire/stand_ins.ts`) about older versions, for the page of a full server.
+ * Asks a stand-in (`lib/protocol/wire/stand_ins.ts`) about older versions, for the web UI and the mirrors of a full server.
  *
  * The stand-in gets the requests of a client with the ring's secret, which servers of older releases know, too. It also
  * carries out the changes: only a server that has the older versions knows who could read them.
@@ -38,11 +38,16 @@ export class RemoteStandIn implements StandIn {
     return this.#ask({ type: "LOG", ...ask });
   }
 
+  /** One page of the versions of a file. */
+  listVersions(ask: Extract<ClientRequest, { type: "VERSIONS" }>) {
+    return this.#ask(ask);
+  }
+
   async versions(item: string) {
     const records: FileRecord[] = [];
     let before: string | undefined;
     do {
-      const page = await this.#ask({ type: "VERSIONS", item, ...(before && { before }) });
+      const page = await this.listVersions({ type: "VERSIONS", item, ...(before && { before }) });
       records.push(...page.records);
       before = page.next;
     } while (before !== undefined);

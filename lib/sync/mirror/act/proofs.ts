@@ -27,7 +27,7 @@ export async function findProven(
     return content ? [{ name, item: ring.nameInRing(follows), sha256: content.sha256, size: content.facts.size }] : [];
   });
   if (files.length === 0) return new Set();
-  return await remote.askOrStandIn(async (client) => {
+  return await remote.ask(async (client) => {
     const isListed = async ({ item, sha256, size }: Content) =>
       size === 0 || await findVersion(client, item, (one) => !one.deleted && one.sha256 === sha256) !== undefined;
     const [listed, canRead] = await Promise.all([select(files, isListed), client.knowsPieces()]);
