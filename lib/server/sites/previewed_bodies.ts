@@ -6,12 +6,15 @@ import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { shortHash } from "../../storage/space/staging_needs.ts";
 import { type Abandoned, BodyDamagedError, type Store } from "../../storage/store.ts";
 import type { Job, Jobs } from "../jobs.ts";
+import type { RunningCommands } from "./running_commands.ts";
+import { factOf } from "../../protocol/records/facts.ts";
 
 /** Dependencies of {@linkcode PreviewedBodies}. */
 export interface PreviewedBodiesOptions {
   readonly store: Store;
   readonly abandoned: Abandoned;
   readonly jobs: Jobs;
+  readonly commands: Pick<RunningCommands, "notePreviewed">;
 }
 
 /** The bodies that the previews on one server's disk need. */
@@ -20,8 +23,8 @@ export class PreviewedBodies implements Job {
   readonly #options: PreviewedBodiesOptions;
   /** When the last preview with each body ends, in milliseconds since 1970. */
   readonly #until = new Map<number, number>();
-  /** The hashes of the staged files that may be previews. */
-  readonly #unread = new Set<string>();
+  /** The hashes of the staged files that may be previews; for new ones, with their commands. */
+  readonly #unread = new Map<string, string | undefined>();
   /** Whether the files from before the start were added to `#unread`. */
   #isListed = false;
   /** The previews that end up to this time have made room for newer ones. */
@@ -52,8 +55,8 @@ export class PreviewedBodies implements Job {
     return oldest < Infinity;
   }
 
-  noteStaged({ sha256 }: FileRecord): void {
-    this.#unread.add(sha256);
+  noteStaged(record: FileRecord): void {
+    this.#unread.set(record.sha256, factOf(record, "command"));
     void this.#options.jobs.wake(this);
   }
 
@@ -64,20 +67,20 @@ export class PreviewedBodies implements Job {
   async run(signal: AbortSignal): Promise<void> {
     const turns = new Turns();
     for (const hashes of this.#isListed ? [] : this.#options.abandoned.listPreviews()) {
-      for (const sha256 of hashes) this.#unread.add(sha256);
+      for (const sha256 of hashes) this.#unread.getOrInsert(sha256, undefined);
       await turns.share();
       if (signal.aborted) return;
     }
     this.#isListed = true;
-    for (const sha256 of this.#unread) {
+    for (const [sha256, command] of this.#unread) {
       if (turns.isOver) await turns.share();
       if (signal.aborted) return;
-      await this.#read(sha256);
+      await this.#read(sha256, command);
       this.#unread.delete(sha256);
     }
   }
 
-  async #read(list: string): Promise<void> {
+  async #read(list: string, command: string | undefined): Promise<void> {
     const body = this.#options.store.openBody(list);
     if (body === undefined) return;
     const decoder = new ListDecoder();
@@ -89,6 +92,7 @@ export class PreviewedBodies implements Job {
         await forEachInTurns(decoder.decode(chunk), ({ sha256 }) => sha256 && this.#keep(shortHash(sha256), until));
       }
       await forEachInTurns(this.#until, ([key, until]) => until < Date.now() && this.#until.delete(key));
+      if (command !== undefined) this.#options.commands.notePreviewed(command);
       this.#options.abandoned.needs.version++;
     } catch (error) {
       // The first is no list. The second is staged again when it is repaired.

@@ -109,6 +109,11 @@ export class RunningCommands implements Job {
     if (this.#ended.delete(command)) this.#options.onChange({ isUsual: false });
   }
 
+  /** A command of another server has made its preview, which keeps its files from now on. */
+  notePreviewed(command: string): void {
+    for (const { commands } of this.#peers.values()) commands.delete(command);
+  }
+
   /** Call this whenever the circle changes. */
   handleCircle(): void {
     if (this.#peers.values().some(({ commands }) => commands.size > 0)) this.#options.onChange({ isUsual: false });

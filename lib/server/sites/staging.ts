@@ -28,7 +28,7 @@ export class Staging {
     });
     this.jobs = [commands];
     if (abandoned === undefined || count === undefined) return;
-    const previews = new PreviewedBodies({ store, abandoned, jobs });
+    const previews = new PreviewedBodies({ store, abandoned, jobs, commands });
     abandoned.needs.users = { commands, previews };
     this.jobs.push(previews, count);
   }
