@@ -108,8 +108,8 @@ export async function purge(
     files.push({ name, copies });
   }
   const { members } = await context.status();
-  const away = members.filter((member) => !isLive(member)).map(({ address }) => address);
-  if (away.some((address) => !context.unreached?.has(address))) {
+  const away = members.filter((one) => !isLive(one) && !context.unreached?.has(one.address)).map((one) => one.address);
+  if (away.length > 0) {
     const what = isFolder ? "files" : "file";
     context.warn(`These servers are not running, and will delete the ${what} when they return: ${away.join(", ")}`);
   }

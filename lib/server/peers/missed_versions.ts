@@ -200,7 +200,10 @@ export class MissedVersions {
    * get these, waits for a while, and then returns a `busy` error.
    */
   async findLoss(): Promise<ErrorAnswer | undefined> {
-    const end = performance.now() + patienceMs;
+    const [end, { driver }] = [performance.now() + patienceMs, this.#options];
+    // A server that has just received its last file is alive in a moment, and can be asked only then.
+    const areJoining = () => this.#others.length === 0 && driver.node.circle.length > 1;
+    while (areJoining() && driver.freshness.isCurrent && performance.now() < end) await delay(lookMsMin);
     for (;;) {
       const loss = await this.#findLoss();
       if (loss?.busy !== true || performance.now() >= end || this.#isClosed) return loss;

@@ -72,17 +72,18 @@ export class OnlyCopies {
     if (gap === undefined) return undefined;
     const { server, files, isFull, mark } = gap;
     const movedAt = mark === wait?.mark ? wait.movedAt : performance.now();
-    const count = `about ${countText(files, "file")}`;
     if (performance.now() - movedAt >= stallMsMax[isFull ? "full" : "fetching"]) {
       this.#wait = undefined;
-      const error = `Only this server has ${count}: ${server} ${isFull ? "is full" : "does not fetch them"}. ` +
-        "Make room there, or add a server. To leave nevertheless, use ring leave --yes, and keep the data folder";
+      const reason = isFull ? "is full. Free disk space there, or add a server" : "makes no progress. See ring status";
+      const error = `It has the only copy of about ${countText(files, "file")}, and ${server} ${reason}. ` +
+        "To leave all the same, use ring leave --yes, and keep the data folder";
       return { type: "ERROR", status: 409, error };
     }
     // The server does not leave at the end of this pause: the user may have cancelled the command.
     if (wait !== undefined) await delay(repeatMs);
     this.#wait = { mark, movedAt, answeredAt: performance.now() };
-    return { type: "ERROR", status: 503, error: `The server ${server} still lacks ${count}`, busy: true };
+    const error = `The server ${server} still lacks about ${countText(files, "file")}`;
+    return { type: "ERROR", status: 503, error, busy: true };
   }
 
   async #findGap(): Promise<Gap | undefined> {
