@@ -113,6 +113,20 @@ Deno.test("each fact of a server is one problem, with a risk and something to do
   assertEquals(played, new Set(problemKinds));
 });
 
+Deno.test("the lists of a server lack the files of a dead one, and a dismissal has a price", () => {
+  const completeness = { ...lacks("b", 7), onlyAt: [{ id: "b", incarnation: 1, files: 7 }] };
+  const { problems } = healthWith({ a: { completeness }, b: { status: "dead" } });
+  assertEquals(problems.map(({ kind }) => kind), ["gone", "partial"]);
+  assertEquals(problems[1]?.title, "The lists of the ring lack about 7 files of b:4043");
+  assertMatch(problems[1]?.risk ?? "", /After a dismissal, programs that sync from the ring will delete their copies/);
+});
+
+Deno.test("a site port that was never reached is a note, and no problem", () => {
+  const condition = { since, neverReached: [{ server: "b", port: 443 }] };
+  const { problems, servers } = healthWith({ a: { condition }, b: {} }, { hasSite: true });
+  assertEquals([problems, servers.map(({ unreachedPort }) => unreachedPort)], [[], [undefined, 443]]);
+});
+
 Deno.test("when a server dies, the other one has every file only if it says so", () => {
   const riskWith = (a: Difference) => {
     const { problems, copies } = healthWith({ a, b: { status: "dead" } });

@@ -5,6 +5,8 @@ import { MountedFolder } from "../../../lib/server/buckets/mounted_folder.ts";
 import { UploadSlots } from "../../../lib/server/buckets/upload_slots.ts";
 import { errorXml, type MockAnswer, type MockStore, startMockStore } from "../../storage/bucket/mock_store.ts";
 import { testWithNet } from "../../support/permission.ts";
+import { failingMsMax, MountWatch } from "../../../lib/server/buckets/mount_watch.ts";
+import { replaceMethod } from "../double.ts";
 
 const habits = { checksConditions: true, listsInOrder: true, hasFlatKeys: true };
 
@@ -104,5 +106,24 @@ testWithNet("a file is found if the store has its name in another form of Unicod
     body?.close();
     assertEquals([answer.status, answer.item], [200, "films/é/ü"]);
     assertEquals(store.requests.at(-1)?.line, `GET /films/${key.split("/").map(encodeURIComponent).join("/")}`);
+  });
+});
+
+testWithNet("a store that fails for minutes is reported until it answers again, and a single error is not", () => {
+  const [refused, listed] = [{ status: 403, body: errorXml("AccessDenied") }, "<ListBucketResult></ListBucketResult>"];
+  return withFolder([refused, listed, refused, refused, refused, listed], async (folder) => {
+    const watch = new MountWatch(() => [folder]);
+    let aheadMs = 0;
+    using _clock = replaceMethod(Date, "now", (now) => () => now() + aheadMs);
+    const reportedAfter = async (ms: number) => {
+      aheadMs += ms;
+      if (watch.isDue()) await watch.run();
+      return watch.condition?.names ?? [];
+    };
+    await folder.request({ type: "GET", item: "films/a" });
+    assertEquals(await reportedAfter(failingMsMax), []);
+    await folder.request({ type: "GET", item: "films/a" });
+    assertEquals([await reportedAfter(0), await reportedAfter(failingMsMax)], [[], ["films/"]]);
+    assertEquals([await reportedAfter(0), watch.isDue()], [[], false]);
   });
 });

@@ -69,6 +69,15 @@ testWithNet("a site port is closed five minutes after it was reached, also that 
   }
 });
 
+testWithNet("a site port that was never reached is reported after a second look, until it is open once", async () => {
+  const pair = new Pair();
+  const reportedAfter = (minutes: number) => pair.after(minutes).then(() => pair.looks.condition.neverReached);
+  assertEquals(await reportedAfter(1 / 60), undefined);
+  assertEquals(await reportedAfter(1), [{ server: "b", port: pair.port }]);
+  await pair.openOnce();
+  assertEquals(await reportedAfter(2), undefined);
+});
+
 testWithNet("the time in which a server is off does not count for its site port", async () => {
   const pair = new Pair();
   await pair.openOnce();

@@ -1,0 +1,86 @@
+/**
+ * The planted bugs that pass a part off as the whole (`steps/only_copies.ts`), or a revocation as complete
+ * (`steps/deploys_and_faults.ts`).
+ */
+import type { PlantedBug } from "./planted_bugs.ts";
+
+/** Bugs of lists, of `ring leave` and `ring forget`, and of the warning after a revocation. */
+export const partBugs: readonly PlantedBug[] = [
+  {
+    name: "S3 lists a part of a bucket as the whole",
+    rule: "wholeLists",
+    file: "lib/web/s3/s3.ts",
+    find: "if (needsAllKeys(call)) refuseIfUnknown();",
+    replace: "",
+  },
+  {
+    name: "WebDAV and restic list a part of a folder as the whole",
+    rule: "wholeLists",
+    file: "lib/web/partial_lists.ts",
+    find: "if (needsAllNames(request, name) && isUnknown(backend, name)) return partialList;",
+    replace: "",
+  },
+  {
+    name: "a lone server says 404 for a file that it may lack",
+    rule: "wholeLists",
+    file: "lib/web/partial_lists.ts",
+    find: "reply.status !== 404 || ",
+    replace: "true || ",
+  },
+  {
+    name: "a restart ends the refusal of partial lists",
+    rule: "wholeLists",
+    file: "lib/ring/repair/completeness.ts",
+    find: "for (const lack of lacks) this.noteLack(lack);",
+    replace: "",
+  },
+  {
+    name: "a dismissal does not end the refusal of partial lists",
+    rule: "wholeLists",
+    file: "lib/server/backend.ts",
+    find: "isDismissed: (id) => isDismissedAt(this, id)",
+    replace: "isDismissed: () => false",
+  },
+  {
+    name: "a complete server refuses lists once it is alone",
+    rule: "wholeLists",
+    file: "lib/server/backend.ts",
+    find: "if (completeness.onlyAt === undefined || ",
+    replace: "if (completeness.onlyAt === undefined) return !completeness.isComplete; if (",
+  },
+  {
+    name: "ring leave takes the only copy of files away",
+    rule: "onlyCopies",
+    file: "lib/server/backend.ts",
+    find: "await this.#onlyCopies.findLoss() ?? ",
+    replace: "",
+  },
+  {
+    name: "ring forget is silent about the files that only that server has",
+    rule: "onlyCopies",
+    file: "lib/cli/members/forget.ts",
+    find: "confirmLoss(context, { status, name, yes });",
+    replace: "",
+  },
+  {
+    name: "a revocation does not name a server that is off",
+    rule: "revocations",
+    file: "lib/server/access/revocations.ts",
+    find: "!isLive(one) || unstoredAt.includes(one.id)",
+    replace: "unstoredAt.includes(one.id)",
+  },
+  {
+    name: "a revocation does not name a server that is full",
+    rule: "revocations",
+    file: "lib/server/access/revocations.ts",
+    find: "!isLive(one) || unstoredAt.includes(one.id)",
+    replace: '!isLive(one) || (answer.type === "CHANGE" && unstoredAt.includes(one.id))',
+  },
+  {
+    name: "an ordinary edit warns that readers may still get in",
+    rule: "revocations",
+    file: "lib/server/access/revocations.ts",
+    find: 'return closes ? "visitors" : undefined;',
+    replace: 'return "visitors";',
+  },
+];

@@ -1,0 +1,76 @@
+/** Which commands name a server that is off. The model has full servers, links and logins. */
+import { assertEquals, assertMatch } from "@std/assert";
+import type { ServerOptions } from "../../../lib/server/options.ts";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { untilAlive } from "../ring.ts";
+import { checkIntervalMs, openClub, startSecond } from "../sites/club.ts";
+import { fill } from "./site_ring.ts";
+
+const options = { server: { checkIntervalMs } };
+
+/** Opens the club, and lets a second server join and stop. */
+async function withAbsent(owner: Owner, more: Partial<ServerOptions> = {}): Promise<void> {
+  owner.save({ "site/app.3f9a8b7c.js": "1", "site/news.html": "news" });
+  await openClub(owner);
+  await fill(owner, { "docs/a.txt": "a", "docs/b.txt": "b", "Pictures/2.jpg": "2" });
+  for (const line of ["public docs/", "key add ben --read Pictures/"]) await owner.run(line);
+  const second = await startSecond(owner, { previous: owner.ring.server().address, ...more });
+  await untilAlive(owner.ring.server().address, 2, owner.secret);
+  await second.stop();
+}
+
+/** A command, or the changes of a deploy. */
+type Action = string | Readonly<Record<string, string | undefined>>;
+
+/** How many lines warn of the absent server, and whether the JSON names it. */
+async function warningsOf(owner: Owner, action: Action): Promise<readonly [number, boolean]> {
+  if (typeof action !== "string") owner.save(action);
+  const { output, json, exitCode } = await owner.run(typeof action === "string" ? action : "sync ~/site/ --yes");
+  assertEquals(exitCode, 0, output);
+  return [output.split("may still get in there").length - 1, "unreached" in json];
+}
+
+function membersWith(logins: string): Action {
+  return { "site/_headers": `/Members/*\n  Basic-Auth: ${logins}\n` };
+}
+
+testAsOwner("a command that ends no reader's access names no server", async (owner) => {
+  await withAbsent(owner);
+  for (
+    const action of [
+      { "site/index.html": "new" },
+      { "site/news.html": undefined, "site/latest.html": "news" },
+      { "site/app.3f9a8b7c.js": undefined, "site/app.4f9a8b7d.js": "2" },
+      membersWith("ada:password grace:other"),
+      { "site/_redirects": undefined },
+      "delete Pictures/2.jpg",
+      "move docs/a.txt docs/c.txt",
+      "private Pictures/",
+      "private empty/",
+      "key add eve --read Pictures/",
+    ]
+  ) assertEquals(await warningsOf(owner, action), [0, false], JSON.stringify(action));
+}, options);
+
+testAsOwner("each revocation names the server that is off, in one line", async (owner) => {
+  await withAbsent(owner);
+  for (
+    const action of [
+      membersWith("ada:changed"),
+      { "site/_headers": "/*\n  Basic-Auth: ada:changed\n" },
+      { "site/news.html": undefined, "site/about.html": undefined },
+      "delete www/hall.jpg",
+      "move docs/a.txt Pictures/a.txt",
+      "purge www/index.html",
+      "private docs/",
+    ]
+  ) assertEquals(await warningsOf(owner, action), [1, true], JSON.stringify(action));
+  const { output } = await owner.run("key remove ben");
+  assertMatch(output, new RegExp(`${owner.ring.server(1).address}\\D*offline\\) has not stored this change`));
+}, options);
+
+testAsOwner("a hidden server is named for a key, but not for visitors", async (owner) => {
+  await withAbsent(owner, { isHidden: true });
+  assertEquals(await warningsOf(owner, membersWith("ada:changed")), [0, false]);
+  assertEquals(await warningsOf(owner, "key remove ben"), [1, true]);
+}, options);
