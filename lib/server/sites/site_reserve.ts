@@ -45,24 +45,26 @@ export class SiteReserve {
     const { store } = this.#options;
     const stored = store.look(record.name);
     const bytes = record.stamp > (stored?.stamp ?? "") ? Math.max(0, growthOf(record, stored).bytes) : 0;
-    if (!this.#fits(bytes, { isOnDisk: hasLargeBody(record) && store.hasBody(record.sha256) })) return undefined;
+    const isOnDisk = hasLargeBody(record) && store.hasBody(record.sha256);
+    if (!this.#fits([record], { bytes, isOnDisk })) return undefined;
     this.#pendingBytes += bytes;
     return () => void (this.#pendingBytes -= bytes);
   }
 
   /** The same for a change of many files, whose bodies are staged here. It adds so many `bytes`. */
   admitsChange(records: readonly FileRecord[], bytes: number): boolean {
-    return records.some(({ deleted }) => deleted) || this.#fits(bytes, { isOnDisk: true });
+    return records.some(({ deleted }) => deleted) || this.#fits(records, { bytes, isOnDisk: true });
   }
 
-  #fits(bytes: number, { isOnDisk }: { readonly isOnDisk: boolean }): boolean {
+  #fits(records: readonly FileRecord[], { bytes, isOnDisk }: { bytes: number; isOnDisk: boolean }): boolean {
     const { store } = this.#options;
     const reserve = bytes > 0 ? this.bytes : 0;
     if (reserve === 0) return true;
     // A body counts for the disk when it arrives, and for the quota when its record is written.
     const needed = reserve + this.#pendingBytes;
-    const fits = (store.bytesLeft ?? Infinity) >= needed + (isOnDisk ? 0 : bytes) &&
-      store.hasRoomFor({ files: 0, bytes: needed + bytes });
+    const fitsDisk = (store.bytesLeft ?? Infinity) >= needed + (isOnDisk ? 0 : bytes) ||
+      !records.some((record) => store.bringsContent(record));
+    const fits = fitsDisk && store.hasRoomFor({ files: 0, bytes: needed + bytes });
     this.isHoldingBack ||= !fits;
     return fits;
   }

@@ -254,6 +254,10 @@ export class DiskStore implements Store {
     return this.#parts.log.whenWritable();
   }
 
+  bringsContent(record: FileRecord): boolean {
+    return this.#parts.writer.bringsContent(record);
+  }
+
   hasBody(sha256: string): boolean {
     return sha256 === emptySha256 ||
       attempt("look for a body", () => this.#parts.records.hasBody(sha256) || this.#parts.large.has(sha256));

@@ -223,7 +223,7 @@ export class MemoryStore implements Store {
   }
 
   write(batch: readonly RecordWrite[]): WriteOutcome[] {
-    const contents = batch.filter(({ record }) => this.#bringsContent(record));
+    const contents = batch.filter(({ record }) => this.bringsContent(record));
     const bytes = contents.reduce((bytes, { body }) => bytes + (body?.length ?? 0), 0);
     const upTo = lastGroupFor({ size: bytes, isInParts: contents.every(({ record }) => isPart(record)) });
     if (contents.length > 0) this.#isFull = this.#isMemoryFull() || !this.#makeRoom(bytes, upTo);
@@ -409,7 +409,7 @@ export class MemoryStore implements Store {
       for (const record of listed) this.#writeOne({ record }, replaced, true);
       return { outcome: "stored" };
     }
-    const isRefused = !isAdmitted || (this.#isFull && this.#bringsContent(record));
+    const isRefused = !isAdmitted || (this.#isFull && this.bringsContent(record));
     const isNew = this.#records.isNewContent(record);
     const outcome = this.#records.write(write, {
       hasBody: ({ sha256, size }) => isDecided || this.#bodies.get(sha256)?.length === size,
@@ -426,8 +426,7 @@ export class MemoryStore implements Store {
     return outcome;
   }
 
-  /** Whether a write needs memory for a user's content. */
-  #bringsContent(record: FileRecord): boolean {
+  bringsContent(record: FileRecord): boolean {
     const isKnown = record.size === 0 ? this.look(record.name) !== undefined : this.#records.needsBody(record.sha256);
     return !record.deleted && isContent(record) && !isKnown;
   }
