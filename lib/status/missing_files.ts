@@ -13,7 +13,7 @@ import { nameOf } from "./problem_words.ts";
 const refusesLists = "Until the files arrive, or you dismiss this problem, lists and unknown names get 503 over S3, " +
   "WebDAV and restic. After a dismissal, programs that sync from the ring will delete their copies of these files.";
 
-const fromBackup = "bring them back from a backup: `ring restore / --from BACKUP`";
+const fromBackup = "bring them back from a backup, and then dismiss this: `ring restore / --from BACKUP`";
 
 /** The problem of a server that may lack only files of forgotten members. */
 export function findForgottenFiles({ completeness, isPartial }: StatusAnswer): Found {
