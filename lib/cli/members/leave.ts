@@ -62,6 +62,10 @@ async function leave(context: CommandContext, { client, yes }: { client: RingCli
       `All other servers are off: ${others.map(nameOf).join(", ")}. Only this one may have the newest files`,
     );
     if (declines("Stop it all the same?", { yes })) throw new LocalError("Nothing was stopped");
+  } else if (yes && others.length > 0 && !others.some(({ status }) => status === "alive")) {
+    context.warn(
+      "The other servers are full, or still fetching files. Keep the data folder: it may have the only copies",
+    );
   }
   await client.leave({ safely: !yes });
   context.print(`${client.address} leaves the ring`);

@@ -87,7 +87,9 @@ testOnMachine("a smaller server replaces another one only with --yes, and says w
   const refused = await run(machine, ["old", "leave"]);
   assertMatch(refused.stderr, /only copy of about [67] files, and new \(.*\) is full/);
   assertEquals([refused.code, old.isRunning], [1, true]);
-  assertEquals([(await run(machine, ["old", "leave --yes"])).code, await old.exited], [0, 0]);
+  const forced = await run(machine, ["old", "leave --yes"]);
+  assertMatch(forced.stderr, /Keep the data folder/);
+  assertEquals([forced.code, await old.exited], [0, 0]);
   const forgotten = await run(machine, ["new", "forget old"]);
   assertMatch(forgotten.stderr, /About [67] files are only on old\. Keep its data folder/);
   assertEquals(forgotten.code, 0);
