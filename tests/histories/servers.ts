@@ -495,7 +495,7 @@ export class Ring implements AsyncDisposable {
       ...(this.#folder !== undefined && { dataDirectory: () => `${this.#folder}/data${number}` }),
       ...(this.#setup.hasSeparatePage && { separatesPage: (isNewRing) => isNewRing }),
       ...(this.#setup.hasTroubles && { keepVersionsMs: yearMs }),
-      ...(hasLittleRoom && { bytesMax: littleRoomBytes }),
+      ...(hasLittleRoom && { bytesMax: littleRoomBytes, siteReserveBytes: 0 }),
       ...(previous !== undefined && { previous: previous.address }),
       ...(hasHidden && reachable !== undefined && { isHidden: true }),
       ...(this.webhook && { notify: { url: this.webhook.urlFor(`server ${number}`) } }),

@@ -274,7 +274,7 @@ class Club implements Disposable {
       sites: [this.#heard],
       mayFail: home.isRunning ? [] : lacking,
       skipped: home.isRunning && this.#stall !== undefined ? lacking : [],
-      mayRefuseLists: !home.isRunning,
+      isAlone: !home.isRunning,
       mayAsk: false,
     };
     const { found, failed } = await visitSite(rented, expected);

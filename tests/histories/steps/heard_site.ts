@@ -4,7 +4,8 @@
  */
 import { Buffer } from "node:buffer";
 import { RingError } from "../../../lib/client/ring_error.ts";
-import { hurry } from "../clock.ts";
+import { settleMsMax } from "../../../lib/ring/replication/writes.ts";
+import { hurry, passTime } from "../clock.ts";
 import type { HttpAnswer } from "../http_connection.ts";
 import type { Member } from "../names.ts";
 import { type Person, visitors } from "../people.ts";
@@ -48,8 +49,8 @@ export interface Expected {
   readonly sites: readonly SiteModel[];
   /** The paths that may give 503. */
   readonly mayFail: readonly string[];
-  /** Whether a list may give 503: the server has refused a write, and waits whether another one has it. */
-  readonly mayRefuseLists?: boolean;
+  /** Whether the server is alone. S3's index of keys is no first file: lists wait until its refused writes have settled. */
+  readonly isAlone?: boolean;
   /** The paths that are left out, as their bodies would never arrive. */
   readonly skipped: readonly string[];
   /** Whether visitors may have to wait for another server. */
@@ -95,17 +96,17 @@ export async function visitSite(
 /** Reads each small file as the owner, by WebDAV, S3 and the ring's port, and lists them. */
 export async function readAsOwner(
   server: Server,
-  { sites, mayFail, mayRefuseLists, skipped }: Expected,
+  { sites, mayFail, isAlone, skipped }: Expected,
 ): Promise<readonly string[]> {
   const { owner } = server;
   const found: string[] = [];
-  const list = await hurry(
-    "a list ends",
-    server.sendS3(owner, { method: "GET", name: "www", query: { "list-type": "2" } }),
-  );
+  const request = { method: "GET", name: "www", query: { "list-type": "2" } };
+  const askForList = () => hurry("a list ends", server.sendS3(owner, request));
+  let list = await askForList();
+  if (isAlone && list.status === 503) list = await passTime(settleMsMax).then(askForList);
   for (const path of Object.keys(sizes)) {
     const isListed = list.text.includes(`<Key>${path}</Key>`);
-    if (!(mayRefuseLists && list.status === 503) && sites.every(({ files }) => files.has(path) !== isListed)) {
+    if (sites.every(({ files }) => files.has(path) !== isListed)) {
       found.push(`the list of S3 (${list.status}) ${isListed ? "has" : "lacks"} ${path}`);
     }
     if (skipped.includes(path) || path === "film.mp4") continue;

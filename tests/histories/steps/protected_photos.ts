@@ -11,6 +11,7 @@ import { findWrongVersions } from "../listed_versions.ts";
 import { mirrorFiles, newestIn } from "../mirror_run.ts";
 import { Ring, type Server } from "../servers.ts";
 import type { StepKind } from "./step.ts";
+import { standInsOf } from "../../../lib/protocol/wire/stand_ins.ts";
 
 const photoBytes = 30_000;
 const leaves = ["1.jpg", "2.jpg", "3.jpg"];
@@ -122,6 +123,8 @@ class Album {
       }
       // A server that lacks files leaves restores to the other one.
       if (names.some((name) => server.store.look(name)?.stamp !== newestIn(this.#ring, name)?.stamp)) continue;
+      const status = await server.ask(server.owner, (client) => client.status());
+      if (status !== undefined && standInsOf(status).length > 0) continue;
       const former = listed.filter((version) => version.name === name);
       this.findings.wrongVersions.push(...await findWrongVersions(server, { name, former }));
       listed.push(...versions);

@@ -181,6 +181,9 @@ export class Household implements Disposable {
         troubles.push({ text: `${name} lacks files`, kinds: ["behind"], server, isSure });
       }
     }
+    if (live.length < this.ring.servers.length && nowhere.length > 0) {
+      troubles.push({ text: "only a server that is off has some files", kinds: ["partial"], isSure: false });
+    }
     for (const server of this.rebuilt) {
       troubles.push({ text: texts.rebuilt(server), kinds: ["rebuilt"], server, isSure: server.isRunning });
     }

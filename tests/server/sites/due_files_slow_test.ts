@@ -58,6 +58,16 @@ async function filesAt(server: RunningServer, owner: Owner): Promise<number | un
   return (await owner.context().status().finally(() => owner.address = before)).files;
 }
 
+testAsOwner("two servers that both reach their reserves still list all files", async (owner) => {
+  const second = await withSmall(owner, { siteReserveBytes: 820_000 });
+  for (const { address } of [owner.ring.server(), second]) {
+    owner.address = address;
+    await fill(owner, { [`Pictures/${address}.jpg`]: pictureOf(address) });
+  }
+  await eventually(async () => (await owner.context().status()).members.some(({ status }) => status === "alive"));
+  assertEquals((await owner.names()).filter((name) => name.startsWith("Pictures/")).length, 3);
+}, { server: { checkIntervalMs, ...small, siteReserveBytes: 820_000 } });
+
 testAsOwner("a server that lacks a film leaves the load balancer only while another has the site", async (owner) => {
   const second = await withSmall(owner);
   using _disk = fillDisk(owner);
