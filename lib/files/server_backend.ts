@@ -143,6 +143,8 @@ export interface Backend extends FileBackend {
    * folder. The owner can accept that by dismissing the problem.
    */
   mayLack?(name: string): boolean;
+  /** The records of the site that this server knows of, but has not stored. */
+  readonly dueRecords?: readonly FileRecord[];
   /** The other live servers for visitors that have the whole site. A load balancer can send visitors there. */
   readonly othersWithSite?: readonly Member[];
   /** Which bodies of due files are not here. With `startPages`, no site has a start page that this server can get. */

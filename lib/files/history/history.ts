@@ -27,9 +27,13 @@ import { fileAt, type PastFile } from "./past_steps.ts";
 import { planRestore, type RestoreRequest } from "./restore_plan.ts";
 import type { Backend } from "../server_backend.ts";
 import { UndoPlanner, type UndoRequest } from "./undo_plan.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { isFolderName, isOwnFile } from "../../protocol/records/name.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import { refused } from "./plan_answer.ts";
 
-/** Finds files, also those in buckets, and the site folder. */
-type MountedFiles = Parameters<typeof findRecord>[0] & Partial<Pick<Backend, "privacy">>;
+/** Finds files, also those in buckets, the site folder, and the due records. */
+type MountedFiles = Parameters<typeof findRecord>[0] & Partial<Pick<Backend, "privacy" | "dueRecords">>;
 
 /** The methods of a store that are about the past. */
 export type HistoryStore = Pick<
@@ -162,13 +166,27 @@ export class History {
   }
 
   /** See {@linkcode planRestore}. */
-  planRestore(request: RestoreRequest): Promise<PlanAnswer> {
-    return planRestore(this.#source, request);
+  async planRestore(request: RestoreRequest): Promise<PlanAnswer> {
+    const { prefix, at } = request;
+    const isIn = (name: string) => prefix === "" || (isFolderName(prefix) ? name.startsWith(prefix) : name === prefix);
+    return this.#refuseForDue(({ name, stamp }) => isIn(name) && stampMillis(stamp) > at) ??
+      await planRestore(this.#source, request);
   }
 
   /** See {@linkcode UndoPlanner.plan}. */
-  planUndo(request: UndoRequest & Pick<Client, "computer">, client: string): Promise<PlanAnswer> {
-    return this.#undos.plan(request, client);
+  async planUndo(request: UndoRequest & Pick<Client, "computer">, client: string): Promise<PlanAnswer> {
+    const plan = await this.#undos.plan(request, client);
+    const { undo } = request;
+    // Without an ID, the user means the last command, which may be missing in this log.
+    const isMeant = (record: FileRecord) =>
+      undo === "" ? stampMillis(record.stamp) >= (plan.undone?.from ?? 0) : factOf(record, "command")?.startsWith(undo);
+    return this.#refuseForDue(isMeant) ?? plan;
+  }
+
+  /** Refuses a plan that would leave out a due record: the store has only a part of that deploy, or nothing of it. */
+  #refuseForDue(isMeant: (record: FileRecord) => boolean | undefined): PlanAnswer | undefined {
+    if (!this.#source.files?.dueRecords?.some((record) => !isOwnFile(record.name) && isMeant(record))) return undefined;
+    return refused(409, "This server lacks a part of the last deploy: start the server that has it, or deploy again");
   }
 
   /** Whether a client asks for the lost files of a command, and no version has been dropped since that began. */
