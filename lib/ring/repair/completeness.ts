@@ -152,11 +152,12 @@ export class Completeness {
     this.#noteChange(lack.id);
   }
 
-  /** This server has refused the write of an unknown file. Under a steady upload, no pull may find that for hours. */
-  noteRefused(): void {
+  /** This server has refused so many more unknown files (`refused_writes.ts`). */
+  addRefused(files: number): void {
     const { membership, peers } = this.#parts;
     for (const { id } of membership.others) {
-      peers.of(id).refusedUnknown++;
+      const peer = peers.of(id);
+      peer.refusedUnknown = Math.max(0, peer.refusedUnknown + files);
       this.#noteChange(id);
     }
   }
@@ -164,7 +165,17 @@ export class Completeness {
   /** A pull has listed all files of a member, and has counted those that this server lacks. */
   noteCounted(id: MemberId): void {
     this.#parts.peers.of(id).refusedUnknown = 0;
+    this.#parts.repair.refusedWrites.clear();
     this.#noteChange(id);
+  }
+
+  /** This server has stored a due file, or a newer one in its place. */
+  noteDueStored(): void {
+    for (const [id, peer] of this.#parts.peers.all) {
+      if (peer.lacking === undefined || peer.lacking <= peer.lackingUnknown) continue;
+      peer.lacking--;
+      this.#noteChange(id);
+    }
   }
 
   /** Saves a lack only when it has halved or doubled. */

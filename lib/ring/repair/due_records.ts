@@ -234,7 +234,8 @@ export class DueRecords {
   /** The disk has this record. */
   noteStored({ name, stamp }: FileRecord): void {
     if (!this.has(name)) return;
-    if ((this.#confirmed.get(name)?.stamp ?? "") <= stamp) this.#confirmed.delete(name);
+    const isEnded = (this.#confirmed.get(name)?.stamp ?? "") <= stamp && this.#confirmed.delete(name);
+    if (isEnded) this.#parts.repair.completeness.noteDueStored();
     this.#keepUnconfirmed(name, ({ record }) => record.stamp > stamp);
     // A saved entry does no harm while the disk has its record. So it can wait for the next `save`.
     this.#changed.add(name);

@@ -6,7 +6,7 @@
  * answers for these files as if it were alive, whatever other files it lacks. This ends when it may have missed a write
  * to one of them. For the other servers it stays `joining`.
  */
-import { changeName, type FileRecord, ownFolder } from "../file_record.ts";
+import { changeName, type FileRecord } from "../file_record.ts";
 import type { Parts } from "../parts.ts";
 import { findTimeoutMs } from "../replication/reads.ts";
 import { writeMovingMsMax } from "../replication/writes.ts";
@@ -42,8 +42,6 @@ interface ClaimedChange {
   readonly claim: Stamp;
   /** Whether its list has a first file. */
   isFirst: boolean;
-  /** Whether it has a user's file that is no first file. */
-  readonly hasOthers: boolean;
   /** The monotonic time until which it may still arrive. */
   expectedUntil: number;
 }
@@ -152,23 +150,13 @@ export class FirstFiles {
     return name === changeName ? this.#changes.get(sha256)?.isFirst ?? this.areChosen : this.has(name);
   }
 
-  /** Whether a write may bring a user's file that is no first file. */
-  hasOthersIn({ name, sha256, deleted }: FileRecord): boolean {
-    return name === changeName ? this.#changes.get(sha256)?.hasOthers ?? true : !deleted && this.#isOther(name);
-  }
-
-  #isOther(name: string): boolean {
-    return !name.startsWith(ownFolder) && !this.has(name);
-  }
-
   /** Notes the names of a change. Its write has only the hash of their list, which a full server cannot store. */
   noteClaim(list: string, { claim, names }: { readonly claim: Stamp; readonly names: ReadonlySet<string> }): void {
     if (!this.areChosen) return;
     const isFirst = [...names].some((name) => this.has(name));
-    const hasOthers = [...names].some((name) => this.#isOther(name));
     const expectedUntil = this.#parts.effects.now.monotonic + findTimeoutMs + writeMovingMsMax;
     this.#changes.delete(list);
-    this.#changes.set(list, { claim, isFirst, hasOthers, expectedUntil });
+    this.#changes.set(list, { claim, isFirst, expectedUntil });
     const [oldest = ""] = this.#changes.keys();
     if (this.#changes.size > changesMax) this.#changes.delete(oldest);
   }

@@ -202,7 +202,10 @@ export class Changes {
     effects.check({ ...what, ...(isAlive ? {} : { after }) }, (result) => {
       const { names, changed } = result;
       // Otherwise the change is not sent with this claim.
-      if (names !== undefined && changed.length === 0) firstFiles.noteClaim(what.list.sha256, { claim, names });
+      if (names !== undefined && changed.length === 0) {
+        firstFiles.noteClaim(what.list.sha256, { claim, names });
+        this.#parts.repair.refusedWrites.noteClaim(what.list.sha256, names);
+      }
       then(result);
     });
   }

@@ -195,7 +195,7 @@ export class OwnCondition implements Job {
   /** The files for which visitors get 503. */
   #readUnserved(): Condition["unserved"] {
     const { backend: { siteState }, driver: { node, known } } = this.#options;
-    const names = node.due.names.filter((name) => !isOwnFile(name) && known.isUnserved(name));
+    const names = node.due.names.filter((name) => !isOwnFile(name) && node.isFirstFile(name) && known.isUnserved(name));
     if (siteState === "closed" || (siteState === "lacking" && names.length === 0)) return { count: 0, names: [] };
     return names.length === 0 ? undefined : { count: names.length, names: names.sort().slice(0, lostNamesMax) };
   }

@@ -5,6 +5,7 @@ import { eventually } from "../../support/eventually.ts";
 import { s3Client } from "../../web/s3/s3_client.ts";
 import { atPage, fill, visit } from "../access/site_ring.ts";
 import { checkIntervalMs, openClub, pictureOf, startSecond } from "../sites/club.ts";
+import { untilAlive } from "../ring.ts";
 
 const options = { server: { checkIntervalMs } };
 
@@ -72,3 +73,19 @@ testAsOwner("a lone server refuses exactly the requests that depend on the files
   assertEquals((await owner.run("restore Pictures/1.jpg --from ~/backup")).exitCode, 0);
   assertMatch((await owner.run("status")).output, /lack about 1 file[^]*will delete their copies/);
 }, options);
+
+testAsOwner("a server counts the files of an upload that it has refused, unless all servers have", async (owner) => {
+  const second = await startSecond(owner, { previous: owner.ring.server().address, bytesMax: 100_000 });
+  await untilAlive(second.address, 2, owner.secret);
+  const lackingAfter = async (count: number) => {
+    owner.save(Object.fromEntries(Array.from({ length: count }, (_, n) => [`${count}/${n}.jpg`, pictureOf(`${n}`)])));
+    owner.address = undefined;
+    const { exitCode } = await owner.run(`put ~/${count}`).catch(() => ({ exitCode: 1 }));
+    owner.address = second.address;
+    const lacking = exitCode === 0 ? count : 0;
+    // A pull would count them, too, but it begins only after nine seconds.
+    await eventually(async () => (await owner.context().status()).completeness?.lacking === lacking);
+    return lacking;
+  };
+  assertEquals([await lackingAfter(20), await lackingAfter(5)], [0, 5]);
+}, { server: { checkIntervalMs, bytesMax: 1_000_000 } });

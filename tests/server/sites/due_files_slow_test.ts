@@ -1,5 +1,5 @@
 /** A server that lacks a part of the site: what it tells load balancers and the owner, and how the lack ends. */
-import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { dueBodyBytesMax, DueSpace } from "../../../lib/storage/disk/due_space.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
@@ -99,7 +99,7 @@ testAsOwner("a lone server without its start page leaves the load balancer", asy
 testAsOwner("the advice of the status works at the lone, full server, and brings nothing back", async (owner) => {
   await withSmall(owner);
   using _disk = fillDisk(owner);
-  const headers = "/*\n  Basic-Auth: grace:new\n";
+  const [headers, deployedAt] = ["/*\n  Basic-Auth: grace:new\n", new Date().toISOString()];
   owner.save({
     "site/film.mp4": film,
     "site/hall.jpg": `${film}.`,
@@ -110,6 +110,10 @@ testAsOwner("the advice of the status works at the lone, full server, and brings
   await leaveAlone(owner);
   let second = await restart(owner);
   await untilStatusSays(owner, /answers 503 for 2 files of the site[^]*without its large files/);
+  // An undo would take back the deploy before, which has the older password.
+  for (const line of ["undo", `restore www/ --at ${deployedAt}`]) {
+    await assertRejects(() => owner.run(line), Error, "lacks a part of the last deploy");
+  }
   owner.save({ "site/film.mp4": undefined, "site/hall.jpg": "small" });
   assertEquals((await owner.run("sync ~/site/")).exitCode, 0);
   await untilStatusSays(owner, /answers 503/, { says: false });
@@ -117,6 +121,17 @@ testAsOwner("the advice of the status works at the lone, full server, and brings
   const get = (target: string) => visit(second, { target, headers: { Authorization: `Basic ${btoa("grace:new")}` } });
   const answers = await Promise.all(["/film.mp4", "/hall.jpg", "/about"].map(get));
   assertEquals([...answers.map(({ status }) => status), ...await statuses(second, "/")], [404, 200, 404, 401]);
+}, options);
+
+testAsOwner("a due file is no problem for visitors once its folder is private", async (owner) => {
+  await withSmall(owner);
+  using _disk = fillDisk(owner);
+  await owner.run("public gallery/");
+  await fill(owner, { "gallery/film.mp4": film });
+  await leaveAlone(owner);
+  await untilStatusSays(owner, /answers 503 for 1 file/);
+  await owner.run("private gallery/");
+  await untilStatusSays(owner, /answers 503/, { says: false });
 }, options);
 
 testAsOwner("`ring forget` ends a due file that is new, and brings no replaced one back", async (owner) => {
@@ -143,6 +158,7 @@ testAsOwner(
     await leaveAlone(owner);
     assertMatch((await owner.run("sync ~/site/")).output, /1 put/);
     assertMatch((await visit(second, "/hall.jpg")).text, /^redacted/);
+    assertEquals((await owner.context().status()).completeness?.lacking, 0);
   },
   options,
 );
