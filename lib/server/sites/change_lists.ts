@@ -16,13 +16,14 @@ import { stampZero } from "../../ring/stamp.ts";
 import type { BodyName, ListCheck, RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import { PendingRecords } from "../../storage/pending_records.ts";
 import type { Claim } from "../../storage/space/staging_needs.ts";
-import { BodyDamagedError, type BodyReader, type NewBody, type Store, type StoreWrite } from "../../storage/store.ts";
+import { BodyDamagedError, type BodyReader, type Store, type StoreWrite } from "../../storage/store.ts";
 import { growthOf } from "../../storage/store_rules.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
 import type { FileVersions } from "../file_versions.ts";
 import type { DueView } from "../../ring/repair/due_records.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
+import type { StagedNeed } from "../../storage/space/staged_need.ts";
 
 /** How many bodies are fetched at the same time. */
 const fetchesMax = 16;
@@ -63,8 +64,8 @@ export interface PreparedChange extends StoreWrite {
   readonly bytes: number;
 }
 
-/** A list whose files are fetched. */
-type FetchedList = BodyName & Pick<NewBody, "forPreview">;
+/** A list whose files are fetched, and the need of each. */
+type FetchedList = BodyName & { readonly need?: StagedNeed };
 
 /** A body for the staging area. */
 type Staged = Pick<FileRecord, "sha256" | "size" | "more">;
@@ -185,8 +186,8 @@ export class ChangeLists {
     return this.#store.abandoned?.needs.claim(sha256, read) ?? read();
   }
 
-  async #fetch({ forPreview, ...list }: FetchedList, sources: readonly Address[]): Promise<Fetched> {
-    const more = withFacts(contentFacts, { forPreview });
+  async #fetch({ need = {}, ...list }: FetchedList, sources: readonly Address[]): Promise<Fetched> {
+    const more = withFacts(contentFacts, need);
     if (!this.#store.hasBody(list.sha256)) await this.#fetchStaged(list, sources);
     const missing = new Map<string, Staged>();
     const isRead = await this.#read(list, (file) => {

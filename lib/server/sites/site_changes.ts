@@ -72,6 +72,7 @@ import { StagedFiles } from "./staged_files.ts";
 import { StoredPreviews } from "./stored_previews.ts";
 import type { Revocations } from "../access/revocations.ts";
 import { needAtOthers } from "../bodies/announced_need.ts";
+import { freeRoomOnly } from "../../storage/space/staged_need.ts";
 
 /** About how many bytes the refused files in an answer have at most. */
 const refusedBytesMax = 512 * 1024;
@@ -518,7 +519,8 @@ export class SiteChanges {
     const contentType = record.contentType === withoutCharset ? withoutCharset : byName;
     const put = { type: "PUT", item, sha256, size, contentType } as const;
     const release = this.#options.driver.read((store) => store.holdVersions([sha256]));
-    const { answer } = await this.#options.backend.request(stagingRequest(put)).finally(release);
+    // The rest of the command may still be refused. A server without room fetches this file for the change.
+    const { answer } = await this.#options.backend.request(stagingRequest(put, freeRoomOnly)).finally(release);
     return { ...answer, type: "KEEP", item, sha256, contentType, isNew: this.isNew(item) };
   }
 

@@ -37,6 +37,7 @@ import type { Dialler } from "../peers/dialler.ts";
 import type { RefusalToWrite } from "../port/client_access.ts";
 import { type ChangeLists, readBody } from "./change_lists.ts";
 import { deployAfter, type LastDeploys } from "./deploys.ts";
+import { freeRoomOnly, type StagedNeed } from "../../storage/space/staged_need.ts";
 
 /**
  * How many previews are searched on other servers at the same time. There is a limit because anybody can ask for one
@@ -90,7 +91,7 @@ export class StoredPreviews {
 
   /** Reads the preview whose hash begins with `start`, or returns why it cannot be published. */
   async readToPublish(start: string): Promise<ReadPreview | Refused> {
-    const preview = await this.#read(start);
+    const preview = await this.#read(start, {});
     if ("status" in preview) return preview;
     const { list, files, facts: { folder = "", until = 0 } } = preview;
     if (this.#isPublished(list)) {
@@ -235,20 +236,20 @@ export class StoredPreviews {
     return found.sort((a, b) => b.made - a.made);
   }
 
-  /** Reads a preview. Gets missing files from other servers. */
-  async #read(start: string): Promise<ReadPreview | Refused> {
+  /** Reads a preview. Gets missing files from other servers; a mere look evicts nothing for them. */
+  async #read(start: string, need: StagedNeed = freeRoomOnly): Promise<ReadPreview | Refused> {
     const { driver, lists } = this.#options;
     let found = await this.#findHere(start);
     if ("status" in found && found.status === 404) {
       const elsewhere = await this.#findElsewhere(start);
       if (elsewhere === undefined) return found;
       if ("status" in elsewhere) return elsewhere;
-      await lists.fetch({ ...elsewhere, forPreview: true }, this.#others);
+      await lists.fetch({ ...elsewhere, need }, this.#others);
       found = await this.#findHere(start);
     }
     if ("status" in found) return found;
     const { list } = found;
-    const { ok } = await lists.fetch({ ...list, forPreview: true }, this.#others);
+    const { ok } = await lists.fetch({ ...list, need }, this.#others);
     const bytes = await driver.read((store) => readBody(store, list.sha256));
     const files = bytes && await readList(this.#options.names, bytes);
     if (files !== undefined && "status" in files) return files;
@@ -261,8 +262,9 @@ export class StoredPreviews {
   #explainLoss({ until = 0 }: PreviewFacts): Refused {
     const isEvicted = this.#options.driver.read((store) => store.abandoned?.needs.users?.previews.isEvicted(until));
     if (isEvicted) return { status: 404, error: "This preview was evicted to make room for newer ones: make it again" };
-    const error = "Some files of this preview are on no running server. Start the other servers, or make it again: " +
-      "on a full disk, newer previews evict older ones";
+    const error =
+      "Some files of this preview are on no running server, or do not fit on this one. Start the other servers, or " +
+      "make it again: on a full disk, newer previews evict older ones";
     return { status: 503, error };
   }
 

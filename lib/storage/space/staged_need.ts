@@ -11,6 +11,9 @@ export type StagedNeed = Pick<Facts, "following" | "forPreview">;
 /** The value of `following` if the first server cannot store the whole folder. JSON has no infinity. */
 export const refusedFollowing = Number.MAX_SAFE_INTEGER;
 
+/** The need of a file for which no version is evicted. */
+export const freeRoomOnly: StagedNeed = { following: refusedFollowing };
+
 /** The need as a store takes it. */
 export function needOf({ following, forPreview }: StagedNeed): Pick<NewBody, "following" | "forPreview"> {
   return { following: following === refusedFollowing ? Infinity : following, forPreview };

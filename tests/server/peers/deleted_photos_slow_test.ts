@@ -5,7 +5,7 @@ import type { Store } from "../../../lib/storage/store.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { SmallDisk } from "../../storage/small_disk.ts";
 import { eventually } from "../../support/eventually.ts";
-import { fill } from "../access/site_ring.ts";
+import { fill, visit } from "../access/site_ring.ts";
 import { untilAlive } from "../ring.ts";
 import { checkIntervalMs, startSecond } from "../sites/club.ts";
 
@@ -46,7 +46,7 @@ testAsOwner("a folder that the ring refuses costs the smaller server no deleted 
   using _first = limit(owner.ring.directories[0], 12);
   using _second = limit(owner.path("second"), 2);
   owner.save({ ...filesIn("huge/", 30), ...filesIn("large/", 10) });
-  for (const line of ["put ~/huge", "sync ~/huge/ --to huge/"]) {
+  for (const line of ["put ~/huge", "put ~/huge", "sync ~/huge/ --to huge/"]) {
     assertMatch((await owner.run(line)).output, /Nothing was changed/);
     assertEquals(countPhotos(second), photoCount, line);
   }
@@ -59,12 +59,14 @@ testAsOwner("a new preview evicts the oldest one, and no deleted photo", async (
   await addAndDeletePhotos(owner);
   using _first = limit(owner.ring.directories[0], 11);
   using _second = limit(owner.path("second"), 11);
-  const ids: string[] = [];
+  const [ids, addresses]: [string[], string[]] = [[], []];
   while (ids.length < 4) {
     owner.save({ ...filesIn("site/", 3), "site/index.html": `${ids.length}` });
     const { output } = await owner.run("sync ~/site/ --preview");
     ids.push(/ring publish (\w+)/.exec(output)?.[1] ?? output);
+    addresses.push(/\/_ring\/preview\/\S+/.exec(output)?.[0] ?? output);
   }
+  await visit(owner.ring.server(1), addresses[0] ?? "");
   assertEquals(countPhotos(second), photoCount);
   await assertRejects(() => owner.run(`publish ${ids[0]}`), Error, "evicted to make room for newer ones");
   assertEquals((await owner.run(`publish ${ids[2]}`)).exitCode, 0);
