@@ -10,6 +10,7 @@ import { commandId } from "../protocol/records/command_id.ts";
 import { isOwnFile } from "../protocol/records/name.ts";
 import { type Origin } from "../protocol/records/origin.ts";
 import type { FileAnswer, ListedFile } from "../ring/request.ts";
+import type { UnreachedServer } from "../ring/request.ts";
 
 /** How long changes are collected before they are logged together, in milliseconds. */
 export const gatherMs = 5000;
@@ -30,8 +31,10 @@ export interface Requester extends Origin {
   readonly isGuest?: boolean;
   /** Whether its command makes a preview. */
   readonly forPreview?: true;
-  /** Gets the sentences about the links that its writes have moved or ended, and the servers that they have missed. */
+  /** Gets the sentences about the links that its writes have moved or ended. */
   readonly linkNews?: string[];
+  /** Gets the servers that have not stored one of its revocations. */
+  readonly noteUnreached?: (servers: readonly UnreachedServer[]) => void;
 }
 
 const requester = new AsyncLocalStorage<Requester>();

@@ -1,6 +1,14 @@
-/** The sentence about the servers that have not stored a revocation (`lib/server/access/revocations.ts`). */
+/** The servers that have not stored a revocation (`lib/server/access/revocations.ts`): in an answer, and for people. */
 import { localAddressOf } from "../ring/address.ts";
 import type { UnreachedServer } from "../ring/request.ts";
+import { membersMax } from "../ring/membership/member.ts";
+import { listOf, objectOf, readAddress, type Reader, readLabel, readTrue } from "./field.ts";
+
+/** Reads the field `unreached` of an answer. */
+export const readUnreached: Reader<readonly UnreachedServer[]> = listOf(
+  objectOf({ address: readAddress }, { name: readLabel, isFull: readTrue }),
+  membersMax,
+);
 
 /** For example `attic (10.0.0.1:4043, offline) has not stored this change: …`. */
 export function describeUnreached(servers: readonly UnreachedServer[]): string {

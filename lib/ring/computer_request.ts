@@ -1,5 +1,6 @@
 /** The requests about computers (`lib/files/access/COMPUTERS.md`). Times are in milliseconds since 1970. */
 import type { Member } from "./membership/member.ts";
+import type { UnreachedServer } from "./request.ts";
 
 /** The most computers that can join while a ring has one secret, with those that have ended. */
 export const computersMax = 1000;
@@ -144,6 +145,8 @@ export interface ComputerAnswer {
   readonly access?: AccessList;
   /** Absent if no computer has the name. */
   readonly forgotten?: Forgotten;
+  /** With `forgotten`: the servers that have not stored that. */
+  readonly unreached?: readonly UnreachedServer[];
   readonly disclosures?: readonly Disclosure[];
   /** With `disclosures`: the server has lost those before this time. */
   readonly keptFrom?: number;

@@ -5,6 +5,8 @@
 import { andThen } from "../files/problem.ts";
 import { handleFor, type Requester } from "../files/client_changes.ts";
 import { type Reply, withFields } from "./http/reply.ts";
+import { describeUnreached } from "../protocol/unreached.ts";
+import type { UnreachedServer } from "../ring/request.ts";
 
 /** The most characters in the field: proxies refuse a header of more than 4 kB. */
 const fieldLengthMax = 2000;
@@ -12,7 +14,8 @@ const fieldLengthMax = 2000;
 /** Answers a write of a client. The field `Ring-Links` of the reply has the sentences, in percent-encoding. */
 export function writeFor(client: Requester, answer: () => Reply | Promise<Reply>): Reply | Promise<Reply> {
   const linkNews: string[] = [];
-  return andThen(handleFor({ ...client, linkNews }, answer), (reply) => {
+  const noteUnreached = (servers: readonly UnreachedServer[]) => linkNews.push(describeUnreached(servers));
+  return andThen(handleFor({ ...client, linkNews, noteUnreached }, answer), (reply) => {
     if (linkNews.length === 0) return reply;
     const text = encodeURIComponent(
       linkNews.filter((sentence, at) => sentence !== linkNews[at - 1]).join(". ").toWellFormed(),

@@ -29,6 +29,7 @@ import {
 } from "../field.ts";
 import { readComputerName } from "../records/facts.ts";
 import { whatBytesMax } from "../records/origin.ts";
+import { readUnreached } from "../unreached.ts";
 
 /** More lines than the report about a forgotten computer has. */
 const linesMax = 10_000;
@@ -97,6 +98,7 @@ export const readComputerAnswer: Reader<ComputerAnswer> = objectOf(
       sameMachine: readNames,
       lines: listOf(readError, linesMax),
     }),
+    unreached: readUnreached,
     disclosures: readDisclosures,
     keptFrom: readDate,
     notifies: readBoolean,

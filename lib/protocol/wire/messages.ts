@@ -84,6 +84,7 @@ import { pieceAnswers, pieceRequests, readPatch } from "./piece_messages.ts";
 import { ProtocolError } from "./protocol_error.ts";
 import { isServerName, serverNameRule } from "./server_name.ts";
 import { runningCommandsMax } from "../records/command_id.ts";
+import { readUnreached } from "../unreached.ts";
 
 // Messages between servers.
 
@@ -473,7 +474,7 @@ const fileOptions = {
   stamp: readStamp,
   copies: readCount,
   unstoredAt: readIds,
-  unreached: listOf(objectOf({ address: readAddress }, { name: readLabel, isFull: readTrue }), membersMax),
+  unreached: readUnreached,
   isNew: readBoolean,
   replaced: readCount,
   changed: readChanged,

@@ -6,11 +6,11 @@
  * | ----------------------------------------------------------- | -------- |
  * | a new or changed password, `ring private`, a deleted page   | visitors |
  * | the end of a link                                           | visitors |
- * | the end of a key or a login, or a new password for a key    | keys     |
+ * | the end of a key, a login or a computer; a key's new password | keys     |
  *
  * Visitors and guests reach only the servers for visitors. A key may also be used behind a router.
  */
-import { aclOf } from "../../files/access/private_folders.ts";
+import { aclOf, isPrivatePlace } from "../../files/access/private_folders.ts";
 import { currentRequester } from "../../files/client_changes.ts";
 import { folderOf } from "../../files/folder.ts";
 import type { Backend } from "../../files/server_backend.ts";
@@ -25,8 +25,8 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import { isLive, type Member } from "../../ring/membership/member.ts";
 import { isRuleFile } from "../../ring/repair/urgency.ts";
 import type { FileAnswer, ListedFile, UnreachedServer } from "../../ring/request.ts";
-import { describeUnreached } from "../../protocol/unreached.ts";
 import type { Driver } from "../driver.ts";
+import { decodeComputer } from "../../protocol/own_files/computer.ts";
 
 /** The readers whose access a write ends. */
 type Readers = "visitors" | "keys";
@@ -68,7 +68,7 @@ export class Revocations {
         ...(name !== undefined && { name }),
         ...(unstoredAt.includes(one.id) && { isFull: true }),
       }));
-    if (unreached.length > 0) client.linkNews?.push(describeUnreached(unreached));
+    if (unreached.length > 0) client.noteUnreached?.(unreached);
     const isDeploy = answer.type === "CHANGE" && lines.some(({ name }) => !isOwnFile(name) && node.isFirstFile(name));
     const ids = isDeploy ? lacking.filter((one) => isLive(one) && isForVisitors(one)).map(({ id }) => id) : [];
     return { ...answer, ...(ids.length > 0 && { unstoredAt: ids }), ...(unreached.length > 0 && { unreached }) };
@@ -82,8 +82,11 @@ export class Revocations {
     return closes ? "visitors" : undefined;
   }
 
-  /** The readers of a key, a link or a login that a line ends. */
-  #endOfAccess({ name, sha256 }: Line): Readers | undefined {
+  /** The readers of a key, a link, a login or a computer that a line ends. */
+  #endOfAccess({ name, sha256, body }: Line): Readers | undefined {
+    if (name.startsWith(ownNames.computers)) {
+      return decodeComputer(new TextDecoder().decode(body))?.endedAt === undefined ? undefined : "keys";
+    }
     if (name.startsWith(ownNames.logins)) return sha256 === undefined ? "keys" : undefined;
     const keyName = name.slice(ownNames.keys.length);
     const before = name.startsWith(ownNames.keys) && keyNameError(keyName) === undefined
@@ -130,15 +133,16 @@ export class Revocations {
     }) ?? false;
   }
 
-  /** Whether a file of the site is deleted. A renamed one stays public, and so does an asset with a hash in its name. */
+  /** Whether a public file is deleted. A renamed one stays public, and so does an asset with a hash in its name. */
   #deletesPage(lines: readonly Line[]): boolean {
+    const isPublic = ({ name }: Line) => !isOwnFile(name) && !isRuleFile(name) && !isPrivatePlace(this.#backend, name);
     const privacy = this.#backend.privacy.now;
-    if (privacy.site === undefined) return false;
-    const inSite = lines.filter(({ name }) => isPublished(privacy, name) && !isRuleFile(name));
-    const staying = new Set(inSite.map(({ sha256 }) => sha256));
-    return inSite.some(({ name, sha256 }) =>
-      sha256 === undefined && !isHashedName(name) && folderOf(this.#backend, name).hasRecords &&
-      !staying.has(this.#fileOf(name)?.sha256 ?? "")
+    const deleted = lines.filter(({ name, sha256 }) => sha256 === undefined && isPublished(privacy, name));
+    if (deleted.length === 0) return false;
+    const staying = new Set(lines.filter(({ name }) => isPublished(privacy, name)).map(({ sha256 }) => sha256));
+    return deleted.some((line) =>
+      !staying.has(this.#fileOf(line.name)?.sha256) && !isHashedName(line.name) &&
+      folderOf(this.#backend, line.name).hasRecords && isPublic(line)
     );
   }
 

@@ -91,6 +91,7 @@ import { letOthersAnswerFirst, stoppingAnswer } from "./stopping_answer.ts";
 import type { TlsAcceptor } from "./tls_acceptor.ts";
 import { needOf } from "../../storage/space/staged_need.ts";
 import { needAtOthers } from "../bodies/announced_need.ts";
+import type { UnreachedServer } from "../../ring/request.ts";
 
 /** How long a connection may be silent, in milliseconds. */
 const sessionIdleMs = 300_000;
@@ -494,11 +495,13 @@ export class Session {
       await backend.noteLastCommand({ ...this.#requester, what: request.what });
       return answer;
     }
-    const result = await handleFor(this.#requester, () => computerKeeper?.handle(request, this.#access.computer));
+    let unreached: readonly UnreachedServer[] | undefined;
+    const requester: Requester = { ...this.#requester, noteUnreached: (servers) => unreached = servers };
+    const result = await handleFor(requester, () => computerKeeper?.handle(request, this.#access.computer));
     if (request.act === "forget" && result?.forgotten) {
       await backend.noteLastCommand({ ...this.#requester, what: `forget ${request.name}` });
     }
-    return { ...answer, ...result };
+    return { ...answer, ...result, ...optional("unreached", unreached) };
   }
 
   /** An answer with records, as this client gets it. */

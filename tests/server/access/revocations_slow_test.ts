@@ -1,10 +1,11 @@
 /** Which commands name a server that is off. The model has full servers, links and logins. */
 import { assertEquals, assertMatch } from "@std/assert";
 import type { ServerOptions } from "../../../lib/server/options.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { untilAlive } from "../ring.ts";
 import { checkIntervalMs, openClub, startSecond } from "../sites/club.ts";
 import { fill } from "./site_ring.ts";
+import { Laptop } from "../../cli/access/laptop.ts";
 
 const options = { server: { checkIntervalMs } };
 
@@ -14,6 +15,10 @@ async function withAbsent(owner: Owner, more: Partial<ServerOptions> = {}): Prom
   await openClub(owner);
   await fill(owner, { "docs/a.txt": "a", "docs/b.txt": "b", "Pictures/2.jpg": "2" });
   for (const line of ["public docs/", "key add ben --read Pictures/"]) await owner.run(line);
+  await joinAndStop(owner, more);
+}
+
+async function joinAndStop(owner: Owner, more: Partial<ServerOptions> = {}): Promise<void> {
   const second = await startSecond(owner, { previous: owner.ring.server().address, ...more });
   await untilAlive(owner.ring.server().address, 2, owner.secret);
   await second.stop();
@@ -67,6 +72,20 @@ testAsOwner("each revocation names the server that is off, in one line", async (
   ) assertEquals(await warningsOf(owner, action), [1, true], JSON.stringify(action));
   const { output } = await owner.run("key remove ben");
   assertMatch(output, new RegExp(`${owner.ring.server(1).address}\\D*offline\\) has not stored this change`));
+}, options);
+
+testAsOwner("a forgotten computer may still get in at the server that is off", async (owner) => {
+  await withAbsent(owner);
+  await Laptop.join(owner, "laptop");
+  assertEquals(await warningsOf(owner, "forget laptop --yes"), [1, true]);
+}, options);
+
+testWithoutSite("without a site folder, only the deletion of a public file names the server", async (owner) => {
+  for (const target of ["/page.html", "/tax/a.pdf"]) await owner.send({ method: "PUT", target, body: target });
+  await owner.run("private tax/");
+  await joinAndStop(owner);
+  assertEquals(await warningsOf(owner, "delete tax/a.pdf"), [0, false]);
+  assertEquals(await warningsOf(owner, "delete page.html"), [1, true]);
 }, options);
 
 testAsOwner("a hidden server is named for a key, but not for visitors", async (owner) => {

@@ -1,0 +1,39 @@
+/** The web UI of a small server whose larger peer is off. */
+import { eventually } from "../../support/eventually.ts";
+import { startAlbum } from "./album.ts";
+import { needsBrowser, openBrowser } from "./browser.ts";
+import { openAsOwner } from "./owner_page.ts";
+
+Deno.test({
+  name: "the web UI says that its list is incomplete, and names the server that has not stored a revocation",
+  ...needsBrowser(),
+  fn: async () => {
+    await using album = await startAlbum(["--site", "www/", "--max-bytes", "200kB"]);
+    const { machine } = album;
+    await album.ask("PUT photos/small.txt", "small");
+    await album.run(["key", "add", "ben", "--read", "photos/"]);
+    const flags = ["--secret-file", "ring.secret"];
+    const large = await machine.startServer(["--prev-port", "4043", ...flags]);
+    await using owner = await openAsOwner(await openBrowser(), album);
+    const { watched, page } = owner;
+    await owner.go("photos/");
+    await page.waitForSelector("#partial-hint", { state: "hidden" });
+
+    Deno.writeFileSync(machine.path("film"), new Uint8Array(300_000));
+    await machine.run(["put", "film", "--to", "photos/", ...large.clientFlags, ...flags]);
+    await large.stop("SIGKILL");
+    await eventually(async () => {
+      const { isPartial, isReady } = JSON.parse(await album.ask("GET _ring/status.json"));
+      return isPartial && isReady;
+    });
+    await watched.waitForText("#partial-hint:not([hidden])", "may be incomplete");
+    await page.getByLabel("Select small.txt").waitFor({ state: "attached" });
+    await watched.assertAccessible();
+
+    await page.evaluate('location.hash = "#/servers"');
+    await page.click("#access-open");
+    await page.getByLabel("End the key ben").click();
+    await page.click("#question-confirm");
+    await watched.waitForText("dialog.access [role=status]", "offline) has not stored this change");
+  },
+});
