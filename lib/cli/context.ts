@@ -9,6 +9,7 @@ import { printable } from "../protocol/records/name.ts";
 import { HandshakeError } from "../protocol/wire/protocol_error.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import { isLoopback, portDefault } from "../ring/address.ts";
+import type { UnreachedServer } from "../ring/request.ts";
 import type { Progress, ProgressTotals, Report } from "../sync/report.ts";
 import { readCredentials, readSecret } from "./connection/credential_files.ts";
 import { closedText, type FoundRing, otherServerAdvice } from "./connection/find_ring.ts";
@@ -17,7 +18,6 @@ import { describeFailure } from "./failure.ts";
 import type { CommonSettings } from "./flags/common_flags.ts";
 import { OutputClosedError, printLine, printNote } from "./output.ts";
 import { ProgressBar } from "./progress.ts";
-import type { UnreachedServer } from "../ring/request.ts";
 
 /** The most notes in the object of `--json`. A mirror may run for months. */
 const notesMax = 10_000;

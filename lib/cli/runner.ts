@@ -1,4 +1,6 @@
 /** Runs every command: reads its arguments, finds its ring, and prints its help, its error, or its JSON object. */
+import { printable } from "../protocol/records/name.ts";
+import { describeUnreached } from "../protocol/unreached.ts";
 import { configureLog } from "../runtime/log.ts";
 import { isPlainBuild, readVariable, refuseWithoutPrompt } from "../runtime/permissions.ts";
 import { askOnStderr } from "../runtime/question.ts";
@@ -11,8 +13,6 @@ import { asksFor, reportFailure } from "./failure.ts";
 import { helpText } from "./flags/help.ts";
 import { printText } from "./output.ts";
 import { catchUncaught } from "./uncaught_errors.ts";
-import { describeUnreached } from "../protocol/unreached.ts";
-import { printable } from "../protocol/records/name.ts";
 
 /** Runs the command of this process, and ends the process. */
 export async function runProcess(): Promise<never> {

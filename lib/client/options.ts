@@ -14,10 +14,10 @@ import type {
   Readers,
   Replaceable,
   Series,
+  UnreachedServer,
 } from "../ring/request.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { RateLimit } from "./rate_limit.ts";
-import type { UnreachedServer } from "../ring/request.ts";
 
 /** How to connect. */
 export interface ConnectOptions {

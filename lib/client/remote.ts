@@ -6,17 +6,16 @@ import { optional } from "../protocol/field.ts";
 import { commandId } from "../protocol/records/command_id.ts";
 import { printable } from "../protocol/records/name.ts";
 import { shortenWhat } from "../protocol/records/origin.ts";
+import { describeUnreached } from "../protocol/unreached.ts";
 import { HttpAnswerError } from "../protocol/wire/protocol_error.ts";
 import { Route } from "../protocol/wire/stall.ts";
 import { standInsOf } from "../protocol/wire/stand_ins.ts";
 import { type Address, isHidden, localAddressOf } from "../ring/address.ts";
-import type { InCommand, StatusAnswer } from "../ring/request.ts";
+import type { FileAnswer, InCommand, StatusAnswer, UnreachedServer } from "../ring/request.ts";
 import { type ConnectOptions, RingClient } from "./client.ts";
 import { connectToFirst } from "./first_answer.ts";
 import { BusyError, RingError } from "./ring_error.ts";
 import { UploadLimit, uploadsMax } from "./upload_limit.ts";
-import type { FileAnswer, UnreachedServer } from "../ring/request.ts";
-import { describeUnreached } from "../protocol/unreached.ts";
 
 /** How long to wait for an answer before the next server of a joined ring is asked, too, in milliseconds. */
 const nextServerMs = 300;

@@ -9,8 +9,7 @@ import { BoundedMap } from "../runtime/bounded_map.ts";
 import { commandId } from "../protocol/records/command_id.ts";
 import { isOwnFile } from "../protocol/records/name.ts";
 import { type Origin } from "../protocol/records/origin.ts";
-import type { FileAnswer, ListedFile } from "../ring/request.ts";
-import type { UnreachedServer } from "../ring/request.ts";
+import type { FileAnswer, ListedFile, UnreachedServer } from "../ring/request.ts";
 
 /** How long changes are collected before they are logged together, in milliseconds. */
 export const gatherMs = 5000;

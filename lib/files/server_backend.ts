@@ -2,6 +2,9 @@
 import type { ListedPreview } from "../protocol/http_replies.ts";
 import type { DeletedAnswer, DeletedRequest, EmptyAnswer, EmptyRequest } from "../ring/bin_request.ts";
 import type { AccessList, SecretUse } from "../ring/computer_request.ts";
+import type { Member } from "../ring/membership/member.ts";
+import type { DueView } from "../ring/repair/due_records.ts";
+import type { SiteState } from "../ring/repair/first_files.ts";
 import type { PartUploads } from "../storage/bucket/part_uploads.ts";
 import type { Activity } from "../status/traffic/activity.ts";
 import type { FileRecord } from "../ring/file_record.ts";
@@ -28,9 +31,6 @@ import type { ClientFile, FileBackend } from "./backend.ts";
 import type { ChangeOptions, ChangeResult, FileChange, Refused } from "./change.ts";
 import type { Folder } from "./folder.ts";
 import type { History } from "./history/history.ts";
-import type { SiteState } from "../ring/repair/first_files.ts";
-import type { DueView } from "../ring/repair/due_records.ts";
-import type { Member } from "../ring/membership/member.ts";
 
 /** Which files to list: those whose names start with `prefix` and come after the name `after`. */
 export interface ListQuery extends Omit<ScanOptions, "tombstones"> {

@@ -22,6 +22,7 @@
  */
 import { addressLengthMax } from "../ring/address.ts";
 import { type FileRecord, nameBytesMax } from "../ring/file_record.ts";
+import type { DueView } from "../ring/repair/due_records.ts";
 import type { ListedFile, PlannedStep, Readers, Replaceable } from "../ring/request.ts";
 import { BoundedMap } from "../runtime/bounded_map.ts";
 import {
@@ -44,7 +45,6 @@ import { isLongerThan } from "./records/name.ts";
 import { factsWithoutOrigin, originOf } from "./records/origin.ts";
 import { ProtocolError } from "./wire/protocol_error.ts";
 import { SharedTexts } from "./wire/shared_texts.ts";
-import type { DueView } from "../ring/repair/due_records.ts";
 
 /** Facts about a preview: a change that is not made yet. */
 export interface PreviewFacts {

@@ -14,9 +14,9 @@ import { logger } from "../runtime/log.ts";
 import type { OpenRequest } from "../web/http/connection.ts";
 import type { ServerBackend } from "./backend.ts";
 import type { Driver } from "./driver.ts";
+import type { Freshness } from "./freshness.ts";
 import type { RingPort } from "./port/ring_port.ts";
 import type { WebFront } from "./web_front.ts";
-import type { Freshness } from "./freshness.ts";
 
 /** A download is not awaited after so many milliseconds without progress, as in a paused film. */
 const stalledMsMax = 10_000;

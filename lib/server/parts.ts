@@ -12,6 +12,7 @@ import { createHash } from "node:crypto";
 import { ChangeCounter, describeChanges } from "../files/client_changes.ts";
 import { optional } from "../protocol/field.ts";
 import { type Address, isHidden, parseAddress } from "../ring/address.ts";
+import type { Member } from "../ring/membership/member.ts";
 import type { Effect } from "../ring/step.ts";
 import { logger } from "../runtime/log.ts";
 import { describeOthersFlags } from "../status/problems.ts";
@@ -54,7 +55,6 @@ import { PageOrigin } from "./sites/page_origin.ts";
 import { ExpiryWarning } from "./sites/site_certificate.ts";
 import { Staging } from "./sites/staging.ts";
 import type { WebFront } from "./web_front.ts";
-import type { Member } from "../ring/membership/member.ts";
 
 /** How often idle connections to other servers are looked for, in milliseconds. */
 const sweepIntervalMs = 5000;

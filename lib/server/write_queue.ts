@@ -7,14 +7,14 @@ import { setImmediate } from "node:timers";
 import type { EffectOf, ResultOf } from "../ring/effects.ts";
 import { changeName, hasLargeBody, isChangeList, purgedFolder } from "../ring/file_record.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
+import { StoreFullError } from "../storage/store.ts";
 import { isStaged } from "../storage/versions/version_rules.ts";
 import { giveWay, nextTurn, StepSize } from "../runtime/turn.ts";
+import { GrowingBody } from "./bodies/growing_body.ts";
 import type { Driver, DriverOptions } from "./driver.ts";
 import type { FileVersions } from "./file_versions.ts";
 import type { ChangeLists, PreparedChange } from "./sites/change_lists.ts";
 import type { VisitedFiles } from "./sites/visited_files.ts";
-import { StoreFullError } from "../storage/store.ts";
-import { GrowingBody } from "./bodies/growing_body.ts";
 
 /** How many writes share one transaction at most: it blocks the event loop while it runs. */
 export const batchWritesMax = 256;

@@ -2,10 +2,10 @@
 import { localAddressOf } from "../ring/address.ts";
 import type { Holding, SiteLook } from "../ring/health_answer.ts";
 import type { ListedMember } from "../ring/status_answer.ts";
+import { countText } from "../runtime/counts.ts";
 import { type Found, idOf } from "./found_problem.ts";
 import type { HealthFacts, SeenServer } from "./health.ts";
 import { nameOf } from "./problem_words.ts";
-import { countText } from "../runtime/counts.ts";
 
 /** The ID by which the owner dismisses a closed port. That ends all looks with this number of `dismissals`. */
 export function idOfClosedPort({ server, dismissals }: Pick<SiteLook, "server" | "dismissals">): string {

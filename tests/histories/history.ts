@@ -54,13 +54,13 @@ import {
 } from "./script.ts";
 import { Ring, type Server } from "./servers.ts";
 import { StatusModel } from "./status_model.ts";
+import { deploysAndFaults } from "./steps/deploys_and_faults.ts";
 import { kinds } from "./steps/kinds.ts";
 import { mount } from "./steps/servers.ts";
 import { type ByGuest, Dice, NoChoice, type Plan, type Scene } from "./steps/step.ts";
 import { Transfers } from "./transfers.ts";
 import { truthAfter } from "./usual_troubles.ts";
 import { changedNames, look, storeBucket, type View } from "./view.ts";
-import { deploysAndFaults } from "./steps/deploys_and_faults.ts";
 
 /** The names for which all doors are tried after a step. */
 type Doors = "all" | "touched" | "none";

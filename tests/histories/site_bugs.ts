@@ -200,11 +200,12 @@ export const siteBugs: readonly PlantedBug[] = [
     replace: "markerNameOf(one)]",
   },
   {
-    name: "a preview trusts a server that has only the site",
+    name: "a preview shows a file that was purged while its server was off",
     rule: "visitors",
     file: "lib/files/access/previewed_files.ts",
     find: "knowsNewest: () => backend.isCurrent,",
     replace: "",
+    also: [{ find: "record !== undefined && dropPurged([record]) ? look(name) : record;", replace: "record;" }],
   },
   {
     name: "a rule with a stray colon is read literally",

@@ -9,6 +9,7 @@ import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.
 import { foldersAbove, isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
 import type { Privacy } from "../../ring/request.ts";
+import type { StatusAnswer } from "../../ring/status_answer.ts";
 import { numberText } from "../../runtime/counts.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
@@ -19,7 +20,6 @@ import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import { atFlag } from "../flags/common_flags.ts";
 import type { PastTime } from "../flags/flag_value.ts";
 import { readPrefix } from "../flags/ring_names.ts";
-import type { StatusAnswer } from "../../ring/status_answer.ts";
 
 /** The width of a size, such as `1.23 kB`. */
 const sizeColumns = 7;

@@ -34,7 +34,7 @@ export function previewedFiles(
     return record !== undefined && dropPurged([record]) ? look(name) : record;
   };
   return withMembers(backend, {
-    // A preview also depends on the marks of purges, which a server does not get first.
+    // A preview also depends on the marks of purges, which a server gets first only for published folders.
     knowsNewest: () => backend.isCurrent,
     look: (name) => look(name) ?? backend.look(name),
     hasChanged: (name, version) =>

@@ -11,8 +11,11 @@
  * This file reads the versions of files. `command_log.ts` has the log, `undo_plan.ts` and `restore_plan.ts` the plans.
  */
 import { commandTime } from "../../protocol/records/command_id.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { isFolderName, isOwnFile } from "../../protocol/records/name.ts";
 import { type FileRecord, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
 import type { HistoryRequest, ListAnswer, LogAnswer, PlanAnswer, VersionsAnswer } from "../../ring/request.ts";
+import { stampMillis } from "../../ring/stamp.ts";
 import type { BodyReader, Store } from "../../storage/store.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { compareStamps, hasVersions } from "../../storage/versions/version_rules.ts";
@@ -24,13 +27,10 @@ import { nameForms } from "../file_request.ts";
 import type { Client } from "./last_commands.ts";
 import { earlierVersions } from "../moves/earlier_names.ts";
 import { fileAt, type PastFile } from "./past_steps.ts";
+import { refused } from "./plan_answer.ts";
 import { planRestore, type RestoreRequest } from "./restore_plan.ts";
 import type { Backend } from "../server_backend.ts";
 import { UndoPlanner, type UndoRequest } from "./undo_plan.ts";
-import { factOf } from "../../protocol/records/facts.ts";
-import { isFolderName, isOwnFile } from "../../protocol/records/name.ts";
-import { stampMillis } from "../../ring/stamp.ts";
-import { refused } from "./plan_answer.ts";
 
 /** Finds files, also those in buckets, the site folder, and the due records. */
 type MountedFiles = Parameters<typeof findRecord>[0] & Partial<Pick<Backend, "privacy" | "dueRecords">>;

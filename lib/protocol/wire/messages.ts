@@ -31,8 +31,7 @@ import {
   visitsMax,
 } from "../../ring/message.ts";
 import { packBytesMax } from "../../ring/pack.ts";
-import { claimsToldMax } from "../../ring/replication/writes.ts";
-import { writesMax } from "../../ring/replication/writes.ts";
+import { claimsToldMax, writesMax } from "../../ring/replication/writes.ts";
 import type { ClientAnswer, ClientRequest, ErrorAnswer } from "../../ring/request.ts";
 import { listBytesMax, listedFilesMax, readReaders } from "../change_list.ts";
 import {
@@ -74,6 +73,7 @@ import { readHabits } from "../own_files/store_habits.ts";
 import { publishedMax } from "../own_files/privacy.ts";
 import { readSeries } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
+import { readUnreached } from "../unreached.ts";
 import { answerReaders as binAnswers, requestReaders as binRequests } from "./bin_messages.ts";
 import { readComputerAnswer, readComputerRequest } from "./computer_messages.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
@@ -84,7 +84,6 @@ import { pieceAnswers, pieceRequests, readPatch } from "./piece_messages.ts";
 import { ProtocolError } from "./protocol_error.ts";
 import { isServerName, serverNameRule } from "./server_name.ts";
 import { runningCommandsMax } from "../records/command_id.ts";
-import { readUnreached } from "../unreached.ts";
 
 // Messages between servers.
 

@@ -17,6 +17,7 @@ import type { Backend } from "../../files/server_backend.ts";
 import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { decodeKey, keyNameError } from "../../protocol/own_files/access_key.ts";
+import { decodeComputer } from "../../protocol/own_files/computer.ts";
 import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { isPublished, privacyAfter } from "../../protocol/own_files/privacy.ts";
 import { isHashedName } from "../../protocol/records/hashed_name.ts";
@@ -26,7 +27,6 @@ import { isLive, type Member } from "../../ring/membership/member.ts";
 import { isRuleFile } from "../../ring/repair/urgency.ts";
 import type { FileAnswer, ListedFile, UnreachedServer } from "../../ring/request.ts";
 import type { Driver } from "../driver.ts";
-import { decodeComputer } from "../../protocol/own_files/computer.ts";
 
 /** The readers whose access a write ends. */
 type Readers = "visitors" | "keys";

@@ -3,12 +3,14 @@
  * rest after a break. It asks one source after the other.
  */
 import { addAbortListener } from "node:events";
+import { factsOf } from "../../protocol/records/facts.ts";
 import { logger } from "../../runtime/log.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
 import { ConnectionError } from "../../protocol/wire/connection.ts";
 import { decodeReply, encodeRequest } from "../../protocol/wire/messages.ts";
 import type { Address } from "../../ring/address.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { needOf } from "../../storage/space/staged_need.ts";
 import { type Store, StoreFailedError, StoreFullError } from "../../storage/store.ts";
 import { isContent, isPart } from "../../storage/store_rules.ts";
 import { isStaged } from "../../storage/versions/version_rules.ts";
@@ -17,8 +19,6 @@ import { fetchPieces, mayHaveBase } from "./fetch_pieces.ts";
 import { GrowingBody } from "./growing_body.ts";
 import type { PartialBodies } from "./partial_bodies.ts";
 import type { PieceLists } from "./piece_lists.ts";
-import { factsOf } from "../../protocol/records/facts.ts";
-import { needOf } from "../../storage/space/staged_need.ts";
 
 /**
  * How long a source may stall while it sends a fetched body, in milliseconds: its disk may be slow, and TCP needs a

@@ -28,18 +28,18 @@ import type { Address } from "../../ring/address.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
 import { fullError } from "../../storage/disk/disk_error.ts";
+import type { StagedNeed } from "../../storage/space/staged_need.ts";
 import type { BodyReader, Store } from "../../storage/store.ts";
 import { isPart } from "../../storage/store_rules.ts";
 import { isStaged } from "../../storage/versions/version_rules.ts";
 import type { Dialler } from "../peers/dialler.ts";
+import { needAtOthers } from "./announced_need.ts";
 import { BodyConnections } from "./body_connections.ts";
 import { BodyFetches, type FetchTask, type Outcome } from "./body_fetches.ts";
 import { GrowingBody, type StoredBody } from "./growing_body.ts";
 import { PartialBodies } from "./partial_bodies.ts";
 import { PieceLists } from "./piece_lists.ts";
 import { openRemoteBody } from "./remote_body.ts";
-import type { StagedNeed } from "../../storage/space/staged_need.ts";
-import { needAtOthers } from "./announced_need.ts";
 
 /**
  * How long a record waits for the upload of its body to begin, in milliseconds. Record and body arrive on two

@@ -19,9 +19,9 @@ import { type LostBody, type Store, StoreFullError } from "../../storage/store.t
 import { isStaged } from "../../storage/versions/version_rules.ts";
 import { nextTurn } from "../../runtime/turn.ts";
 import type { Driver } from "../driver.ts";
+import type { Freshness } from "../freshness.ts";
 import { DamageLog, type VersionOutcome } from "./damage_log.ts";
 import type { Fetcher } from "./fetcher.ts";
-import type { Freshness } from "../freshness.ts";
 
 /** How many files are repaired at a time. */
 const repairNamesMax = 64;

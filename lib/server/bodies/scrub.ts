@@ -20,9 +20,9 @@ import { type Store, StoreFailedError, StoreFullError } from "../../storage/stor
 import { fileNameOf } from "../../storage/versions/version_rules.ts";
 import { nextTurn } from "../../runtime/turn.ts";
 import type { Driver } from "../driver.ts";
+import type { Freshness } from "../freshness.ts";
 import type { WriteQueue } from "../write_queue.ts";
 import type { LostBodies } from "./lost_bodies.ts";
-import type { Freshness } from "../freshness.ts";
 
 /** The default for the shortest time from the start of one pass to the next, in milliseconds. */
 const scrubIntervalDefaultMs = 30_000;

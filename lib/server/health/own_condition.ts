@@ -1,5 +1,6 @@
 /** The condition of this server: collects the facts that only it knows, and notes since when each has been so. */
 import { isDismissedAt } from "../../files/own_files.ts";
+import { isOwnFile } from "../../protocol/records/name.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import {
   type Condition,
@@ -23,7 +24,6 @@ import { findCertificateProblems, type NameState } from "./certificate_problems.
 import { readDomainCondition } from "./domain_condition.ts";
 import type { HealthNotes } from "./health_notes.ts";
 import type { LastingFlags } from "./lasting_flags.ts";
-import { isOwnFile } from "../../protocol/records/name.ts";
 
 /** How often the condition is read, in milliseconds. */
 const pauseMsDefault = 5000;

@@ -38,9 +38,9 @@ import { Gaps } from "../../storage/versions/version_gaps.ts";
 import { bytesOfVersion, keepMsDefault } from "../../storage/versions/version_rules.ts";
 import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
 import type { Driver } from "../driver.ts";
+import type { Freshness } from "../freshness.ts";
 import type { WriteQueue } from "../write_queue.ts";
 import { askOn, type Dialler } from "./dialler.ts";
-import type { Freshness } from "../freshness.ts";
 
 /** How often to check whether versions may be missing, in milliseconds: normally, and until all are here. */
 const lookMs = 1000;

@@ -8,14 +8,13 @@
  */
 import type { Key } from "../../files/access/key.ts";
 import { MountError, type Refusal, ResourceError } from "../../files/backend.ts";
-import { bucketRefusal } from "../../files/change.ts";
-import { stagingRequest } from "../../files/change.ts";
+import { bucketRefusal, stagingRequest } from "../../files/change.ts";
 import { FileRefusedError, receiveFile } from "../../files/file_request.ts";
 import { openVersion } from "../../files/version_requests.ts";
 import { type Computer, computerPassword } from "../../protocol/own_files/computer.ts";
 import { invitingForComputers } from "../../protocol/wire/invitation.ts";
 import { internalRefusal } from "../../runtime/internal_errors.ts";
-import type { Activity, Bound, Refusals } from "../../status/traffic/activity.ts";
+import type { Bound, Refusals } from "../../status/traffic/activity.ts";
 import { handleFor, type Requester } from "../../files/client_changes.ts";
 import { logger } from "../../runtime/log.ts";
 import { listBytesMax } from "../../protocol/change_list.ts";
@@ -54,21 +53,17 @@ import type {
   InCommand,
   RotateAnswer,
   RotateRequest,
+  UnreachedServer,
 } from "../../ring/request.ts";
 import type { Link } from "../../ring/step.ts";
 import { sha256Of } from "../../storage/body.ts";
 import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
-import {
-  type Answered,
-  BodyDamagedError,
-  type BodyReader,
-  type Store,
-  StoreFailedError,
-  StoreFullError,
-} from "../../storage/store.ts";
+import { needOf } from "../../storage/space/staged_need.ts";
+import { type Answered, BodyDamagedError, type Store, StoreFailedError, StoreFullError } from "../../storage/store.ts";
 import { isStaged } from "../../storage/versions/version_rules.ts";
 import type { Keys } from "../../web/auth/keys.ts";
 import type { ServerBackend } from "../backend.ts";
+import { needAtOthers } from "../bodies/announced_need.ts";
 import type { BodyTransfers } from "../bodies/body_transfers.ts";
 import { PageBodies } from "../bodies/page_bodies.ts";
 import type { Scrub } from "../bodies/scrub.ts";
@@ -85,13 +80,11 @@ import { AnswerQueue, type QueuedAnswer } from "./answer_queue.ts";
 import { accessOfComputer, accessWith, answerFor, type ClientAccess, listDeletedFor } from "./client_access.ts";
 import { PieceRequests } from "./piece_requests.ts";
 import type { RefusedHostLog } from "./ring_port.ts";
+import { fetchedReply } from "./fetched_reply.ts";
 import { SessionCommand } from "./session_command.ts";
 import { readSmallBodies } from "./small_bodies.ts";
 import { letOthersAnswerFirst, stoppingAnswer } from "./stopping_answer.ts";
 import type { TlsAcceptor } from "./tls_acceptor.ts";
-import { needOf } from "../../storage/space/staged_need.ts";
-import { needAtOthers } from "../bodies/announced_need.ts";
-import type { UnreachedServer } from "../../ring/request.ts";
 
 /** How long a connection may be silent, in milliseconds. */
 const sessionIdleMs = 300_000;
@@ -677,7 +670,7 @@ export class Session {
     const missing = { type: "FETCH", status: 404, sha256, error } as const;
     try {
       const body = store.openBody(sha256);
-      if (body !== undefined) return fetchedReply(counted(body, this.#options.backend.activity), { sha256, offset });
+      if (body !== undefined) return fetchedReply(body, { sha256, offset, activity: this.#options.backend.activity });
       if (!store.mayRecover(sha256)) return { answer: missing };
     } catch (error) {
       if (!isTooManyOpenFiles(error)) throw error;
@@ -717,18 +710,6 @@ export class Session {
   }
 }
 
-/** A body, or the rest of it for a server that has the beginning. */
-function fetchedReply(
-  body: BodyReader,
-  { sha256, offset }: { sha256: string; offset: number | undefined },
-): QueuedAnswer {
-  const answer = { type: "FETCH", status: 200, sha256 } as const;
-  if (offset === undefined || offset > body.size) {
-    return { answer: { ...answer, size: body.size }, body };
-  }
-  return { answer: { ...answer, size: body.size - offset, offset }, body, start: offset };
-}
-
 /**
  * Checks the hashes of the bodies in a FORWARD, and whether packs have files: a wrong body would be stored under the
  * hash that its record names.
@@ -763,19 +744,4 @@ async function answerOf(answer: Promise<ClientAnswer>): Promise<QueuedAnswer> {
 function errorAnswerOf(error: unknown): ErrorAnswer {
   if (error instanceof ResourceError) return { type: "ERROR", status: error.status, error: error.message };
   throw error;
-}
-
-/** Counts the chunks of a large body while they are sent. */
-function counted(body: BodyReader, activity: Pick<Activity, "sentChunks">): BodyReader {
-  if (body.bytes !== undefined) return body;
-  return {
-    size: body.size,
-    close: () => body.close(),
-    async *chunks(range, options) {
-      for await (const chunk of body.chunks(range, options)) {
-        activity.sentChunks++;
-        yield chunk;
-      }
-    },
-  };
 }

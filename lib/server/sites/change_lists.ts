@@ -4,7 +4,9 @@
  * A list may have 100,000 files and 64 MiB. So it is read in parts, and other work can run in between.
  */
 import { contentFacts } from "../../files/change.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
 import { ConnectionError } from "../../protocol/wire/connection.ts";
+import type { DueView } from "../../ring/repair/due_records.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { hasChangedWithDue, ListDecoder, recordOfListed } from "../../protocol/change_list.ts";
 import { optional } from "../../protocol/field.ts";
@@ -15,15 +17,13 @@ import type { ListedFile } from "../../ring/request.ts";
 import { stampZero } from "../../ring/stamp.ts";
 import type { BodyName, ListCheck, RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import { PendingRecords } from "../../storage/pending_records.ts";
+import type { StagedNeed } from "../../storage/space/staged_need.ts";
 import type { Claim } from "../../storage/space/staging_needs.ts";
 import { BodyDamagedError, type BodyReader, type Store, type StoreWrite } from "../../storage/store.ts";
 import { growthOf } from "../../storage/store_rules.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
 import type { FileVersions } from "../file_versions.ts";
-import type { DueView } from "../../ring/repair/due_records.ts";
-import { withFacts } from "../../protocol/records/facts.ts";
-import type { StagedNeed } from "../../storage/space/staged_need.ts";
 
 /** How many bodies are fetched at the same time. */
 const fetchesMax = 16;

@@ -12,8 +12,7 @@
  */
 import { type ChangingBackend, putStaged, type Refused } from "../../files/change.ts";
 import { readWhole } from "../../files/file_cache.ts";
-import { readStamp } from "../../protocol/field.ts";
-import { emptyOr, listOf, objectOf, oneOf, textUpTo } from "../../protocol/field.ts";
+import { emptyOr, listOf, objectOf, oneOf, readStamp, textUpTo } from "../../protocol/field.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";

@@ -5,8 +5,8 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { readWhole } from "../../files/file_cache.ts";
-import { ConnectionError } from "../../protocol/wire/connection.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { ConnectionError } from "../../protocol/wire/connection.ts";
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import { compareUrgency, isMedia } from "../../ring/repair/urgency.ts";
 import { sha256Of } from "../../storage/body.ts";

@@ -1,5 +1,6 @@
 /** Reads the lists of all previews in a store, so that their files do not give way to other uploads. */
 import { ListDecoder, previewIn } from "../../protocol/change_list.ts";
+import { factOf } from "../../protocol/records/facts.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
@@ -7,7 +8,6 @@ import { shortHash } from "../../storage/space/staging_needs.ts";
 import { type Abandoned, BodyDamagedError, type Store } from "../../storage/store.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import type { RunningCommands } from "./running_commands.ts";
-import { factOf } from "../../protocol/records/facts.ts";
 
 /** Dependencies of {@linkcode PreviewedBodies}. */
 export interface PreviewedBodiesOptions {

@@ -19,8 +19,8 @@ import { type AuthorityConflict, domainsMax, type MissingDomain } from "../../ri
 import type { Member, MemberId } from "../../ring/membership/member.ts";
 import { logger } from "../../runtime/log.ts";
 import type { Domain } from "../../web/web_options.ts";
-import type { Job } from "../jobs.ts";
 import type { Freshness } from "../freshness.ts";
+import type { Job } from "../jobs.ts";
 
 /** The format of the files. */
 const version = 1;

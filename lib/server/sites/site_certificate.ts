@@ -40,11 +40,11 @@ import type { Reply } from "../../web/http/reply.ts";
 import { challengeFolder } from "../../web/web_options.ts";
 import { waitUntil } from "../answers/readiness.ts";
 import type { Driver } from "../driver.ts";
+import type { Freshness } from "../freshness.ts";
 import type { NameState } from "../health/certificate_problems.ts";
 import type { Job } from "../jobs.ts";
 import { type CertificateBackend, CertificateFiles, type Kept, withNote, type Write } from "./certificate_files.ts";
 import type { RingDomains } from "./ring_domains.ts";
-import type { Freshness } from "../freshness.ts";
 
 /** How often to check whether the ring has a new certificate, or needs one, in milliseconds. */
 const lookMsDefault = 1_000;

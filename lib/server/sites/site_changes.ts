@@ -55,13 +55,16 @@ import type {
 } from "../../ring/request.ts";
 import type { BodyName } from "../../ring/step.ts";
 import { BytesReader, sha256Of } from "../../storage/body.ts";
+import { freeRoomOnly } from "../../storage/space/staged_need.ts";
 import { randomId } from "../../storage/store.ts";
 import { stagedMs } from "../../storage/versions/version_rules.ts";
 import { forEachInTurns, giveWay, Turns } from "../../runtime/turn.ts";
 import { findGains } from "../access/gains.ts";
 import type { LinkEnds } from "../access/link_ends.ts";
 import type { PrivacyKeeper } from "../access/privacy_keeper.ts";
+import type { Revocations } from "../access/revocations.ts";
 import { refuseSmallFiles } from "../answers/room_refusals.ts";
+import { needAtOthers } from "../bodies/announced_need.ts";
 import type { ObjectIndex } from "../buckets/object_index.ts";
 import type { Driver } from "../driver.ts";
 import type { Dialler } from "../peers/dialler.ts";
@@ -70,9 +73,6 @@ import type { ChangeLists } from "./change_lists.ts";
 import { addDeploy, LastDeploys } from "./deploys.ts";
 import { StagedFiles } from "./staged_files.ts";
 import { StoredPreviews } from "./stored_previews.ts";
-import type { Revocations } from "../access/revocations.ts";
-import { needAtOthers } from "../bodies/announced_need.ts";
-import { freeRoomOnly } from "../../storage/space/staged_need.ts";
 
 /** About how many bytes the refused files in an answer have at most. */
 const refusedBytesMax = 512 * 1024;

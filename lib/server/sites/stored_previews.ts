@@ -29,6 +29,7 @@ import type { ListedFile, Readers, Replaceable } from "../../ring/request.ts";
 import { stampLast, stampMillis, stampZero } from "../../ring/stamp.ts";
 import type { BodyName } from "../../ring/step.ts";
 import { sha256Of } from "../../storage/body.ts";
+import { freeRoomOnly, type StagedNeed } from "../../storage/space/staged_need.ts";
 import type { Answered } from "../../storage/store.ts";
 import { stagedMs } from "../../storage/versions/version_rules.ts";
 import { forEachInTurns, nextTurn, Turns } from "../../runtime/turn.ts";
@@ -37,7 +38,6 @@ import type { Dialler } from "../peers/dialler.ts";
 import type { RefusalToWrite } from "../port/client_access.ts";
 import { type ChangeLists, readBody } from "./change_lists.ts";
 import { deployAfter, type LastDeploys } from "./deploys.ts";
-import { freeRoomOnly, type StagedNeed } from "../../storage/space/staged_need.ts";
 
 /**
  * How many previews are searched on other servers at the same time. There is a limit because anybody can ask for one

@@ -14,13 +14,13 @@ import { headersName, isLongerThan, isOwnFile } from "../../protocol/records/nam
 import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, nameBytesMax, ownFolder } from "../../ring/file_record.ts";
 import { placesMax } from "../../ring/message.ts";
+import { isListed } from "../../ring/repair/first_files.ts";
 import type { Privacy } from "../../ring/request.ts";
 import type { FileCounts, RecordWrite, StoredRing } from "../../ring/step.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Driver } from "../driver.ts";
-import { decodeDeploys } from "./deploys.ts";
-import { isListed } from "../../ring/repair/first_files.ts";
 import type { Job } from "../jobs.ts";
+import { decodeDeploys } from "./deploys.ts";
 
 /** The ring's own files that let visitors and guests in, or that end their access. */
 const permissionPlaces = [

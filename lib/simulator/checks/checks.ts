@@ -10,6 +10,7 @@ import { firstPosition } from "../../ring/membership/position.ts";
 import type { Circle, Compare, Forward, MemberMessage } from "../../ring/message.ts";
 import type { FileAnswer } from "../../ring/request.ts";
 import type { FileRequest, Input, RecordWrite, SavedRing } from "../../ring/step.ts";
+import { HeardRecords } from "./heard_records.ts";
 import { Circulation, LinkChecks } from "./traffic.ts";
 import { assertCheck } from "../failure.ts";
 import { Changes, isOfChange } from "./changes.ts";
@@ -25,7 +26,6 @@ import { Coverage } from "./coverage.ts";
 import { type Drop, Tombstones } from "./tombstones.ts";
 import { assertDigests, Versions, type Written } from "./versions.ts";
 import type { World } from "../world.ts";
-import { HeardRecords } from "./heard_records.ts";
 
 /**
  * How long all lists must have been the same before every server has to know all acknowledged writes, in

@@ -7,13 +7,12 @@
  */
 import { compareMember, isLive, listDigest, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { CircleName, Forward, Report } from "../../ring/message.ts";
-import type { Stamp } from "../../ring/stamp.ts";
+import { type Stamp, stampZero } from "../../ring/stamp.ts";
 import { type Disk, sha256 } from "../disk.ts";
 import { assertCheck } from "../failure.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
 import type { Answering } from "./checks.ts";
-import { stampZero } from "../../ring/stamp.ts";
 
 /** Checks which servers were asked before an answer. */
 export class Coverage {

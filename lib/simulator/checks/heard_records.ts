@@ -18,11 +18,11 @@ import type { Stamp } from "../../ring/stamp.ts";
 import type { Effect, Input } from "../../ring/step.ts";
 import type { Disk } from "../disk.ts";
 import { assertCheck } from "../failure.ts";
-import { isGood } from "./deadline.ts";
 import type { Process } from "../process.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
 import type { Answering } from "./checks.ts";
+import { isGood } from "./deadline.ts";
 
 /** How long a server may take to handle a list, or to learn the outcome of a write, in milliseconds. */
 const quietMs = 300;

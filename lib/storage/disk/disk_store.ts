@@ -5,6 +5,7 @@
  * A record is committed only when its body is durable, and a body is removed only when no durable record refers to
  * it. So a crash can only leave bodies without a record. They are removed when the store is opened.
  */
+import { optional } from "../../protocol/field.ts";
 import { assert } from "../../ring/assert.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { ListedGaps } from "../../ring/history_request.ts";
@@ -47,9 +48,8 @@ import type { Removals } from "../versions/removals.ts";
 import { Gaps } from "../versions/version_gaps.ts";
 import { dropStep, isStaged, purgedBy, versionRoom } from "../versions/version_rules.ts";
 import { attempt, diskError, fullError, ifRoom } from "./disk_error.ts";
-import { type OpenDatabase, StoreParts } from "./store_parts.ts";
 import { DueSpace } from "./due_space.ts";
-import { optional } from "../../protocol/field.ts";
+import { type OpenDatabase, StoreParts } from "./store_parts.ts";
 
 /** Keeps everything on disk. {@linkcode openDiskStore} creates it. */
 export class DiskStore implements Store {

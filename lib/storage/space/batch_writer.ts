@@ -2,7 +2,10 @@
  * Writes records to a disk that may be full, and chooses where their room comes from (`room.ts`): new content may take
  * that of versions, and all other writes only the reserve.
  */
+import { factsOf } from "../../protocol/records/facts.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import type { MemberId } from "../../ring/membership/member.ts";
+import { stampOwner } from "../../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import type { BodyCleaner } from "../body.ts";
 import { ifRoom } from "../disk/disk_error.ts";
@@ -14,9 +17,6 @@ import type { Protection } from "../versions/protection.ts";
 import { lastGroupFor } from "../versions/version_choice.ts";
 import { bytesOfName, isStaged } from "../versions/version_rules.ts";
 import type { VersionTrimmer } from "../versions/version_trimmer.ts";
-import { factsOf } from "../../protocol/records/facts.ts";
-import type { MemberId } from "../../ring/membership/member.ts";
-import { stampOwner } from "../../ring/stamp.ts";
 import { needOf } from "./staged_need.ts";
 
 /**

@@ -5,12 +5,12 @@
 import { Buffer } from "node:buffer";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { settleMsMax } from "../../../lib/ring/replication/writes.ts";
+import { withQuestions } from "../../server/questions.ts";
 import { hurry, passTime } from "../clock.ts";
 import type { HttpAnswer } from "../http_connection.ts";
 import type { Member } from "../names.ts";
 import { type Person, visitors } from "../people.ts";
 import type { Server } from "../servers.ts";
-import { withQuestions } from "../../server/questions.ts";
 
 /** The ways to take an access away without a deploy. */
 export const closings = ["private", "purge", "key", "link", "login"] as const;

@@ -16,6 +16,7 @@ import { download, mirror, preview, privateMirror, publish, sync } from "./folde
 import { guestPut, promote, putHidden } from "./guests.ts";
 import { login, logout } from "./logins.ts";
 import { movedSite } from "./moved_site.ts";
+import { onlyCopies } from "./only_copies.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, uncover, undo } from "./past.ts";
 import { lookAt, placelessLink, putFilm } from "./photos.ts";
 import { getLarge, guess, putLarge } from "./pieces.ts";
@@ -33,7 +34,6 @@ import { stopInDownload } from "./stop_in_download.ts";
 import { changeDomains } from "./domains.ts";
 import { fullServerSite, siteFirst } from "./visits.ts";
 import { startWith, wholeRing } from "./whole_ring.ts";
-import { onlyCopies } from "./only_copies.ts";
 
 /** All kinds of steps. */
 export const kinds: ReadonlyMap<string, StepKind> = new Map(

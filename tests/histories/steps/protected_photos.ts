@@ -3,6 +3,7 @@
  * `--keep-at-least`. Each has to keep the photos, and a restore has to bring them back to the folder.
  */
 import { hash } from "node:crypto";
+import { standInsOf } from "../../../lib/protocol/wire/stand_ins.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { stampMillis } from "../../../lib/ring/stamp.ts";
 import type { Actor } from "../actor.ts";
@@ -11,7 +12,6 @@ import { findWrongVersions } from "../listed_versions.ts";
 import { mirrorFiles, newestIn } from "../mirror_run.ts";
 import { Ring, type Server } from "../servers.ts";
 import type { StepKind } from "./step.ts";
-import { standInsOf } from "../../../lib/protocol/wire/stand_ins.ts";
 
 const photoBytes = 30_000;
 const leaves = ["1.jpg", "2.jpg", "3.jpg"];

@@ -140,7 +140,6 @@ const troubles = {
       mayAsk: true,
     } as const;
     const before = await findFaults(full, { ...request, statuses: [200] });
-    // The command finds no published file, but its mark removes the file from previews.
     await restart(club, async () => void await actor.ring("purge", `www/${name}.txt`, "--yes"));
     return [...before, ...await findFaults(full, { ...request, statuses: [404] })];
   },

@@ -1,10 +1,10 @@
 import { assertEquals } from "@std/assert";
 import { Circles } from "../../../lib/ring/circulation/circles.ts";
 import type { MemberStatus } from "../../../lib/ring/membership/member.ts";
+import { DueFetches } from "../../../lib/ring/repair/due_fetches.ts";
 import { Repair } from "../../../lib/ring/repair/repair.ts";
 import { PartHarness, partsFrom } from "../part_harness.ts";
 import { idOf, memberOf, type Name } from "../sample.ts";
-import { DueFetches } from "../../../lib/ring/repair/due_fetches.ts";
 
 /** Server A in a ring with B and C, when it may have missed writes. */
 class SyncHarness extends PartHarness {

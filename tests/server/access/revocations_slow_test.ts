@@ -1,11 +1,11 @@
 /** Which commands name a server that is off. The model has full servers, links and logins. */
 import { assertEquals, assertMatch } from "@std/assert";
 import type { ServerOptions } from "../../../lib/server/options.ts";
+import { Laptop } from "../../cli/access/laptop.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { untilAlive } from "../ring.ts";
 import { checkIntervalMs, openClub, startSecond } from "../sites/club.ts";
 import { fill } from "./site_ring.ts";
-import { Laptop } from "../../cli/access/laptop.ts";
 
 const options = { server: { checkIntervalMs } };
 

@@ -1,11 +1,11 @@
 /** Mounted folders with a fake store, whose answers a test sets. */
 import { assertEquals } from "@std/assert";
 import { ByteCache } from "../../../lib/files/byte_cache.ts";
+import { failingMsMax, MountWatch } from "../../../lib/server/buckets/mount_watch.ts";
 import { MountedFolder } from "../../../lib/server/buckets/mounted_folder.ts";
 import { UploadSlots } from "../../../lib/server/buckets/upload_slots.ts";
 import { errorXml, type MockAnswer, type MockStore, startMockStore } from "../../storage/bucket/mock_store.ts";
 import { testWithNet } from "../../support/permission.ts";
-import { failingMsMax, MountWatch } from "../../../lib/server/buckets/mount_watch.ts";
 import { replaceMethod } from "../double.ts";
 
 const habits = { checksConditions: true, listsInOrder: true, hasFlatKeys: true };

@@ -4,8 +4,8 @@ import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { s3Client } from "../../web/s3/s3_client.ts";
 import { atPage, fill, visit } from "../access/site_ring.ts";
-import { checkIntervalMs, openClub, pictureOf, startSecond } from "../sites/club.ts";
 import { untilAlive } from "../ring.ts";
+import { checkIntervalMs, openClub, pictureOf, startSecond } from "../sites/club.ts";
 
 const options = { server: { checkIntervalMs } };
 

@@ -3,12 +3,12 @@ import { assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/a
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { dueBodyBytesMax, DueSpace } from "../../../lib/storage/disk/due_space.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { SmallDisk } from "../../storage/small_disk.ts";
 import { eventually } from "../../support/eventually.ts";
 import { atPage, fill, visit } from "../access/site_ring.ts";
 import { replaceMethod } from "../double.ts";
 import { untilAlive } from "../ring.ts";
 import { checkIntervalMs, openClub, pictureOf, startSecond, untilStatus, withoutBodies } from "./club.ts";
-import { SmallDisk } from "../../storage/small_disk.ts";
 
 const options = { onDisk: true, server: { checkIntervalMs } };
 const small = { bytesMax: 1_000_000 };
