@@ -173,6 +173,7 @@ async function playDeploy(stage: Stage): Promise<void> {
 /** The rented server misses a deploy with a gallery. Its visitors come as soon as it has met the other server. */
 async function playMissedDeploy(stage: Stage): Promise<void> {
   const { servers: { rented, home }, site, visitors } = stage;
+  await removeNewcomer(stage);
   await visitors.leave(rented);
   await rented.kill();
   await waitUntilAlone(stage, home);
@@ -196,6 +197,7 @@ async function playMissedDeploy(stage: Stage): Promise<void> {
 async function playOversizedDeploy(stage: Stage): Promise<void> {
   const { servers, servers: { rented, home, disk }, site, visitors } = stage;
   if (!disk.canFill) throw new Error("Cannot mount a small disk: this needs a loop device");
+  await removeNewcomer(stage);
   await disk.fill();
   await site.deploy(home, { "film.mp4": filmBytes });
   await confirmLack(stage, { server: rented, filesInAll: (await home.status()).files });
@@ -229,6 +231,15 @@ async function start(stage: Stage, server: Server): Promise<void> {
   visitors.visit(server, "serving");
   record.firstRoundMs = visitors.nowMs - startMs;
   noteEvent(stage, `${server.name} answers 200 at ${servingPath}, with ${(await server.status()).files} files`);
+}
+
+/** Removes the server that an earlier scene has added. Without the rented one, it could not learn of a deploy at home. */
+async function removeNewcomer({ servers: { rented, newcomer }, visitors }: Stage): Promise<void> {
+  if (!newcomer.isStarted) return;
+  await visitors.leave(newcomer);
+  await newcomer.run(["leave"]);
+  await newcomer.kill();
+  await rented.run(["forget", newcomer.name]);
 }
 
 async function waitUntilAlone(stage: Stage, server: Server): Promise<void> {
