@@ -75,6 +75,12 @@ const bugs: readonly Omit<PlantedBug, "rule">[] = [
     replace: "false",
   },
   {
+    name: "a lone server undoes the deploy before the one that it could not store",
+    file: "lib/files/history/history.ts",
+    find: "return this.#refuseForDue(isMeant) ?? plan;",
+    replace: "return plan;",
+  },
+  {
     name: "a missing film takes the last server out of a load balancer",
     file: "lib/web/api/control.ts",
     find: " && othersWithSite.length === 0",

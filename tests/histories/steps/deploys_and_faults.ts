@@ -132,6 +132,8 @@ class Club implements Disposable {
   /** The media whose bodies the rented server may lack. */
   readonly #lacking = new Set<string>();
   #isFull = false;
+  /** Whether the rented server is full, and has heard of a change of the site since its disk filled up. */
+  #hasUnstoredDeploy = false;
   #refusesDeploys = false;
   /** Present while the bodies of media do not arrive at the rented server. */
   #stall: PromiseWithResolvers<void> | undefined;
@@ -255,6 +257,7 @@ class Club implements Disposable {
 
   async fillOrFree(): Promise<void> {
     this.#isFull = !this.#isFull;
+    this.#hasUnstoredDeploy = false;
     this.#disk.freeBytes = this.#isFull ? 0 : 1e9;
     await this.#letCatchUp();
   }
@@ -282,6 +285,7 @@ class Club implements Disposable {
     this.found.push(...await tryClosings(rented, { ...expected, guests: this.#guests }));
     const serving = await hurry("serving answers", rented.get(visitors.stranger, "_ring/serving"));
     if (serving.status !== 200) this.found.push(`the only server for visitors says: ${serving.text}`);
+    if (!home.isRunning && this.#hasUnstoredDeploy) await this.#tryUndo();
     if (failed.length === 0) return;
     await passTime(statusMs);
     const { text } = await hurry("the status ends", this.#ownerAt(rented).ring("status"));
@@ -301,6 +305,12 @@ class Club implements Disposable {
     this.#lacking.clear();
   }
 
+  /** The log of the lone rented server lacks the last deploy. An undo must not take back an earlier one instead. */
+  async #tryUndo(): Promise<void> {
+    const { isOk, text } = await hurry("an undo ends", this.#ownerAt(this.#options.rented).ring("undo", "--dry-run"));
+    if (isOk) this.found.push(`the lone server would undo an earlier command: ${text}`);
+  }
+
   /** A revocation has to name the rented server in one line, if that is off or full. */
   #checkWarning(text: string, { isRevocation }: { readonly isRevocation: boolean }): void {
     const { rented } = this.#options;
@@ -315,6 +325,8 @@ class Club implements Disposable {
     if (!home.isRunning || !rented.isRunning) return;
     const changed = media.filter((path) => this.#latest.files.get(path) !== this.#heard.files.get(path));
     if (this.#isFull || this.#stall !== undefined) { for (const path of changed) this.#lacking.add(path); }
+    const isEdited = this.#latest.files.entries().some(([path, line]) => line !== this.#heard.files.get(path));
+    this.#hasUnstoredDeploy ||= this.#isFull && isEdited;
     this.#heard = this.#latest;
   }
 
