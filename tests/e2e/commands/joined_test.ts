@@ -54,7 +54,10 @@ testOnMachine("a bare leave takes the only server of the joined ring that runs o
   const answer = "timeout 80 sh -c 'until grep -qs y/N asked; do sleep 0.1; done'; echo n";
   const declined = await reader.type(`(${answer}) | script -qefc 'ring leave' asked`);
   assertMatch(declined.lines().join(), /Stop 10.0.0.1:4043, .*Nothing was stopped/);
-  assertMatch(await reader.run("ring leave --yes"), /^10.0.0.1:4043 leaves the ring/);
+  assertMatch(
+    await reader.run("ring leave --yes"),
+    /^ring: All other servers are off: nas .*\n10.0.0.1:4043 leaves the ring/,
+  );
 }, { ignore: (await needsOwnNetwork()).ignore || needsProgram("script").ignore });
 
 testOnMachine(
