@@ -66,8 +66,9 @@ async function openSlowLine({ ip }: Machine): Promise<Disposable> {
   const relay = createServer((near) => {
     const far = connect(ports.old, ip);
     sockets.push(near, far);
-    // An error ends both connections, and the servers open new ones.
-    pipeline(near, far, throttle, near, () => {});
+    // Each direction ends by itself: the last answer is still on the line when the old server closes its connection.
+    near.on("close", () => far.destroy()).pipe(far);
+    pipeline(far, throttle, near, () => {});
   });
   await once(relay.listen(ports.slowLine, ip), "listening");
   return {
