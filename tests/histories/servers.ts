@@ -208,10 +208,14 @@ export class Server {
     });
   }
 
-  /** Waits for the compaction: a purged body stays until the differences of other files do without it. */
+  /**
+   * Waits for the compaction: a purged body stays until the differences of other files do without it. Then waits until
+   * the store has dropped the versions that are over its limits, which it does after it has answered a deploy.
+   */
   async finishCompaction(): Promise<void> {
     const { store } = this;
     if (store instanceof DiskStore) await hurry("the compaction ends", store.compaction.finish());
+    await waitUntil("the trimming ends", () => store.keepsAllReplaced);
   }
 
   /** Stops the server as Ctrl-C does, unless it has stopped. With `isKilled`, it sends nothing more to the others. */
