@@ -134,6 +134,11 @@ export class Round {
     this.#restartAt = at;
   }
 
+  /** Ends the pause after a failure: its cause is gone. */
+  retry(): void {
+    if (this.#hasFailed && this.isPaused) this.#restartAt = this.#parts.effects.now.monotonic;
+  }
+
   wake(): void {
     if (this.#parts.effects.now.monotonic >= this.#restartAt) {
       this.#restartAt = Infinity;

@@ -335,6 +335,17 @@ Deno.test("a server that cannot catch up does not wait for its next try once it 
   assertEquals(server.own?.status, "alive");
 });
 
+Deno.test("a full server does not wait for its next try once it has room", () => {
+  const server = returning(memberOf("B"));
+  page(server, "B", { records: [recordOf("a", "text")] });
+  server.step({ type: "room", isFull: true });
+  for (const fetch of server.jobs("fetch")) server.fetched(fetch, false);
+  assertEquals(server.own?.status, "joining");
+  server.step({ type: "room", isFull: false });
+  page(server, "B", { records: [] });
+  assertEquals(server.own?.status, "alive");
+});
+
 Deno.test("compared counts the records that a joining server has compared", () => {
   const server = returning(memberOf("B"));
   assertEquals(server.node.compared, 0);
