@@ -61,10 +61,11 @@ export class HistoryAnswers {
       return this.#options.missedVersions.list(ask.after);
     }
     // A mirror asks for versions before it replaces a file, and may reach no other server.
+    const canRelay = () => ask.type === "VERSIONS" && this.#backend.findStandIn() !== undefined;
+    // If this server lacks files, it may also lack versions.
+    if (!await waitUntil(() => this.#driver.freshness.isCurrent || canRelay())) return incomplete;
     const relayed = ask.type === "VERSIONS" ? this.#backend.findStandIn()?.listVersions(ask) : undefined;
     if (relayed !== undefined) return await relayed;
-    // If this server lacks files, it may also lack versions.
-    if (!await waitUntil(() => this.#driver.freshness.isCurrent)) return incomplete;
     // Clients ask for lost files after each deploy. With enough room, they need not wait until its records are applied.
     const isKnown = "undo" in ask && this.#backend.past.isNoneLost(ask) && this.#store.keepsAllReplaced;
     const needsAll = ["LOG", "DELETED", "EMPTY"].includes(ask.type) || (ask.type === "PLAN" && !isKnown);

@@ -78,6 +78,22 @@ for (const last of ["undo", "restore"]) {
   });
 }
 
+Deno.test("a new server lists versions if it becomes full while the request waits", permissions, async () => {
+  await using stack = new AsyncDisposableStack();
+  const ring = stack.use(await Ring.start());
+  const other = stack.adopt(
+    await RingClient.connect(ring.server().address, { timeoutMs: 20_000 }),
+    (client) => client.close(),
+  );
+  await other.put("film", { size: 200_000, body: bytesOf(200_000) });
+  // With this many files before it, the film is refused only after the request has arrived.
+  for (let n = 0; n < 200; n++) await other.put(`${n}`, { size: 1, body: bytesOf(1) });
+  const full = await startServer({ ip, port: 0, previous: ring.server().address, bytesMax: 100_000 });
+  ring.servers.push(full);
+  const answer = await stack.use(await ring.connect(1)).ask({ type: "VERSIONS", item: "film" });
+  assertEquals(answer.type === "VERSIONS" && answer.records.map(({ size }) => size), [200_000]);
+});
+
 Deno.test("a command that writes at a full server tells how to undo it", permissions, async () => {
   await using stack = new AsyncDisposableStack();
   const { full } = await startFull(stack);
