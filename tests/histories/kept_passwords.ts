@@ -83,9 +83,9 @@ export class KeptPasswords {
 
   #mayOpen(writes: readonly Write[], model: Model): boolean {
     const files = new Map<string, File>(model.files);
-    for (const { name, content } of writes) {
+    for (const { name, content, source, isUploaded } of writes) {
       if (content === undefined) files.delete(name);
-      else files.set(name, { content });
+      else files.set(name, { content, isData: source?.isData === true && !isUploaded });
     }
     const [before, after] = [new PublicFiles(model.files, model), new PublicFiles(files, model)];
     const open = after.open.map(([name]) => name);
