@@ -3,7 +3,7 @@
  * after a restart. These checks see only messages, disks and answers. They never ask a core whether it is ready.
  *
  * A server has heard of a record if it was live when the write was acknowledged, whether or not it had room. It also has
- * if the record was in a list that it has received from the first page to the last, and a quiet moment has followed.
+ * if the record was in a list of which it has received each page in time, and a quiet moment has followed.
  *
  * - `heard`: it answers with that record or a newer one, or with 503. It says 404 only for a deletion, or while it has
  *   not learnt the outcome of the write.
@@ -13,6 +13,7 @@
  */
 import { changeName, type FileRecord } from "../../ring/file_record.ts";
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
+import { pageTimeoutMs } from "../../ring/repair/pull.ts";
 import { awaitMs } from "../../ring/repair/repair.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { Effect, Input } from "../../ring/step.ts";
@@ -40,8 +41,8 @@ interface List {
   readonly source: MemberId;
   readonly begunAt: number;
   readonly records: FileRecord[];
-  /** The number of the page that was asked for last. */
-  sequence: number;
+  /** The page that was asked for last, and when that request times out. */
+  request: { readonly sequence: number; readonly until: number };
 }
 
 /** The lists of one process. */
@@ -99,15 +100,20 @@ export class HeardRecords {
       account.listedAt.clear();
     }
     const { list } = account;
-    if (message?.type === "PAGE" && list?.source === message.from && list.sequence === message.sequence) {
+    const isAwaited = list !== undefined && this.#world.now < list.request.until;
+    if (
+      isAwaited && message?.type === "PAGE" && list.source === message.from &&
+      list.request.sequence === message.sequence
+    ) {
       list.records.push(...message.records);
       if (message.next === undefined) this.#world.schedule(quietMs, () => this.#noteList(process, { list, disk }));
     }
     for (const effect of effects) {
       if (effect.type !== "send" || effect.message.type !== "COMPARE" || effect.message.within === undefined) continue;
       const { to: source, after, sequence } = effect.message;
-      if (after !== "" && account.list !== undefined) account.list.sequence = sequence;
-      else account.list = { source, begunAt: this.#world.now, records: [], sequence };
+      const request = { sequence, until: this.#world.now + pageTimeoutMs };
+      if (after !== "" && account.list !== undefined) account.list.request = request;
+      else account.list = { source, begunAt: this.#world.now, records: [], request };
       account.listedAt.delete(source);
     }
   }
