@@ -50,6 +50,13 @@ type Then = (result: SearchResult) => void;
 
 type GetRequest = Extract<FileRequest, { type: "GET" }>;
 
+/** The records of a name after a search: this server's own, and the newest of all servers. */
+interface Found {
+  readonly item: string;
+  readonly own: FileRecord | undefined;
+  readonly find: Find | undefined;
+}
+
 /** Finds files, for clients of this server and for other servers. */
 export class Reads {
   readonly #parts: Parts;
@@ -71,26 +78,34 @@ export class Reads {
       if (isCurrent && bodyLost !== true && asksAll !== true) return answerWith(own, answer);
       this.lookUp(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
-        const { find } = search;
-        if (!this.#isFirstElsewhere(find)) return this.#answerWithFound(find, { ask, own, answer });
-        // Its write may have arrived during the search.
-        effects.look(item, (own) => this.#answerWithFound(find, { ask, own, answer }));
+        this.#lookAgain({ item, own, find: search.find }, (found) => this.#answerWithFound(found, { ask, answer }));
       });
     });
   }
 
-  #answerWithFound(
-    find: Find | undefined,
-    { ask, own, answer }: { readonly ask: GetRequest; readonly own: FileRecord | undefined; readonly answer: Answer },
-  ): void {
+  /**
+   * Reads the record of a first file from the disk again after a search. A write may have arrived meanwhile, or a due
+   * record may have been stored: then neither the search nor the due records have it.
+   */
+  #lookAgain(found: Found, then: (found: Found) => void): void {
+    const { self, firstFiles, effects } = this.#parts;
+    const { item, find } = found;
+    if (!firstFiles.has(item)) return then(found);
+    effects.look(item, (own) => {
+      const isNewer = own !== undefined && own.stamp > (find?.record.stamp ?? "");
+      then({ item, own, find: isNewer ? { record: own, holder: self } : find });
+    });
+  }
+
+  #answerWithFound(found: Found, { ask, answer }: { readonly ask: GetRequest; readonly answer: Answer }): void {
     const { self, membership, due, fileRecovery, firstFiles, repair, writes } = this.#parts;
-    const { item, bodyLost } = ask;
-    const isUnlisted = this.#noteFound(find, own);
+    const { item, own, find } = found;
+    const isUnlisted = this.#noteFound(found);
     const newest = due.newest(item, find?.record);
     if (newest !== undefined && newest !== find?.record) return this.#answerWithDue(newest, answer);
     if (find === undefined) return answerNotFound(answer);
     const { record, holder } = find;
-    const isHere = holder === self && record.stamp === own?.stamp && bodyLost !== true;
+    const isHere = holder === self && record.stamp === own?.stamp && ask.bodyLost !== true;
     if (isHere && writes.mayBeInterrupted(record)) {
       // Otherwise a client that asks another server next might not find it there.
       const { digest } = membership;
@@ -111,15 +126,10 @@ export class Reads {
   }
 
   /** Returns whether a search has found a first file that has to wait for a list. */
-  #noteFound(find: Find | undefined, own: FileRecord | undefined): boolean {
-    const { due, repair } = this.#parts;
-    if (find === undefined || !this.#isFirstElsewhere(find)) return false;
-    return find.record.stamp > (due.newestConfirmed(find.record.name, own)?.stamp ?? "") && repair.noteUnlisted(find);
-  }
-
-  #isFirstElsewhere(find: Find | undefined): boolean {
-    const { self, firstFiles } = this.#parts;
-    return find !== undefined && find.holder !== self && firstFiles.has(find.record.name);
+  #noteFound({ item, own, find }: Found): boolean {
+    const { self, due, firstFiles, repair } = this.#parts;
+    if (find === undefined || find.holder === self || !firstFiles.has(item)) return false;
+    return find.record.stamp > (due.newestConfirmed(item, own)?.stamp ?? "") && repair.noteUnlisted(find);
   }
 
   #answerWithDue(record: FileRecord, answer: Answer): void {
@@ -142,11 +152,12 @@ export class Reads {
     effects.look(item, (own) => {
       this.search(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
-        const { find } = search;
-        if (this.#isFirstElsewhere(find)) effects.look(item, (own) => this.#noteFound(find, own));
-        const record = due.newest(item, find?.record);
-        if (record === undefined) return answerNotFound(answer);
-        answer(record.deleted ? 404 : 200, { stamp: record.stamp }, { record, sources: [] });
+        this.#lookAgain({ item, own, find: search.find }, (found) => {
+          this.#noteFound(found);
+          const record = due.newest(item, found.find?.record);
+          if (record === undefined) return answerNotFound(answer);
+          answer(record.deleted ? 404 : 200, { stamp: record.stamp }, { record, sources: [] });
+        });
       });
     });
   }

@@ -160,6 +160,18 @@ Deno.test("a search does not bring back what an unconfirmed deploy has deleted",
   assertEquals(server.answerTo(request)?.status, 404);
 });
 
+for (const [what, ask] of [["a GET", {}], ["a look-up", { isLookUp: true }]] as const) {
+  Deno.test(`${what} does not go back behind a due record that is stored during its search`, () => {
+    const { server, stamp } = withRefusedDeploy();
+    const request = server.ask({ type: "GET", item: "www/b", ...ask });
+    const search = last(server.sent("FORWARD"));
+    server.hear({ type: "REPORT", ...envelope("C"), circle: circleOf("C"), deed: "stored", outcomeOf: stamp });
+    assertEquals([server.node.due.has("www/b"), server.answerTo(request)], [false, undefined]);
+    server.hear({ ...search, ...envelope("C"), circle: { ...search.circle, visited: everywhere } });
+    assertEquals(server.answerTo(request)?.status, 404);
+  });
+}
+
 Deno.test("of a deploy with an unknown outcome, only the replacements and deletions count", () => {
   const { server, stamp } = withRefusedDeploy();
   assertEquals([deployed(server), hasSite(server)], [[stamp, stamp, undefined], true]);

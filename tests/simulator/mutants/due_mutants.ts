@@ -45,6 +45,12 @@ const bugs: readonly Mutant[] = [
     replace: "const newest = find?.record; if (newest",
   },
   {
+    name: "due records do not count if they are stored during a search",
+    file: reads,
+    find: "find: isNewer ? { record: own, holder: self } : find",
+    replace: "find",
+  },
+  {
     name: "due records keep visitors of other files waiting",
     file: "lib/ring/repair/first_files.ts",
     find: "(this.areListed && this.has(name))",
