@@ -130,6 +130,12 @@ Deno.test("equal digests count as a comparison", () => {
   assertEquals(stateOf(server), "complete");
 });
 
+Deno.test("a late digest of a member that is dead does not end a lack", () => {
+  const server = leftWithPart();
+  tell(server, server.disk.digest);
+  assertEquals(stateOf(server), "B: 2");
+});
+
 Deno.test("a server remembers up to where it has dropped tombstones, until it loses a record", () => {
   const upTo = (server: Server) => server.node.completenessAt(server.now).collectedUpTo;
   const server = new Server().start();

@@ -221,8 +221,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a server answers the COMPARE of a member that is gone in its list",
     file: "lib/ring/repair/repair.ts",
-    find: "    if (mine === theirs || !isThere || ",
-    replace: "    if (mine === theirs || ",
+    find: "const counts = isThere && ",
+    replace: "const counts = ",
   },
   {
     name: "neighbours that differ do not compare",
