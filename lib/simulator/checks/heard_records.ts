@@ -6,7 +6,7 @@
  * if the record was in a list of which it has received each page in time, and a quiet moment has followed.
  *
  * - `heard`: it answers with that record or a newer one, or with 503. It says 404 only for a deletion, or while it has
- *   not learnt the outcome of the write.
+ *   not learnt the outcome of the write. Until then it also keeps a `_headers` that the write has deleted.
  * - `waits`: after such lists from all members, it answers at once if its disk has the newest record.
  * - `whole`: in an undisturbed ring, no server shows a change that was refused everywhere.
  * - `refusals`: no write fails because a server keeps its room for the site.
@@ -192,6 +192,7 @@ export class HeardRecords {
     );
     const { record, at = Infinity, isConfirmed } = this.#heard.get(disk)?.get(item) ?? {};
     if (record === undefined || at >= askedAt || (status !== 200 && status !== 404)) return;
+    if (!isConfirmed && record.deleted && item.endsWith("/_headers")) return;
     assertCheck(
       status === 200 ? stamp >= record.stamp : !isConfirmed || (this.#deletions.get(item) ?? "") >= record.stamp,
       "heard",
