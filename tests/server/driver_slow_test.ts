@@ -20,6 +20,7 @@ import { eventually } from "../support/eventually.ts";
 import { countCalls, longestTurn } from "../support/longest_turn.ts";
 import { replaceMethod } from "./double.ts";
 import { needs } from "../support/permission.ts";
+import { Ring } from "./ring.ts";
 
 const body = new Uint8Array([1]);
 
@@ -380,3 +381,23 @@ Deno.test("Driver compares the list of a change as soon as it has the list", asy
   // On a busy machine, the comparison yields before it ends.
   for (let turn = 0; turn < 3; turn++) await nextTurn();
 });
+
+Deno.test(
+  "a search for an invalid name is answered at once, and is not sent to other servers",
+  needs("net", "read", "write", "env"),
+  async () => {
+    const drivers = new Set<Driver>();
+    using _ = replaceMethod(Driver.prototype, "handle", (handle) =>
+      function (this: Driver, input) {
+        drivers.add(this);
+        handle.call(this, input);
+      });
+    await using _ring = await Ring.start({ size: 2 });
+    // WebDAV asks for the first name when it looks for the properties of the root folder.
+    const items = ["_ring/properties/", "missing"];
+    const answers = await Promise.all(
+      [...drivers].flatMap((one) => items.map((item) => one.request({ type: "GET", item }))),
+    );
+    assertEquals(answers.map(({ answer }) => answer.status), [404, 404, 404, 404]);
+  },
+);
