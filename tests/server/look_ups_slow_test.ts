@@ -1,6 +1,7 @@
 /** A flood of requests for missing files does not affect others. */
 import { assertEquals } from "@std/assert";
 import { lookUpsPerSecond } from "../../lib/ring/replication/reads.ts";
+import { nextTurn } from "../../lib/runtime/turn.ts";
 import { bytesOf } from "../storage/sample.ts";
 import { eventually } from "../support/eventually.ts";
 import { needs } from "../support/permission.ts";
@@ -16,6 +17,7 @@ Deno.test({
   name: "many GETs of missing names cause only a limited number of circular messages",
   ...needs("net"),
   fn: async () => {
+    await using _pause = { [Symbol.asyncDispose]: outlastPause };
     await using ring = await Ring.start({ size: 2, server });
     using wire = await ring.connect();
     using bystander = await ring.connect();
@@ -41,6 +43,7 @@ Deno.test({
   name: "over HTTP too many requests for missing names are answered 503 with Retry-After, not 404",
   ...needs("net"),
   fn: async () => {
+    await using _pause = { [Symbol.asyncDispose]: outlastPause };
     await using ring = await Ring.start({ size: 2, server });
     using wire = await ring.connect();
     using other = await ring.connect(1);
@@ -57,6 +60,11 @@ Deno.test({
     });
   },
 });
+
+/** Waits for the end of a pause for visitors (`turn.ts`). Its timers can go on for three turns after the servers stop. */
+async function outlastPause(): Promise<void> {
+  for (let turn = 0; turn < 4; turn++) await nextTurn();
+}
 
 /** Stops the clock of all servers: so all requests of a test arrive within one second. */
 function standingClock(): Disposable {
