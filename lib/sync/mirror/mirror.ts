@@ -308,6 +308,8 @@ export class Mirror {
   async #carryOut({ plan: whole, entries, contents: read }: Planned): Promise<void> {
     const [contents, turns] = [new Map(read), new Turns()];
     const { ring, folder, state, alarm } = this.#parts;
+    // A save would split a folder whose rename the mirror has missed.
+    if (whole.ring.length > 0 && !await ring.confirmCurrent()) return;
     // The next plan has the other changes, under their new names.
     if (await this.#folderChanges.renameFolders({ plan: whole, entries, contents })) return alarm.ring();
     if (await this.#folderChanges.beginFollowing({ plan: whole, entries, contents })) return alarm.ring();

@@ -180,6 +180,13 @@ export class Machine implements Host {
     this.folder.overwrite(state);
   }
 
+  /** Lets the mirror's connection for changes die without an error. It times out when the result is disposed of. */
+  dropWatch(): Disposable {
+    const mirror = this.#mirror;
+    mirror?.dropWatch();
+    return { [Symbol.dispose]: () => mirror?.timeOutWatch() };
+  }
+
   /** Lets the person change the folder. */
   change(act: (folder: Folder) => void, fate: Fate): void {
     const before = this.folder.filesByPath;

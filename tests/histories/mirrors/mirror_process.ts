@@ -75,6 +75,10 @@ export class MirrorProcess {
   /** How many of its loops are running. */
   #busyCount = 0;
   #requestCount = 0;
+  /** The cursor of its last WATCH that has waited. */
+  #cursor = "";
+  /** The connection for changes that has died without an error. */
+  #deadWatch: Pipeline | undefined;
   #idle = Promise.withResolvers<void>();
 
   constructor(host: Host) {
@@ -161,6 +165,16 @@ export class MirrorProcess {
     if (this.#busyCount > 0) await this.#idle.promise;
   }
 
+  /** Lets the waiting WATCH get no answer and no error, as after an outage. New connections work. */
+  dropWatch(): void {
+    this.#deadWatch = this.#waits.values().find(({ pipeline }) => pipeline)?.pipeline;
+  }
+
+  /** Lets the WATCH of {@linkcode dropWatch} fail. */
+  timeOutWatch(): void {
+    this.#deadWatch?.close(networkDown);
+  }
+
   /** The time at which its next sleep ends. */
   get nextAt(): number {
     return Math.min(...this.#waits.values().map(({ until }) => until));
@@ -173,9 +187,10 @@ export class MirrorProcess {
   async takeTurn({ isDeaf }: { readonly isDeaf: boolean }): Promise<"none" | "idle" | "active"> {
     const { now, isOnline, hasNews } = this.#host;
     const waits = [...this.#waits];
-    const due =
-      waits.find(({ pipeline }) => pipeline !== undefined && !isDeaf && (hasNews || !isOnline || pipeline.closed)) ??
-        waits.find(({ until, signal }) => until <= now || signal?.aborted);
+    const isAnswered = (pipeline: Pipeline) =>
+      pipeline.closed || (pipeline !== this.#deadWatch && (hasNews || !isOnline));
+    const due = waits.find(({ pipeline }) => pipeline !== undefined && !isDeaf && isAnswered(pipeline)) ??
+      waits.find(({ until, signal }) => until <= now || signal?.aborted);
     if (due === undefined) return "none";
     const before = this.#requestCount + this.output.length;
     this.#resume(due);
@@ -196,11 +211,18 @@ export class MirrorProcess {
       else pipeline.close(networkDown);
       return { type: "WATCH", status: 200, files: [], next: "" };
     }
-    if (isWatch && request.after !== "") await this.#wait({ pipeline, until: Infinity });
+    if (isWatch && request.after !== "") {
+      this.#cursor = request.after;
+      await this.#wait({ pipeline, until: Infinity });
+    }
     if (request.type === "LIST" && request.after !== "") await this.#letOthersRun();
     if (!host.isOnline) pipeline.close(networkDown);
     this.#requestCount++;
     const answer = await send();
+    if (answer.type === "WATCH" && following.getStore() === undefined) {
+      // The mirror checks its WATCH. A working one has had all changes, except those that come just after the check.
+      return this.#deadWatch?.closed === false ? answer : { ...answer, next: this.#cursor };
+    }
     // An answer without files may cover only changes outside the folder, with more to come.
     if (isWatch && answer.type === "WATCH" && (answer.missed || answer.digest || answer.next === request.after)) {
       host.hear();

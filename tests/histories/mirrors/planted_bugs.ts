@@ -342,6 +342,13 @@ export const mirrorBugs: readonly PlantedBug[] = [
     replace: "undefined",
   },
   {
+    name: "a mirror sends a save while its connection for changes is dead",
+    rule: "equal",
+    file: "lib/sync/mirror/mirror.ts",
+    find: "!await ring.confirmCurrent()",
+    replace: "false",
+  },
+  {
     name: "a mirror carries an older content to a place with more readers",
     rule: "equal",
     file: "lib/sync/mirror/folders/whole_moves.ts",

@@ -136,6 +136,39 @@ export const renameWhileOff: MachineKind<{ readonly contents: readonly Content[]
 };
 
 /**
+ * One machine renames a folder while the line of another is down. That one saves a new or an old file there before its
+ * connection has timed out. The save has to arrive under the new name.
+ */
+export const renameInOutage: MachineKind<{ readonly contents: readonly Content[]; readonly isNew?: true }> = {
+  weight: 2,
+  choose: (dice) => ({
+    contents: Array.from({ length: 3 }, () => dice.content()),
+    ...(dice.chance(0.5) && { isNew: true }),
+  }),
+  plan({ id, on, contents, isNew }, scene) {
+    const { actor, machines, machine } = scene;
+    const [from, to, saved] = [`notes${id}/`, `paper${id}/`, isNew ? "2" : "0"];
+    async function* turns() {
+      for (const index of [0, 1]) {
+        await act({ id, on, do: "save", name: `${from}${index}`, content: contents[index] }, scene);
+      }
+      if (!(yield* comeToRest(scene))) return;
+      {
+        actor.say(`# the line of ${on} is down for 12 s, and its connection gets no error`);
+        using _ = machine.dropWatch();
+        await act({ id, on: otherThan(on), do: "rename", place: from, to }, scene);
+        yield* machines.run(machines.get(otherThan(on)), { ms: 12_000 });
+        yield* machines.run(machine, { ms: 12_000 });
+        await act({ id, on, do: "save", name: from + saved, content: contents[2] }, scene);
+        yield* machines.run(machine, { ms: 5000 });
+      }
+      if (yield* comeToRest(scene)) expectInRing(scene, { [from + saved]: undefined, [to + saved]: contents[2] });
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/**
  * Renames a folder, deletes one of its files, and edits all others, while two mirrors are off. The edited files keep
  * their past, the new name never has the deleted one, and the other machine renames its folder. With `isShared`,
  * a key reads the new name, which must then get no older content.

@@ -15,6 +15,7 @@ import {
   renameEdited,
   renameFolder,
   renameIgnored,
+  renameInOutage,
   renamePrivate,
   renameWhileOff,
 } from "./renames.ts";
@@ -388,6 +389,7 @@ export const situations: Readonly<Record<string, MachineKind>> = {
   renamePrivate,
   renameFolder,
   renameWhileOff,
+  renameInOutage,
   renameEdited,
   hideFolder,
   smallDisk,

@@ -6,6 +6,7 @@
  */
 import type { RingClient } from "../../../client/client.ts";
 import type { Remote } from "../../../client/remote.ts";
+import { RingError } from "../../../client/ring_error.ts";
 import { markerNameOf } from "../../../protocol/own_files/marker.ts";
 import { ownNames } from "../../../protocol/own_files/own_files.ts";
 import { withFacts } from "../../../protocol/records/facts.ts";
@@ -32,6 +33,9 @@ const retryMsMax = 5000;
 
 /** How often the list of servers is read again, in milliseconds: a new one may be the only one later. */
 const serversMs = 30_000;
+
+/** How long an answer of the server proves that the connection for changes works, in milliseconds. */
+const trustedMs = 1000;
 
 /** The parts and settings of a {@linkcode MirroredRing}. */
 export interface MirroredRingOptions extends Omit<RingCheck, "status"> {
@@ -76,6 +80,8 @@ export class MirroredRing {
   #comparisonCount = 0;
   #isReceiving = false;
   #connection: RingClient | undefined;
+  /** The position in the server's change feed up to which all changes are known, and when that was confirmed. */
+  #known = { cursor: "", at: -Infinity };
   /** Ends the connection that waits for changes. */
   #interruption = new AbortController();
 
@@ -165,6 +171,31 @@ export class MirroredRing {
     this.#interruption.abort();
   }
 
+  /**
+   * Whether the server has reported all its changes. If not, or if no server answers, all files are compared again.
+   *
+   * A connection that waits for changes is silent while it works, too. After an outage or a suspension, it can take
+   * 20 s to fail. So this asks over a new connection.
+   */
+  async confirmCurrent(): Promise<boolean> {
+    const known = this.#known;
+    if (this.#clock.now() - known.at <= trustedMs) return true;
+    const answer = await this.#remote.ask((client) => client.watch(this.#prefix, "")).catch((error) => {
+      // `follow` reports it if it lasts.
+      if (error instanceof RingError) return undefined;
+      throw error;
+    });
+    // The connection works. The next plan has its news.
+    if (this.#known.cursor !== known.cursor) {
+      this.#alarm.ring();
+      return false;
+    }
+    const isCurrent = answer?.next === known.cursor;
+    if (isCurrent) this.#known = { ...known, at: this.#clock.now() };
+    else this.requireComparison();
+    return isCurrent;
+  }
+
   /** The digest of the ring after all changes that are known; empty if that is not known. */
   get digest(): string {
     return this.#digest;
@@ -220,6 +251,7 @@ export class MirroredRing {
           this.#connection = client;
           waitMs = retryMsMin;
           while (!end.aborted) {
+            this.#known = { cursor: next, at: this.#clock.now() };
             const answer = await client.watch(this.#prefix, next, { markers: true });
             const hasAdvanced = answer.next !== next && !answer.missed;
             next = answer.next;
