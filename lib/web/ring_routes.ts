@@ -12,6 +12,7 @@ import type { Authorization } from "./auth/authorization.ts";
 import type { Keys } from "./auth/keys.ts";
 import type { Login } from "./auth/login.ts";
 import type { Logins } from "./auth/logins.ts";
+import { readMoveList } from "./dav/move_list.ts";
 import { putPacked } from "./files/packed_puts.ts";
 import type { Passwords } from "./files/passwords.ts";
 import type { HandlersByKey } from "./handlers.ts";
@@ -23,7 +24,7 @@ import { pageReply } from "./page.ts";
 import { Photos } from "./photos.ts";
 import type { Previews } from "./previews.ts";
 import { type Call, missingRoute, type Route, routeOf } from "./routes.ts";
-import type { Action } from "./api/actions.ts";
+import { type Action, appendOnlyRefusal } from "./api/actions.ts";
 import type { Control } from "./api/control.ts";
 import { listMirrors, readCurrentList } from "./api/mirror_file.ts";
 import { lacksVersions, pastFileIn, type PastFiles, type PastHandler, refuseOwn } from "./api/past.ts";
@@ -198,6 +199,20 @@ export class RingRoutes {
   /** Answers a request with many small files, as it would answer a PUT of each. */
   putPacked({ request, side }: Call): Reply | Promise<Reply> {
     return putPacked(request, (put) => this.parts.putOne(put, side));
+  }
+
+  /** Moves the files that the body lists, or with `?copy` copies them. */
+  async moveFiles({ request, key }: Call): Promise<Reply> {
+    const { options, handlers, authorization } = this.parts;
+    const [{ dav }, query] = [handlers.of(key), new URLSearchParams(queryOf(request.url))];
+    if (this.#backend.accepts !== "all") return stopping;
+    if (options.isAppendOnly) return appendOnlyRefusal;
+    if (dav === undefined) return { status: 403, detail: "This server moves no files, as WebDAV is switched off" };
+    if (query.has("dry-run")) return { status: 400, detail: "This action has no dry run" };
+    const moves = await readMoveList(request);
+    if ("detail" in moves) return moves;
+    const isMove = !query.has("copy");
+    return await writeFor(authorization.requesterOf(request), () => dav.copyFiles(request, { moves, isMove }));
   }
 
   /** Answers a request about older versions. */

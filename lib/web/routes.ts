@@ -190,6 +190,13 @@ export const routes: readonly Route[] = [
     needsSecret: true,
     forKeys: (key) => !key.isLink,
   },
+  {
+    path: "_ring/move",
+    methods: post,
+    right: "write",
+    forKeys: true,
+    handle: (routes, call) => routes.moveFiles(call),
+  },
   { path: "_ring/publish", ...action(actions.publish) },
   { path: "_ring/forget", ...action(actions.forget) },
   { path: "_ring/computers.json", ...action(actions.listComputers), methods: get },

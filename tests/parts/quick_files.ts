@@ -327,6 +327,7 @@ await loadPart({
   "tests/web/auth/client_network_test.ts": () => import("../web/auth/client_network_test.ts"),
   "tests/web/dav/dav_test.ts": () => import("../web/dav/dav_test.ts"),
   "tests/web/dav/locks_test.ts": () => import("../web/dav/locks_test.ts"),
+  "tests/web/dav/move_list_test.ts": () => import("../web/dav/move_list_test.ts"),
   "tests/web/dav/windows_test.ts": () => import("../web/dav/windows_test.ts"),
   "tests/web/dav/xml_test.ts": () => import("../web/dav/xml_test.ts"),
   "tests/web/domains_test.ts": () => import("../web/domains_test.ts"),

@@ -53,7 +53,7 @@ export async function copyFile(
 }
 
 /** The files to change in one try. */
-async function listChanges(
+export async function listChanges(
   resources: Resources,
   { from, to, isMove, replaces, source, copy }: Copying & {
     readonly source: ClientFile;

@@ -290,6 +290,12 @@ async function sendToDav(
   for (const path of foldersOf([parentOf(to)])) {
     if (!existing.includes(path)) await actor.http({ method: "MKCOL", path });
   }
+  if (!overwrites && !isFolder(place)) {
+    // The page sends a list of files, and falls back to WebDAV if that is refused.
+    const body = JSON.stringify([{ from: place, to }]);
+    const answer = await actor.http({ method: "POST", path: `_ring/move${method === "COPY" ? "?copy" : ""}`, body });
+    if (answer.isOk) return answer;
+  }
   const fields = { destination: `/${encodePath(to)}`, ...(!overwrites && { overwrite: "F" }) };
   return await actor.http({ method, path: encodePath(place), fields });
 }

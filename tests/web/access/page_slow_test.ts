@@ -14,6 +14,11 @@ function packOf(name: string) {
   return { body: `${JSON.stringify([{ name, size: 3 }])}\nnew` };
 }
 
+/** The body of a request that moves many files, here only one. */
+function moveOf(from: string, to: string) {
+  return { body: JSON.stringify([{ from, to }]) };
+}
+
 /** The first request of a resumable upload. */
 function uploadOf(name: string) {
   const metadata = { "upload-metadata": `filename ${btoa(name)}` };
@@ -53,6 +58,13 @@ const rows: readonly Row[] = [
   ["-- bps- ---- AW--S- - -", '"status":201', "POST /_ring/put", packOf("team/new.txt")],
   ["-- bps- ---- A----- - -", '"status":201', "POST /_ring/put", packOf("members/new.txt")],
   ["-- bps- ---- A----- - -", '"status":204', "POST /_ring/put", packOf("_headers")],
+
+  // As for a MOVE or a COPY of each file.
+  ["-- bps- ---- AW--S- - -", 204, "POST /_ring/move", moveOf("team/budget.html", "team/new.html")],
+  ["-- bps- ---- A----- - -", 204, "POST /_ring/move", moveOf("team/budget.html", "open/new.html")],
+  ["-- bps- ---- A----- - -", 204, "POST /_ring/move", moveOf("open/hello.txt", "team/new.txt")],
+  ["-- bps- ---- A----- - -", 204, "POST /_ring/move?copy", moveOf("open/hello.txt", "team/new.txt")],
+  ["-- bps- ---- A----- - -", 204, "POST /_ring/move?copy", moveOf("members/gazette.txt", "team/new.txt")],
 
   ["-- bps- ---- AW--S- - -", 201, "POST /_ring/tus/", uploadOf("team/new.txt")],
   ["-- bps- ---- A----- - -", 201, "POST /_ring/tus/", uploadOf("members/new.txt")],
