@@ -8,7 +8,7 @@ Deno.test({
   name: "the web UI says that its list is incomplete, and names the server that has not stored a revocation",
   ...needsBrowser(),
   fn: async () => {
-    await using album = await startAlbum(["--site", "www/", "--max-bytes", "200kB"]);
+    await using album = await startAlbum(["--max-bytes", "200kB"]);
     const { machine } = album;
     await album.ask("PUT photos/small.txt", "small");
     await album.run(["key", "add", "ben", "--read", "photos/"]);

@@ -4,6 +4,7 @@ import type { Browser } from "playwright-core";
 import { Machine } from "../ring_process.ts";
 import { pageOrigin, webOrigin } from "../web_front.ts";
 import { Line } from "./line.ts";
+import { saveSecret, secretFlags, sendAsOwner, siteFlags } from "./owner.ts";
 import { WatchedPage } from "./watched_page.ts";
 
 /** The settings of a browser that imitates a phone. */
@@ -14,31 +15,31 @@ export function chosenFile(name: string, content: string | Uint8Array) {
   return { name, mimeType: "application/octet-stream", buffer: Buffer.from(content) };
 }
 
-/** Starts a server with these flags. */
-export async function startAlbum(flags: readonly string[] = []) {
+/** Starts a server with the site folder `www/`, and these flags. */
+export function startAlbum(flags: readonly string[] = []) {
+  return startWithoutSite([...siteFlags, ...flags]);
+}
+
+/** Starts a server with only these flags, for the rules of rings that have no site folder. */
+export async function startWithoutSite(flags: readonly string[] = []) {
   await using resources = new AsyncDisposableStack();
   const machine = resources.use(await Machine.create());
-  const secret = crypto.randomUUID();
-  await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
-  const server = await machine.startServer(["--secret-file", "ring.secret", ...flags]);
+  await saveSecret(machine);
+  const server = await machine.startServer([...secretFlags, ...flags]);
   const origin = pageOrigin(server);
   const site = webOrigin(server);
   const line = resources.use(await Line.to(origin));
 
   /** Sends a request such as `GET a.txt` as the owner, and returns the body of the answer. */
-  async function ask(request: string, content?: string | Uint8Array): Promise<string> {
+  function ask(request: string, content?: string | Uint8Array): Promise<string> {
     const [method = "", path] = request.split(" ");
-    const headers = { authorization: `Bearer ${secret}` };
     const body = content instanceof Uint8Array ? new Uint8Array(content) : content ?? null;
-    const answer = await fetch(`${origin}/${path}`, { method, headers, body });
-    const text = await answer.text();
-    if (answer.ok) return text;
-    throw new Error(`${request}: ${answer.status} ${text}`);
+    return sendAsOwner(`${origin}/${path}`, { method, body });
   }
 
   /** Runs a command as the owner. */
   function run(words: readonly string[]) {
-    return machine.run([...words, ...server.clientFlags, "--secret-file", "ring.secret"]);
+    return machine.run([...words, ...server.clientFlags, ...secretFlags]);
   }
 
   /** Whether a visitor gets a path at the site's address. */

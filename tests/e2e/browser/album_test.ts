@@ -3,7 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { hash, randomBytes } from "node:crypto";
 import { chosenFile, startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
-import { waitForFile, withRealScene } from "./real_scene.ts";
+import { waitForFile, withPlainScene } from "./real_scene.ts";
 
 Deno.test({
   name: "a guest's uploads wait for the line, replace nothing, and name each failure",
@@ -85,7 +85,7 @@ Deno.test({
   name: "an upload goes on at another server if the server of the page does not answer",
   ...needsBrowser(),
   fn: () =>
-    withRealScene(async ({ origins, watched }) => {
+    withPlainScene(async ({ origins, watched }) => {
       const { page } = watched;
       await page.route(`${origins[0]}/_ring/tus/**`, (route) => route.abort());
       const text = "x".repeat(300_000);
@@ -99,7 +99,7 @@ Deno.test({
   name: "two chosen files whose names differ by the encoding of an accent are both added, without a question",
   ...needsBrowser(),
   fn: async () => {
-    await using album = await startAlbum([]);
+    await using album = await startAlbum();
     await album.ask("PUT trip/a.txt", "a");
     await using watched = await album.open(await openBrowser(), await album.linkOf("share?folder=trip/&kind=write"));
     const files = [chosenFile("\u00fc.txt", "one"), chosenFile("u\u0308.txt", "two")];

@@ -1,9 +1,10 @@
 /** "Deleted files" on the page, and the versions of a moved file. */
-import { assert, assertEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { takePhoto } from "./camera.ts";
+import { fetchAsOwner, sendAsOwner } from "./owner.ts";
 import { openAsOwner } from "./owner_page.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
 
@@ -13,17 +14,14 @@ Deno.test({
   fn: () =>
     withRealScene(async ({ origins: [origin = ""], watched }) => {
       const { page } = watched;
-      const send = async (name: string, request: RequestInit) => {
-        const answer = await fetch(`${origin}/${name}`, request);
-        assert(answer.ok, await answer.text());
-      };
-      for (const body of ["one", "two"]) await send("docs/draft.txt", { method: "PUT", body });
-      await send("docs/draft.txt", { method: "MOVE", headers: { Destination: "/docs/final.txt" } });
-      await send("docs/a.txt", { method: "PUT", body: "a" });
-      await send("docs/trip/beach.jpg", { method: "PUT", body: new Uint8Array(await takePhoto(page, 1)) });
-      for (const name of ["docs/a.txt", "docs/trip/beach.jpg"]) await send(name, { method: "DELETE" });
+      const send = (name: string, request: RequestInit) => sendAsOwner(`${origin}/${name}`, request);
+      for (const body of ["one", "two"]) await send("www/draft.txt", { method: "PUT", body });
+      await send("www/draft.txt", { method: "MOVE", headers: { Destination: "/www/final.txt" } });
+      await send("www/a.txt", { method: "PUT", body: "a" });
+      await send("www/trip/beach.jpg", { method: "PUT", body: new Uint8Array(await takePhoto(page, 1)) });
+      for (const name of ["www/a.txt", "www/trip/beach.jpg"]) await send(name, { method: "DELETE" });
       await watched.waitForText("#state h1", "All 3 servers");
-      await page.click("#files-body a[title='docs']");
+      await page.click("#files-body a[title='www']");
       await page.waitForSelector("#files-body a[title='final.txt']");
 
       await page.click("#bin-open");
@@ -33,10 +31,10 @@ Deno.test({
       const deleted = await page.getAttribute(".deleted-file a[target]:text('a.txt')", "href");
       await waitForFile(`${deleted}`, "a");
       await watched.assertAccessible();
-      await page.click("[aria-label='Restore docs/a.txt']");
+      await page.click("[aria-label='Restore www/a.txt']");
       await watched.waitForText("#question-text", "Everybody can then read 1 file");
       await page.click("#question-confirm");
-      await waitForFile(`${origin}/docs/a.txt`, "a");
+      await waitForFile(`${origin}/www/a.txt`, "a");
       await watched.waitForCount(".deleted-file", 1);
       await page.click(".bin button:text-is('Empty')");
       await watched.waitForText("#question-title", "Delete 1 file for good?");
@@ -47,27 +45,27 @@ Deno.test({
       // A photo returns with the film that was deleted with it, and without a raw file that was deleted earlier.
       const photo = new Uint8Array(await takePhoto(page, 2));
       for (const name of ["1.jpg", "1.MOV", "1.dng", "2.jpg"]) {
-        await send(`docs/live/${name}`, { method: "PUT", body: photo });
+        await send(`www/live/${name}`, { method: "PUT", body: photo });
       }
-      await send("docs/live/1.dng", { method: "DELETE" });
+      await send("www/live/1.dng", { method: "DELETE" });
       const headers = { "Ring-Command": `${commandId(Date.now())} delete` };
       for (const name of ["1.jpg", "1.MOV", "2.jpg"]) {
-        await send(`docs/live/${name}`, { method: "DELETE", headers });
+        await send(`www/live/${name}`, { method: "DELETE", headers });
       }
       await page.click("button:text-is('Deleted files')");
       await page.click(".bin summary");
-      await page.click("[aria-label='Restore docs/live/1.jpg']");
+      await page.click("[aria-label='Restore www/live/1.jpg']");
       await page.click("#question-confirm");
       await watched.waitForText(".bin [role=status]", "2 files restored. 2 deleted files");
-      await send("docs/live/1.MOV", { method: "HEAD" });
+      await send("www/live/1.MOV", { method: "HEAD" });
       await page.click(".bin button:text-is('Close')");
 
-      await page.evaluate("location.hash = '#/files/docs/draft.txt'");
-      await page.click("#panel a:text-is('docs/final.txt')");
-      await watched.waitForText(".versions li:last-child", "as docs/draft.txt");
+      await page.evaluate("location.hash = '#/files/www/draft.txt'");
+      await page.click("#panel a:text-is('www/final.txt')");
+      await watched.waitForText(".versions li:last-child", "as www/draft.txt");
       await page.click(".versions li:last-child button");
       await page.click("#panel .primary");
-      await waitForFile(`${origin}/docs/final.txt`, "one");
+      await waitForFile(`${origin}/www/final.txt`, "one");
       watched.assertNoComplaint();
     }),
 });
@@ -78,10 +76,7 @@ Deno.test({
   fn: () =>
     withRealScene(async ({ origins: [origin = ""], watched }) => {
       const { page } = watched;
-      const send = async (name: string, request: RequestInit) => {
-        const answer = await fetch(`${origin}/${name}`, request);
-        assert(answer.ok, await answer.text());
-      };
+      const send = (name: string, request: RequestInit) => sendAsOwner(`${origin}/${name}`, request);
       for (const name of ["album/1/a", "album/2/b", "album/2/blurred", "scan"]) {
         await send(`${name}.txt`, { method: "PUT", body: name });
       }
@@ -100,9 +95,8 @@ Deno.test({
       await watched.waitForText("#question-text", "sorted out");
       await page.keyboard.press("Escape");
       await page.click("[aria-label='Restore folder album/']");
-      await page.click("#question-confirm");
       await watched.waitForText(".bin [role=status]", "2 files restored. 2 deleted files");
-      assertEquals((await fetch(`${origin}/album/2/blurred.txt`, { method: "HEAD" })).status, 404);
+      assertEquals((await fetchAsOwner(`${origin}/album/2/blurred.txt`, { method: "HEAD" })).status, 404);
       await page.click(".bin button:text-is('Close')");
 
       await send("album/", { method: "MOVE", headers: { Destination: "/rome/" } });
@@ -117,7 +111,7 @@ Deno.test({
   name: "a button restores only its rows, whatever was deleted between them or later",
   ...needsBrowser(),
   async fn() {
-    await using album = await startAlbum(["--site", "www/"]);
+    await using album = await startAlbum();
     const send = async (method: string, names: string) => {
       for (const name of names.split(" ")) await album.ask(`${method} docs/${name}`);
     };

@@ -1,7 +1,7 @@
 /** The readers of what the page writes, in a ring without a site folder. */
 import { assertEquals } from "@std/assert";
 import { dirname } from "node:path";
-import { chosenFile, startAlbum } from "./album.ts";
+import { chosenFile, startWithoutSite } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { drop } from "./drop.ts";
 import { openAsOwner } from "./owner_page.ts";
@@ -10,7 +10,7 @@ Deno.test({
   name: "a top folder that the page makes is private, and the switch asks before it opens one",
   ...needsBrowser(),
   fn: async () => {
-    await using album = await startAlbum();
+    await using album = await startWithoutSite();
     await using owner = await openAsOwner(await openBrowser(), album);
     const { page, watched } = owner;
     await page.click("#new-folder");
@@ -52,7 +52,7 @@ Deno.test({
   name: "a dropped folder is private, unless it is a site or a host name shows it",
   ...needsBrowser(),
   fn: async () => {
-    await using album = await startAlbum();
+    await using album = await startWithoutSite();
     await using owner = await openAsOwner(await openBrowser(), album);
     // A real host name would need a certificate authority.
     await owner.page.route("**/status.json*", async (route) => {
@@ -79,7 +79,7 @@ Deno.test({
   name: "a folder that a move or a copy makes is private, if it is a top folder or gets private files",
   ...needsBrowser(),
   fn: async () => {
-    await using album = await startAlbum();
+    await using album = await startWithoutSite();
     await album.ask("POST _ring/access?folder=Pictures/&acl=private");
     const names = ["Pictures/a.txt", "Pictures/index.html", "blog/b.txt", "blog/old/c.txt", "blog/shop/index.html"];
     for (const name of names) await album.ask(`PUT ${name}`, name);
@@ -112,7 +112,7 @@ Deno.test({
   name: "a link that cannot make a new top folder private is asked first",
   ...needsBrowser(),
   fn: async () => {
-    await using album = await startAlbum();
+    await using album = await startWithoutSite();
     await using guest = await album.open(await openBrowser(), await album.linkOf("share?folder=&kind=write"));
     await guest.page.evaluate("location.hash = '#/files/New/'");
     await guest.waitForText("#crumbs", "New");
@@ -128,7 +128,7 @@ Deno.test({
   name: "the page asks before it deletes or moves the passwords of a site",
   ...needsBrowser(),
   fn: async () => {
-    await using album = await startAlbum();
+    await using album = await startWithoutSite();
     await album.ask("PUT club/_headers", "/*\n  Basic-Auth: ada:secret\n");
     await album.ask("PUT club/a.txt", "a");
     await using owner = await openAsOwner(await openBrowser(), album);

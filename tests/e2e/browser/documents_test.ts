@@ -3,7 +3,8 @@ import { assert, assertEquals } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
 import { greenPdf } from "../three_browsers/pdf.ts";
 import { needsBrowser } from "./browser.ts";
-import { withRealScene } from "./real_scene.ts";
+import { putAsOwner } from "./owner.ts";
+import { withPlainScene, withRealScene } from "./real_scene.ts";
 
 Deno.test({
   name: "notes, PDFs and the history can be read on a phone",
@@ -11,12 +12,8 @@ Deno.test({
   fn: (test) =>
     withRealScene(async ({ origins: [origin = ""], watched }) => {
       const { page } = watched;
-      const send = async (name: string, request: RequestInit) => {
-        const answer = await fetch(`${origin}/${name}`, { method: "PUT", ...request });
-        assert(answer.ok, await answer.text());
-      };
       const show = async (name: string, body: BodyInit) => {
-        await send(name, { body });
+        await putAsOwner(`${origin}/${name}`, body);
         await page.evaluate(`location.hash = "#/files/${name}"`);
         await watched.waitForText("#panel h2", name);
       };
@@ -27,14 +24,6 @@ Deno.test({
         await watched.waitForText("#panel pre", "Grüße aus Köln");
         assertEquals(await page.locator("#panel pre").evaluate((note) => note.scrollWidth - note.clientWidth), 0);
         await watched.assertAccessible();
-      });
-      await test.step("a file that _headers turns into a page gets no frame", async () => {
-        await send("_headers", { body: "/page.pdf\n  Content-Type: text/html\n" });
-        const asked = page.waitForResponse(/page\.pdf\?content/);
-        await show("page.pdf", "<script>top.hasRun = true</script>");
-        assertEquals((await asked).headers()["content-type"], "text/html");
-        await watched.assertAccessible();
-        assertEquals(await page.evaluate("[frames.length, 'hasRun' in window]"), [0, false]);
       });
       await test.step("a PDF is in a frame, and in a browser without a viewer it is a link", async () => {
         await show("a.pdf", greenPdf("A"));
@@ -58,5 +47,23 @@ Deno.test({
         assert(width > 0.75 * 390, `${width}`);
         await watched.assertAccessible();
       });
+    }),
+});
+
+Deno.test({
+  name: "in a plain ring, a file that _headers turns into a page gets no frame",
+  ...needsBrowser(),
+  fn: () =>
+    withPlainScene(async ({ origins: [origin = ""], watched }) => {
+      const { page } = watched;
+      await page.setViewportSize({ width: 390, height: 800 });
+      await putAsOwner(`${origin}/_headers`, "/page.pdf\n  Content-Type: text/html\n");
+      await putAsOwner(`${origin}/page.pdf`, "<script>top.hasRun = true</script>");
+      const asked = page.waitForResponse(/page\.pdf\?content/);
+      await page.evaluate(`location.hash = "#/files/page.pdf"`);
+      await watched.waitForText("#panel h2", "page.pdf");
+      assertEquals((await asked).headers()["content-type"], "text/html");
+      await watched.assertAccessible();
+      assertEquals(await page.evaluate("[frames.length, 'hasRun' in window]"), [0, false]);
     }),
 });

@@ -1,14 +1,9 @@
 /** The history on the page: look at older versions, restore files, and undo changes. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { needsBrowser } from "./browser.ts";
+import { putAsOwner } from "./owner.ts";
 import { showChange } from "./owner_page.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
-
-async function put(url: string, body: string): Promise<void> {
-  const answer = await fetch(url, { method: "PUT", body });
-  await answer.body?.cancel();
-  assertEquals(answer.ok, true);
-}
 
 Deno.test({
   name: "older versions of a file, and deleted files, can be viewed and restored on the page",
@@ -16,8 +11,8 @@ Deno.test({
   fn: () =>
     withRealScene(async ({ origins: [first = "", second = ""], watched }) => {
       const { page } = watched;
-      await put(`${first}/docs/a.txt`, "one");
-      await put(`${second}/docs/a.txt`, "two");
+      await putAsOwner(`${first}/docs/a.txt`, "one");
+      await putAsOwner(`${second}/docs/a.txt`, "two");
       await page.click("#files-body a[title='docs']");
       await page.click("#files-body a[title='a.txt']");
       await watched.waitForText("#panel .versions h3", "2 versions");
@@ -46,14 +41,14 @@ Deno.test({
   name: "the history shows who has changed what, and can undo the changes of others",
   ...needsBrowser(),
   fn: () =>
-    withRealScene(async ({ machine, servers: [server], origins: [first = ""], watched }) => {
+    withRealScene(async ({ machine, servers: [server], origins: [first = ""], accessFlags, watched }) => {
       const { page } = watched;
       await Deno.mkdir(machine.path("site", "css"), { recursive: true });
       await Deno.writeTextFile(machine.path("site", "css", "a.css"), "a");
       await Deno.writeTextFile(machine.path("site", "css", "b.css"), "b");
-      await server!.runClient(["--put", `${machine.path("site")}/`]);
+      await server!.runClient(["--put", `${machine.path("site")}/`, "--to", "www/", ...accessFlags]);
       await page.click("#tabs a:text('History')");
-      const entry = "#history-list li:has-text('added 2 files to css/')";
+      const entry = "#history-list li:has-text('added 2 files to www/css/')";
       await page.waitForSelector(entry);
       await page.waitForSelector("#history-list li:has-text('2 servers joined')");
       await page.click("#history-filters button:text('Files')");
@@ -64,13 +59,15 @@ Deno.test({
         assertEquals(await page.evaluate("document.documentElement.scrollWidth"), width);
       }
       await page.click(`${entry} button`);
-      await watched.waitForText("#question-text", "css/a.css, css/b.css.");
+      await watched.waitForText("#question-text", "www/css/a.css, www/css/b.css.");
       await page.click("#question-confirm");
-      await waitForFile(`${first}/css/a.css`, undefined);
+      await waitForFile(`${first}/www/css/a.css`, undefined);
       await watched.waitForText("#toast-text", "2 files deleted");
-      await page.waitForSelector("#history-list li.undone:has-text('added 2 files to css/')", { state: "attached" });
+      await page.waitForSelector("#history-list li.undone:has-text('added 2 files to www/css/')", {
+        state: "attached",
+      });
       await page.click("#toast-action");
-      await waitForFile(`${first}/css/a.css`, "a");
+      await waitForFile(`${first}/www/css/a.css`, "a");
       // This message comes after the files, and would replace the next one.
       await watched.waitForText("#toast-text", "2 files restored");
 
@@ -90,15 +87,15 @@ Deno.test({
       const { page } = watched;
       const [held, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
       await page.click("#tabs a:text('History')");
-      await page.route("**/log.json", async (route) => {
+      await page.route("**/log.json*", async (route) => {
         const response = await route.fetch();
         held.resolve();
         await released.promise;
         await route.fulfill({ response, headers: { "x-late": "yes" } });
       }, { times: 1 });
-      await put(`${first}/a.txt`, "a");
+      await putAsOwner(`${first}/a.txt`, "a");
       await held.promise;
-      await put(`${first}/b.txt`, "b");
+      await putAsOwner(`${first}/b.txt`, "b");
       await watched.waitForText("#history-list", "b.txt");
 
       const late = page.waitForResponse((response) => "x-late" in response.headers());

@@ -1,6 +1,7 @@
 /** The page for people who use only a keyboard: the focus moves to the next step, and is never lost. */
 import { assertMatch } from "@std/assert";
 import { needsBrowser } from "./browser.ts";
+import { putAsOwner } from "./owner.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
 import { withScene } from "./scene.ts";
 import type { WatchedPage } from "./watched_page.ts";
@@ -93,8 +94,8 @@ Deno.test({
   fn: () =>
     withRealScene(async ({ origins, watched }) => {
       const { page } = watched;
-      const answer = await fetch(`${origins[0]}/old.txt`, { method: "PUT", body: "text" });
-      await answer.body?.cancel();
+      await putAsOwner(`${origins[0]}/docs/old.txt`, "text");
+      await page.click("a[title='docs']");
       await page.focus("a[title='old.txt']");
       await page.keyboard.press("Enter");
       await waitForFocus(watched, "#panel h2");
@@ -102,27 +103,27 @@ Deno.test({
       await page.keyboard.press("Enter");
       await page.keyboard.type("new");
       await page.keyboard.press("Enter");
-      await watched.waitForText("#toast-text", "Renamed to new.txt");
+      await watched.waitForText("#toast-text", "Renamed to docs/new.txt");
       await watched.waitForText("#panel h2", "new.txt");
       await watched.waitForText("#panel dl", "4 B");
 
       await page.keyboard.press("Escape");
       await page.focus("a[title='new.txt']");
       await page.keyboard.press("Delete");
-      await waitForFile(`${origins[1]}/new.txt`, undefined);
+      await waitForFile(`${origins[1]}/docs/new.txt`, undefined);
       await watched.waitForText("#toast-text", "new.txt deleted from all servers");
       await waitForFocus(watched, "#files-search");
       await page.keyboard.press("Control+z");
-      await waitForFile(`${origins[1]}/new.txt`, "text");
+      await waitForFile(`${origins[1]}/docs/new.txt`, "text");
 
-      await watched.waitForText("#lately", "undid a change: restored new.txt");
-      await page.focus("#lately button[aria-label$='undid a change: restored new.txt']");
+      await watched.waitForText("#lately", "undid a change: restored docs/new.txt");
+      await page.focus("#lately button[aria-label$='undid a change: restored docs/new.txt']");
       await page.keyboard.press("Enter");
       await watched.waitForText("#question-title", "Undo this, and delete 1 file?");
       await page.keyboard.press("Tab");
       await page.keyboard.press("Enter");
-      await waitForFile(`${origins[1]}/new.txt`, undefined);
-      await watched.waitForText("#lately", "undid a change: deleted new.txt");
+      await waitForFile(`${origins[1]}/docs/new.txt`, undefined);
+      await watched.waitForText("#lately", "undid a change: deleted docs/new.txt");
       await waitForFocus(watched, "#lately");
       watched.assertNoComplaint();
     }),

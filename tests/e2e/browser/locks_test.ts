@@ -1,6 +1,7 @@
 /** The page shows what other programs have locked. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { needsBrowser } from "./browser.ts";
+import { fetchAsOwner } from "./owner.ts";
 import { withRealScene } from "./real_scene.ts";
 
 const lockInfo = `<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope>` +
@@ -12,7 +13,7 @@ Deno.test({
   fn: () =>
     withRealScene(async ({ origins: [first = "", second = ""], watched }) => {
       const ask = async (method: string, url: string, init: RequestInit = {}) => {
-        const response = await fetch(url, { method, ...init });
+        const response = await fetchAsOwner(url, { method, ...init });
         await response.body?.cancel();
         return response.headers;
       };
@@ -24,6 +25,6 @@ Deno.test({
       const token = headers.get("lock-token") ?? "";
       await ask("UNLOCK", `${first}/docs`, { headers: { "Lock-Token": token } });
       await watched.waitForCount(".lock", 0);
-      assertEquals(await watched.page.locator("tr[data-name]").count(), 1);
+      assertEquals(await watched.page.locator("tr[data-name]:not([data-name='www/'])").count(), 1);
     }),
 });

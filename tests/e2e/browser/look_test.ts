@@ -30,7 +30,7 @@ Deno.test({
   name: "albums look finished",
   ...needsBrowser(),
   async fn({ step }) {
-    await using album = await startAlbum(["--site", "www/"]);
+    await using album = await startAlbum();
     const browser = await openBrowser();
     for (const [index, day] of [11, 11, 12, 13, 13, 13, 13, 13, 15].entries()) {
       await album.ask(`PUT Photos/Alps/${index}.jpg`, jpeg({ date: `2024:07:${day} 09:00:00` }));

@@ -9,7 +9,7 @@ Deno.test({
   name: "a photo keeps its film and its edits",
   ...needsBrowser(),
   async fn({ step }) {
-    await using album = await startAlbum(["--site", "www/"]);
+    await using album = await startAlbum();
     const browser = await openBrowser();
     await using owner = await openAsOwner(browser, album);
     const { page, watched } = owner;

@@ -2,13 +2,8 @@
 import { assertEquals } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
 import { needsBrowser } from "./browser.ts";
+import { putAsOwner } from "./owner.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
-
-async function put(url: string, body: string): Promise<void> {
-  const answer = await fetch(url, { method: "PUT", body });
-  await answer.body?.cancel();
-  assertEquals(answer.ok, true);
-}
 
 Deno.test({
   name: "the page shows an earlier state of a folder, with mouse or keyboard, and restores it",
@@ -16,11 +11,11 @@ Deno.test({
   fn: () =>
     withRealScene(async ({ origins: [first = "", second = ""], watched }) => {
       const { page } = watched;
-      await put(`${first}/docs/a.txt`, "one");
+      await putAsOwner(`${first}/docs/a.txt`, "one");
       const then = Date.now() + 1;
       await eventually(() => Date.now() > then, { what: "the next millisecond" });
-      await put(`${first}/docs/a.txt`, "two");
-      await put(`${first}/docs/b.txt`, "new");
+      await putAsOwner(`${first}/docs/a.txt`, "two");
+      await putAsOwner(`${first}/docs/b.txt`, "new");
       await page.click("#files-body a[title='docs']");
       await page.waitForSelector("#files-body a[title='b.txt']");
 

@@ -6,6 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import { Machine } from "../ring_process.ts";
 import { webOrigin } from "../web_front.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
+import { fetchAsOwner } from "./owner.ts";
 import { showChange } from "./owner_page.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
 import { WatchedPage } from "./watched_page.ts";
@@ -23,7 +24,7 @@ Deno.test({
       const { page } = watched;
       for (const name of ["1.png", "2.png", "3.png", "4.heic", "notes.txt"]) {
         const body = name.endsWith("png") ? pixel : "No browser knows this format";
-        const answer = await fetch(`${origins[1]}/trip/${name}`, { method: "PUT", body });
+        const answer = await fetchAsOwner(`${origins[1]}/trip/${name}`, { method: "PUT", body });
         assertEquals(answer.status, 201);
         await answer.body?.cancel();
       }
@@ -43,7 +44,7 @@ Deno.test({
       await page.mouse.wheel(0, -300);
       await eventually(() => page.evaluate("document.querySelector('.frame').getBoundingClientRect().width > 1400"));
       const wider = new Uint8Array(png([7, 1], () => [0, 0, 255, 255]));
-      await (await fetch(`${origins[1]}/trip/2.png`, { method: "PUT", body: wider })).body?.cancel();
+      await (await fetchAsOwner(`${origins[1]}/trip/2.png`, { method: "PUT", body: wider })).body?.cancel();
       await eventually(() => page.evaluate("document.querySelector('.frame :last-child')?.naturalWidth === 7"));
       await page.keyboard.press("ArrowRight");
       await page.keyboard.press("ArrowRight");
@@ -68,7 +69,7 @@ Deno.test({
       // The dates in photos decide their order again.
       for (const [name, date] of [["a.jpg", "2021:01:01 12:00:00"], ["b.jpg", "2020:01:01 12:00:00"]]) {
         const body = new Uint8Array(jpeg({ date }));
-        await (await fetch(`${origins[1]}/trip/${name}`, { method: "PUT", body })).body?.cancel();
+        await (await fetchAsOwner(`${origins[1]}/trip/${name}`, { method: "PUT", body })).body?.cancel();
       }
       await page.click("#files-taken");
       await page.waitForSelector("tr[data-name='trip/b.jpg'][data-index='0']");
@@ -186,7 +187,7 @@ Deno.test({
       const { page } = watched;
       for (const name of ["1.txt", "2.txt", "3.txt"]) {
         const headers = { "Ring-Command": `${commandId(Date.now())} put%20${name}` };
-        const answer = await fetch(`${origins[1]}/${name}`, { method: "PUT", body: name, headers });
+        const answer = await fetchAsOwner(`${origins[1]}/${name}`, { method: "PUT", body: name, headers });
         await answer.body?.cancel();
       }
       await page.click("#new-folder");
@@ -199,7 +200,7 @@ Deno.test({
       await page.fill("#files-search", "1.txt");
       await watched.waitForText("#files-summary", "1 file found");
       await page.fill("#files-search", "");
-      await watched.waitForCount("#files-body tr", 4);
+      await watched.waitForCount("#files-body tr", 5);
       await page.getByLabel("Select 1.txt").check();
       await page.getByLabel("Select 2.txt").check();
       await page.click("#selection-move");
@@ -210,12 +211,12 @@ Deno.test({
       await page.focus("#toast-action");
       await waitForFile(`${origins[2]}/best/2.txt`, "2.txt");
       await waitForFile(`${origins[2]}/1.txt`, undefined);
-      await watched.waitForCount("#files-body tr", 2);
+      await watched.waitForCount("#files-body tr", 3);
       await page.click("#toast-action");
       await waitForFile(`${origins[2]}/1.txt`, "1.txt");
 
       // A file can also be dragged onto a folder. The rows move until the restored files are listed.
-      await watched.waitForCount("#files-body tr", 4);
+      await watched.waitForCount("#files-body tr", 5);
       await page.evaluate("addEventListener('drop', (event) => isDropped = event.defaultPrevented)");
       // This mouse moves only once, so the drop is lost if the page replaces a row at that moment.
       await eventually(async () => {

@@ -8,7 +8,7 @@ Deno.test({
   name: "files deep in folders can be found and read",
   ...needsBrowser(),
   async fn({ step }) {
-    await using album = await startAlbum(["--site", "www/"]);
+    await using album = await startAlbum();
     const deep = "Documents/Insurances_and_contracts/Household_and_liability/Letters_of_2025/";
     for (const name of [`${deep}cancellation.doc`, `${deep}offer.doc`, "Documents/Italy 2025/a.txt"]) {
       await album.ask(`PUT ${encodeURI(name)}`, name);

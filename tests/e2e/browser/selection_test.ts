@@ -2,13 +2,14 @@
 import { assert, assertEquals } from "@std/assert";
 import { needsBrowser } from "./browser.ts";
 import { fakeFile } from "./fake_ring.ts";
+import { fetchAsOwner } from "./owner.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
 import { withRefusal, withScene } from "./scene.ts";
 
 /** Puts files whose content is their name. */
 async function putFiles(origin: string | undefined, names: readonly string[]): Promise<void> {
   for (const name of names) {
-    const answer = await fetch(`${origin}/${encodeURI(name)}`, { method: "PUT", body: name });
+    const answer = await fetchAsOwner(`${origin}/${encodeURI(name)}`, { method: "PUT", body: name });
     await answer.body?.cancel();
     assertEquals(answer.status, 201);
   }
@@ -21,7 +22,8 @@ Deno.test({
     withRealScene(async ({ origins, watched }) => {
       const { page } = watched;
       await putFiles(origins[1], ["a.txt", "b.txt", "docs/c.txt"]);
-      await watched.waitForCount("#files-body tr", 3);
+      // The site folder has a row, too.
+      await watched.waitForCount("#files-body tr", 4);
       assertEquals(await page.isVisible("#selection"), false);
       await page.getByLabel("Select a.txt").check();
       await page.getByLabel("Select docs/").check();
@@ -32,11 +34,11 @@ Deno.test({
         await waitForFile(`${origin}/docs/c.txt`, undefined);
         await waitForFile(`${origin}/b.txt`, "b.txt");
       }
-      await watched.waitForCount("#files-body tr", 1);
+      await watched.waitForCount("#files-body tr", 2);
       await page.waitForSelector("#selection", { state: "hidden" });
       await page.click("#toast-action");
       for (const name of ["a.txt", "docs/c.txt"]) await waitForFile(`${origins[2]}/${name}`, name);
-      await watched.waitForCount("#files-body tr", 3);
+      await watched.waitForCount("#files-body tr", 4);
       watched.assertNoComplaint();
     }),
 });
@@ -45,7 +47,7 @@ Deno.test({
   name: "selected files and folders are downloaded as one zip archive",
   ...needsBrowser(),
   fn: () =>
-    withRealScene(async ({ machine, origins, watched }) => {
+    withRealScene(async ({ machine, origins, sites, watched }) => {
       const { page } = watched;
       await putFiles(origins[2], ["docs/ü/é.txt", "docs/index.html", "other.txt"]);
       await page.click("#files-body a[title='docs']");
@@ -68,7 +70,7 @@ Deno.test({
       await page.click("#selection-download");
       assertEquals((await downloadingOne).suggestedFilename(), "index.html");
       watched.assertNoComplaint();
-      watched.assertOnlyAsked(origins);
+      watched.assertOnlyAsked([...origins, ...sites]);
     }),
 });
 

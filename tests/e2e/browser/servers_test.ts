@@ -1,8 +1,9 @@
 /** Inviting servers on the page, making them leave, and forgetting them. */
 import { assertEquals } from "@std/assert";
 import { Machine } from "../ring_process.ts";
-import { webOrigin } from "../web_front.ts";
+import { pageOrigin } from "../web_front.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
+import { loginLink, saveSecret, secretFlags, siteFlags } from "./owner.ts";
 import { withScene } from "./scene.ts";
 import { WatchedPage } from "./watched_page.ts";
 
@@ -11,16 +12,13 @@ Deno.test({
   ...needsBrowser(),
   fn: async () => {
     await using machine = await Machine.create();
-    const { stdout: secret } = await machine.run(["secret"]);
-    await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
-    const first = await machine.startServer(["--secret-file", machine.path("ring.secret")]);
+    await saveSecret(machine);
+    const first = await machine.startServer([...secretFlags, ...siteFlags]);
     const browser = await openBrowser();
-    await using watched = await WatchedPage.open(browser, `${webOrigin(first)}/_ring/`);
+    await using watched = await WatchedPage.open(browser, await loginLink(pageOrigin(first)));
     const { page } = watched;
     await page.click("#state a:text('Invite another server')");
     await page.click("#invitation button");
-    await page.getByLabel("The ring's secret").fill(secret.trim());
-    await page.click("#login-form .primary");
     await watched.waitForText("#invitation code", "ring server --join ");
     const [, , ...flags] = (await page.textContent("#invitation code") ?? "").split(" ");
     const second = await machine.startServer(flags);

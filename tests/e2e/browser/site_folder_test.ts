@@ -6,13 +6,11 @@ import { needsBrowser, openBrowser } from "./browser.ts";
 import { drop } from "./drop.ts";
 import { openAsOwner } from "./owner_page.ts";
 
-const flags = ["--site", "www/"];
-
 Deno.test({
   name: "an empty ring shows where its site goes, and an upload there says that it is public",
   ...needsBrowser(),
   fn: async () => {
-    await using album = await startAlbum(flags);
+    await using album = await startAlbum();
     await using owner = await openAsOwner(await openBrowser(), album);
     const { page, watched } = owner;
     await watched.waitForText("#site-hint", "Your site is in www/.");
@@ -41,7 +39,7 @@ Deno.test({
   name: "a move, a copy, a drag, a new name and an upload ask before they publish",
   ...needsBrowser(),
   fn: async () => {
-    await using album = await startAlbum(flags);
+    await using album = await startAlbum();
     for (const name of ["a.txt", "b.txt", "c.txt", "Pictures/d.txt"]) await album.ask(`PUT ${name}`, name);
     await using owner = await openAsOwner(await openBrowser(), album);
     const { page, watched } = owner;
@@ -101,7 +99,7 @@ Deno.test({
   name: "the dialog Share offers only what the ring accepts, and publishes a top folder after a question",
   ...needsBrowser(),
   fn: async () => {
-    await using album = await startAlbum(flags);
+    await using album = await startAlbum();
     for (const name of ["www/in/a.txt", "media/in/a.txt", "media/.env"]) await album.ask(`PUT ${name}`, name);
     const browser = await openBrowser();
     await using owner = await openAsOwner(browser, album);
@@ -160,7 +158,7 @@ Deno.test({
   name: "a preview of the site opens at the site's address",
   ...needsBrowser(),
   fn: async () => {
-    await using album = await startAlbum(flags);
+    await using album = await startAlbum();
     await Deno.mkdir(album.machine.path("site"));
     await Deno.writeTextFile(album.machine.path("site/index.html"), "<p>next</p>");
     await album.run(["sync", "site/", "--to", "www/", "--preview"]);
@@ -177,7 +175,7 @@ Deno.test({
   name: "the page shows the site as visitors get it",
   ...needsBrowser(),
   async fn({ step }) {
-    await using album = await startAlbum(flags);
+    await using album = await startAlbum();
     await album.ask("PUT www/_headers", "/*\n  Basic-Auth: ada:secret\n/press/*\n  ! Basic-Auth\n");
     for (const name of ["www/index.html", "www/press/a.txt"]) await album.ask(`PUT ${name}`, name);
     await using owner = await openAsOwner(await openBrowser(), album);

@@ -2,6 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { needsBrowser } from "./browser.ts";
+import { putAsOwner } from "./owner.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
 
 Deno.test({
@@ -10,7 +11,7 @@ Deno.test({
   fn: () =>
     withRealScene(async ({ origins, watched }) => {
       const { page } = watched;
-      await (await fetch(`${origins[0]}/taken/a.txt`, { method: "PUT", body: "a" })).bytes();
+      await putAsOwner(`${origins[0]}/taken/a.txt`, "a");
       const sent: string[] = [];
       page.on("request", (request) => {
         if (request.method() !== "GET") sent.push(new URL(request.url()).pathname);
