@@ -200,6 +200,37 @@ for (const [text, isOff] of [["another", true], ["saved as current/1", true], ["
   });
 }
 
+for (const commands of ["save in/1 | mv in old", "mv in old | save old/1"]) {
+  testAsOwner(`modes follow a folder whose old name is used again after: ${commands}`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner, ["--to", "docs/", "--private"]);
+    owner.save({ "a/in/1": "first", "a/in/2": "second", "a/other": "other" });
+    await mirrors.pass(1000);
+    await mirrors.b.stop();
+    Deno.chmodSync(owner.path("b/in"), 0o700);
+    Deno.chmodSync(owner.path("b/in/1"), 0o600);
+    for (const part of commands.split(" | ")) await renameWhileOff(mirrors, { commands: part });
+    owner.save({ "a/in/1": "another file" });
+    await mirrors.pass(1000);
+    await mirrors.b.start(0);
+    await mirrors.pass(30_000);
+    assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"), mirrors.b.output);
+    assertEquals(["b/old", "b/old/1"].map((path) => Deno.statSync(owner.path(path)).mode), [0o40700, 0o100600]);
+  });
+}
+
+testAsOwner("an unsent edit is kept if the old name of its renamed folder is used again", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner, ["--to", "docs/", "--private"]);
+  owner.save({ "a/in/1": "first", "a/in/2": "second", "a/other": "other" });
+  await mirrors.pass(1000);
+  await mirrors.b.stop();
+  owner.save({ "b/in/1": "unsent" });
+  for (const commands of ["mv in old", "save old/1", "save in/1"]) await renameWhileOff(mirrors, { commands });
+  await mirrors.b.start(0);
+  await mirrors.pass(30_000);
+  const texts = Object.values(folderTexts(owner, "a")).sort();
+  assertEquals(texts, ["other", "saved as in/1", "saved as old/1", "second", "unsent"], mirrors.b.output);
+});
+
 testAsOwner("a page is never missing while a new folder of the site replaces a renamed one", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save www/blog/1; save www/blog/2; save other");

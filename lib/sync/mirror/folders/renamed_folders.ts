@@ -102,7 +102,7 @@ export class RenamedFolders {
     if (!isGone) return false;
     const names = this.#namesIn(renaming.from);
     const isReused = (name: string) =>
-      isRecorded && (ring.changed.get(name)?.stamp ?? "") > deletion.stamp && this.#findMoved(name, renaming);
+      isRecorded && (ring.changed.get(name)?.stamp ?? "") > deletion.stamp && this.#findBase(name, renaming);
     if (!names.every((name) => ring.changed.get(name)?.deleted || isReused(name))) return false;
     if (isRecorded) return true;
     // A deleted folder and a new one may have an equal file, such as a licence. A move is one change.
@@ -195,7 +195,10 @@ export class RenamedFolders {
   #findBase(name: string, renaming: Renaming): Pick<FileRecord, "stamp"> | undefined {
     const { state, ring } = this.#parts;
     const [synced, record] = [state.findFile(name), ring.changed.get(newName(name, renaming))];
-    const isOutdated = this.#steps.get(name)?.type === "erase" && synced && record && record.stamp > synced.stamp;
+    const step = this.#steps.get(name);
+    // The plan replaces the file, instead of deleting it, if a new file has taken its name.
+    const isUnchanged = step?.type === "erase" || (step?.type === "get" && step.sha256 === synced?.sha256);
+    const isOutdated = isUnchanged && synced && record && record.stamp > synced.stamp;
     return this.#findMoved(name, renaming) ?? (isOutdated ? synced : undefined);
   }
 
