@@ -1,4 +1,5 @@
 /** Finds out from events which files of a folder are still being written. */
+import { basename, dirname } from "node:path";
 import { system } from "../../runtime/system/system.ts";
 import type { FolderEvent } from "./folder_events.ts";
 
@@ -35,6 +36,16 @@ export class FolderActivity {
   /** Whether a program is still writing this file. */
   isWriting(path: string): boolean {
     return this.#writing.has(path);
+  }
+
+  /**
+   * The path of the file that was closed at `path`. Qt's programs write a file without a name (O_TMPFILE), and link it
+   * before they close it. Linux then reports `#` and the number of its inode.
+   */
+  findClosed(path: string): string {
+    const [, inode] = /^#(\d+)$/.exec(basename(path)) ?? [];
+    if (inode === undefined) return path;
+    return this.#writing.keys().find((one) => dirname(one) === dirname(path) && inodeOf(one) === Number(inode)) ?? path;
   }
 
   /** Handles an event. Returns whether the folder has changed. */
@@ -90,6 +101,15 @@ export function isJustWritten(path: string): boolean {
   } catch {
     // The file is gone, which another event reports.
     return false;
+  }
+}
+
+function inodeOf(path: string): number | null {
+  try {
+    return Deno.lstatSync(path).ino;
+  } catch {
+    // The file is gone, which another event reports.
+    return null;
   }
 }
 

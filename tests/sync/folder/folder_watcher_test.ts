@@ -109,6 +109,19 @@ Deno.test("a watch that may stop is replaced after events, and only then", onLin
   await folder.save("b.txt");
 });
 
+Deno.test("a file that was opened without a name is complete when it is closed", onLinux, async () => {
+  using folder = new Watched([]);
+  await folder.scan();
+  using _linked = Deno.createSync(folder.path("linked"));
+  using _open = Deno.createSync(folder.path("open"));
+  const areWritten = () => ["linked", "open"].map((name) => folder.watcher.activity.isWriting(folder.path(name)));
+  await eventually(() => areWritten().every(Boolean));
+  // Deno cannot use O_TMPFILE. This causes the same event.
+  Deno.writeTextFileSync(folder.path(`#${Deno.statSync(folder.path("linked")).ino}`), "");
+  await folder.save("last");
+  assertEquals(areWritten(), [false, true]);
+});
+
 const manyFolders = Array.from({ length: singleWatchesMax }, (_, index) => `many/${index}`);
 
 for (const [size, more] of [["small", []], ["large", manyFolders]] as const) {
