@@ -23,6 +23,7 @@ import { isDataDirectory } from "../../storage/disk/data_directory.ts";
 import type { WatchFs } from "../../sync/folder/folder_events.ts";
 import { watchInThread } from "../../sync/folder/watcher_thread.ts";
 import { exists } from "../../sync/folder/write_file.ts";
+import { hostName } from "../../sync/host_name.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { FolderWriter, guessDisk, makeOwnFolder, prepareDisk } from "../../sync/mirror/act/folder_writer.ts";
 import { LocalBodies } from "../../sync/mirror/act/local_bodies.ts";
@@ -511,6 +512,7 @@ async function openMirror(
     alarm,
     yes,
     hasKey: secret?.user !== undefined,
+    machine: context.computerName ?? hostName() ?? "localhost",
     clock,
     watchFs,
     [Symbol.dispose]: () => stack.dispose(),

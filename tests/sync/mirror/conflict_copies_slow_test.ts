@@ -1,9 +1,14 @@
 /** The loser of a conflict is kept as a file beside the winner. */
 import { assert, assertEquals } from "@std/assert";
+import { mirrorFolder } from "../../../lib/cli/mirror/mirror.ts";
 import { exclusionReason, privateExclusionReason } from "../../../lib/protocol/records/excluded_names.ts";
 import { isFromGuest } from "../../../lib/protocol/records/guest_files.ts";
 import { conflictName, machineOf } from "../../../lib/sync/mirror/act/conflict_copies.ts";
-import { type Owner, testWithoutSite } from "../../cli/owner.ts";
+import { Laptop } from "../../cli/access/laptop.ts";
+import { startWithWork } from "../../cli/mirror_work.ts";
+import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
+import { parseMirror } from "../../cli/parse.ts";
+import { eventually } from "../../support/eventually.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
 Deno.test("a copy is named by machine and date, fits on a disk, and is left out only by sites", () => {
@@ -88,4 +93,20 @@ Deno.test("the copy of another machine's file has the name of the server there",
     machineOf({ more: JSON.stringify({ by }) }, { members })
   );
   assertEquals(names, ["attic", "cellar", "10.0.0.9", "ada"]);
+});
+
+testAsOwner("the copy of a joined computer's own file has the name of its join", async (owner) => {
+  const laptop = await Laptop.join(owner, "adas-laptop");
+  owner.save({ "a/plan.txt": "first" });
+  for (const folder of "ab") await owner.mirrorOnce(`~/${folder} --private --from docs/`);
+  owner.save({ "a/plan.txt": "of a", "b/plan.txt": "of b" });
+  Deno.utimeSync(owner.path("b/plan.txt"), new Date(), Date.now() / 1000 - 60);
+  await owner.mirrorOnce("~/a");
+  using _ = laptop.use();
+  const [context, end] = [laptop.context(), new AbortController()];
+  const { flags } = parseMirror([owner.path("b")]);
+  const { ended, work } = startWithWork(() => mirrorFolder(context, flags, { signal: end.signal }));
+  await eventually(() => context.output.includes("equal with the ring")).finally(() => end.abort());
+  await ended.finally(() => Promise.allSettled(work));
+  assert((await owner.names()).some((name) => name.startsWith("docs/plan (conflict adas-laptop ")), context.output);
 });

@@ -15,7 +15,6 @@ import { stampMillis } from "../../../ring/stamp.ts";
 import { syncPath } from "../../../runtime/system/files.ts";
 import { hashFile } from "../../folder/read_file.ts";
 import { exists } from "../../folder/write_file.ts";
-import { hostName } from "../../host_name.ts";
 import { LocalError } from "../../local_error.ts";
 import { currentVersion, receive } from "../../receive.ts";
 import { FileChangedError } from "../../send/put_file.ts";
@@ -92,7 +91,7 @@ export class ConflictCopies {
     },
   ): Promise<string> {
     return this.#keep(name, {
-      loser: { sha256, modified, machine: hostName() ?? "localhost" },
+      loser: { sha256, modified, machine: this.#parts.machine },
       record: winner,
       write: (path) => copyChecked(source, { path, sha256, mode: null }),
     });
@@ -177,10 +176,10 @@ export class ConflictCopies {
 
   /** Finds a name for a copy that is free for a database and for its logs. */
   #chooseDatabaseName(name: string, modified: number): string {
-    const { tree, ring } = this.#parts;
+    const { tree, ring, machine } = this.#parts;
     const isFree = (file: string) => tree.look(file).type === "absent" && !ring.find(file);
     for (let number = 1; number <= numberMax; number++) {
-      const copy = conflictName(name, { machine: hostName() ?? "localhost", modified, number });
+      const copy = conflictName(name, { machine, modified, number });
       if (databaseEndings.every((ending) => isFree(copy + ending))) return copy;
     }
     throw noFreeName(name);

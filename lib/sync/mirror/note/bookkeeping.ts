@@ -47,6 +47,8 @@ export interface MirrorParts {
   readonly yes: boolean;
   /** Whether the mirror has a key, and not the secret of the ring. */
   readonly hasKey: boolean;
+  /** The name of this machine in conflict copies: that of `ring join`, or else its host name. */
+  readonly machine: string;
   readonly tree: LocalTree;
   readonly selection: MirroredNames;
   readonly folder: MirroredFolder;
