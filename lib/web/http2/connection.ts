@@ -8,7 +8,8 @@
  *    Firefox does the opposite.
  * 4. A stalled upload fails alone. `Deno.serve` cannot reset a stalled download. So its connection is closed once it has
  *    no healthy stream. An earlier GOAWAY would break those for clients that answer it with their own, as Node.js does.
- * 5. A client sends frames while it receives. After the end of the process, the system would answer these with a reset,
+ * 5. Uploads share their progress: curl sends the bodies of its streams one after the other.
+ * 6. A client sends frames while it receives. After the end of the process, the system would answer these with a reset,
  *    and drop the rest of a download. So a server that stops waits until the client has acknowledged its GOAWAY.
  */
 import type { Socket } from "node:net";
@@ -129,7 +130,9 @@ export class Http2Connection implements ClientConnection {
   }
 
   hasStalled(now: number, stallMs: number): boolean {
-    const stalled = new Set(this.#streams.values().filter((stream) => stream.stalledMs(now) > stallMs));
+    const uploads = [...this.#streams].filter(({ canWait, isReplying }) => !canWait && !isReplying);
+    const uploadBytes = uploads.reduce((sum, { newBytes }) => sum + newBytes / uploads.length, 0);
+    const stalled = new Set(this.#streams.values().filter((one) => one.stalledMs(now, { uploadBytes }) > stallMs));
     for (const { request, isReplying } of stalled) {
       if (!isReplying) request.destroy();
     }

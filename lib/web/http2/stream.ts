@@ -115,11 +115,20 @@ export class Stream implements Claim {
     this.#sent.resolve(false);
   }
 
-  /** For how long the client has made no progress, in milliseconds. Call this at regular intervals. */
-  stalledMs(now: number): number {
-    const bytes = this.request.receivedBytes + this.#replyBytes - this.#checkedBytes;
-    this.#checkedBytes += bytes;
-    return this.#stall.look({ bytes, isDue: this.#isBlocked || this.request.isAwaited }, now);
+  /** How many bytes were transferred in both directions since the last call of {@linkcode stalledMs}. */
+  get newBytes(): number {
+    return this.request.receivedBytes + this.#replyBytes - this.#checkedBytes;
+  }
+
+  /**
+   * For how long the client has made no progress, in milliseconds. Call this at regular intervals. An upload makes at
+   * least the progress of `uploadBytes`, the mean of all on its connection.
+   */
+  stalledMs(now: number, { uploadBytes }: { readonly uploadBytes: number }): number {
+    const { newBytes, request: { isAwaited } } = this;
+    this.#checkedBytes += newBytes;
+    const bytes = Math.max(newBytes, isAwaited ? uploadBytes : 0);
+    return this.#stall.look({ bytes, isDue: this.#isBlocked || isAwaited }, now);
   }
 
   async #respond(): Promise<Response> {

@@ -113,6 +113,23 @@ test("an interrupted or stalled upload fails alone", async () => {
   assertEquals([(await client.ask({ target: "/a" })).text, client.hasGoAway], ["/a 0", false]);
 });
 
+test("an upload may wait for its turn while its client sends another", async () => {
+  let begunCount = 0;
+  await using fixture = await open((request) => (begunCount++, echo(request)), { stallMs: 1500 });
+  await using client = await Http2Client.open(fixture.web.port);
+  await using silent = await Http2Client.open(fixture.web.port);
+  const [first, second] = [beginUpload(client), beginUpload(client, { "Content-Length": "9" })];
+  await client.send(first, film);
+  await eventually(() => begunCount === 2);
+  // This later upload shows when the timeout has passed.
+  const later = beginUpload(silent, { "Content-Length": "9" });
+  while (later.status === 0) await client.send(first, film);
+  client.finish(first);
+  await client.send(second, film.subarray(0, 9));
+  client.finish(second);
+  assertEquals([later.status, (await first.answer()).status, (await second.answer()).status], [400, 200, 200]);
+});
+
 test("chunks may use their memory again, and a failure among them resets the stream", async () => {
   async function* chunks(url?: string): AsyncGenerator<Uint8Array> {
     const chunk = new Uint8Array(10_000);
