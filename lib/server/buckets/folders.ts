@@ -34,6 +34,7 @@ import type { ServerBackend, ServerBackendOptions } from "../backend.ts";
 import { askOn } from "../peers/dialler.ts";
 import { MountWatch } from "./mount_watch.ts";
 import { type KeptObject, MountedFolder } from "./mounted_folder.ts";
+import { SpoolSpace } from "./spool.ts";
 import { UploadSlots } from "./upload_slots.ts";
 
 /** How many bytes of small objects are kept in memory, of all mounted folders. */
@@ -81,6 +82,10 @@ export class Folders {
   readonly #options: FolderParts;
   readonly #kept = new ByteCache<KeptObject>(keptBytesMax);
   readonly #slots = new UploadSlots();
+  /** A spool evicts no versions. */
+  readonly #spoolSpace = new SpoolSpace(() =>
+    this.#options.driver.read((store) => store.createBody({ following: Infinity }))
+  );
   /** The key is the stamp of the file that describes the mount. */
   #folders: ReadonlyMap<Stamp, MountedFolder> = new Map();
   /** `activity.ownFiles` when the folders were read; `undefined` if they are from another server. */
@@ -198,6 +203,7 @@ export class Folders {
       onStored: (record, previous) => this.#options.activity.noteStored(record, previous),
       kept: this.#kept,
       slots: this.#slots,
+      spoolSpace: this.#spoolSpace,
       since: modifiedAt(record, Date.now()),
     });
   }

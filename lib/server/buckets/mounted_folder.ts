@@ -18,6 +18,7 @@ import type { PartUploads } from "../../storage/bucket/part_uploads.ts";
 import { patienceDefault } from "../../storage/bucket/store_connection.ts";
 import { type BucketFile, MountError, type NameOptions, type ReceivedBody } from "../../files/backend.ts";
 import type { ByteCache } from "../../files/byte_cache.ts";
+import { currentRequester } from "../../files/client_changes.ts";
 import { readWhole } from "../../files/file_cache.ts";
 import { isAscii, type NewFile, type PutRequest, sourceOf } from "../../files/file_request.ts";
 import type { Backend, ListQuery } from "../../files/server_backend.ts";
@@ -36,6 +37,7 @@ import { findHabits } from "./find_habits.ts";
 import type { ServedFolder } from "./folders.ts";
 import { type KeyQuery, listKeys } from "./key_order.ts";
 import { findFolderConflict, isAmbiguous } from "./key_rules.ts";
+import { Spool, type SpoolSpace } from "./spool.ts";
 import type { UploadSlots } from "./upload_slots.ts";
 import { WriteQueues } from "./write_queues.ts";
 
@@ -86,6 +88,7 @@ export interface MountedFolderOptions {
   /** Small objects that were read, by the names of their files. */
   readonly kept: ByteCache<KeptObject>;
   readonly slots: UploadSlots;
+  readonly spoolSpace: SpoolSpace;
   /** Opens a body that is in the ring. */
   readonly openBody: (sha256: string) => BodyReader | undefined;
   /** Called after a write through this server, with the record that was replaced: the page of the ring shows it. */
@@ -263,6 +266,7 @@ export class MountedFolder implements ServedFolder {
     { name, contentType, size, more, areKeys }: NewFile,
   ): Promise<ReceivedBody> {
     const { key } = areKeys || isAscii(name) ? { key: this.#keyOf(name) } : await this.#find(name);
+    await using spool = new Spool(chunks, this.#options.spoolSpace);
     const received = Promise.withResolvers<number>();
     const decided = Promise.withResolvers<Condition>();
     // The bucket reads the condition after the last chunk.
@@ -272,14 +276,16 @@ export class MountedFolder implements ServedFolder {
     };
     async function* held(): AsyncGenerator<Uint8Array> {
       let bytes = 0;
-      for await (const chunk of chunks) {
+      for await (const chunk of spool.chunks()) {
         bytes += chunk.length;
         yield chunk;
       }
       received.resolve(bytes);
       Object.assign(options, await decided.promise);
     }
-    const give = await this.#options.slots.take(size);
+    const give = await this.#options.slots.take(size, {
+      ...currentRequester()?.sharesConnection && { meanwhile: (isWaiting) => spool.fill(isWaiting) },
+    });
     const done = this.#change((bucket) => bucket.put(key, held(), options)).finally(give);
     const bytes = await Promise.race([received.promise, done.then(({ size }) => size)]);
     const upload = `${name} ${++this.#lastUpload}`;

@@ -14,6 +14,16 @@ const smallUploadBytes = uploadBytesMax / 16;
 /** How long an upload waits for its turn, in milliseconds: less than a client may take to send the next bytes. */
 const turnMsMax = 20_000;
 
+/** The error for an upload that cannot wait any longer. */
+export const tooManyUploads = "Too many files are being uploaded to buckets; try again";
+
+/** Options of {@linkcode UploadSlots.take}. */
+export interface TakeOptions {
+  readonly waitMs?: number;
+  /** Runs while the upload waits. The timeout begins after it has ended. */
+  readonly meanwhile?: (isWaiting: () => boolean) => Promise<void>;
+}
+
 /** An upload that waits for its turn. */
 interface Waiting {
   readonly bytes: number;
@@ -28,30 +38,32 @@ export class UploadSlots {
   /**
    * Waits until there is room for an upload of `size` bytes. Returns a function to call at its end.
    *
-   * @throws {MountError} If that takes too long.
+   * @throws {MountError} If that takes too long. And what `meanwhile` throws.
    */
-  async take(size = Infinity, { waitMs = turnMsMax } = {}): Promise<() => void> {
+  async take(size = Infinity, { waitMs = turnMsMax, meanwhile }: TakeOptions = {}): Promise<() => void> {
     const parts = 2 * partBytesOf(Number.isFinite(size) ? size : 0);
     const bytes = Math.min(Math.max(smallUploadBytes, Math.min(size, parts)), uploadBytesMax);
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const upload = { bytes, start: resolve };
-    this.#waiting.add(upload);
-    const timer = setTimeout(() => {
-      this.#waiting.delete(upload);
-      reject(new MountError("Too many files are being uploaded to buckets; try again"));
+    const end = () => {
+      if (!this.#waiting.delete(upload)) this.#free += bytes;
       // A smaller one may have waited behind it.
       this.#startNext();
-    }, waitMs);
+    };
+    this.#waiting.add(upload);
     this.#startNext();
+    let timer: ReturnType<typeof setTimeout> | undefined;
     try {
+      await meanwhile?.(() => this.#waiting.has(upload));
+      timer = setTimeout(() => reject(new MountError(tooManyUploads)), waitMs);
       await promise;
+      return end;
+    } catch (error) {
+      end();
+      throw error;
     } finally {
       clearTimeout(timer);
     }
-    return () => {
-      this.#free += bytes;
-      this.#startNext();
-    };
   }
 
   /** Starts the uploads that have waited for the longest time. */

@@ -205,13 +205,18 @@ export function programOf(request: Pick<WebRequest, "headers" | "url">): string 
  * `Ring-Command`: an ID (`lib/protocol/records/origin.ts`), a space, and the command as people write it,
  * percent-encoded. Writes of other programs are grouped by the name of the program.
  */
-export function requesterOf(request: Pick<WebRequest, "headers" | "socket" | "url">): Requester {
+export function requesterOf(request: Pick<WebRequest, "headers" | "socket" | "url" | "httpVersion">): Requester {
   const [, command, encoded = ""] =
     /^([0-9a-z]{10}) ([\x21-\x7e]+)$/.exec(`${request.headers["ring-command"] ?? ""}`) ?? [];
   const text = command === undefined ? undefined : decode(encoded);
-  const by = clientOf(request);
-  if (command === undefined || text === undefined) return { by, what: programOf(request) };
-  return { by, command, what: shortenWhat(text) };
+  const client = { by: clientOf(request), ...sharingOf(request) };
+  if (command === undefined || text === undefined) return { ...client, what: programOf(request) };
+  return { ...client, command, what: shortenWhat(text) };
+}
+
+/** The field of a {@linkcode Requester} that says whether other requests use its connection at the same time. */
+export function sharingOf({ httpVersion }: Pick<WebRequest, "httpVersion">): Pick<Requester, "sharesConnection"> {
+  return httpVersion === "2.0" ? { sharesConnection: true } : {};
 }
 
 /**

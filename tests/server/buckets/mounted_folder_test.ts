@@ -3,7 +3,9 @@ import { assertEquals } from "@std/assert";
 import { ByteCache } from "../../../lib/files/byte_cache.ts";
 import { failingMsMax, MountWatch } from "../../../lib/server/buckets/mount_watch.ts";
 import { MountedFolder } from "../../../lib/server/buckets/mounted_folder.ts";
+import { SpoolSpace } from "../../../lib/server/buckets/spool.ts";
 import { UploadSlots } from "../../../lib/server/buckets/upload_slots.ts";
+import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { errorXml, type MockAnswer, type MockStore, startMockStore } from "../../storage/bucket/mock_store.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { replaceMethod } from "../double.ts";
@@ -23,6 +25,7 @@ async function withFolder(
     since: 0,
     kept: new ByteCache(1024 * 1024),
     slots,
+    spoolSpace: new SpoolSpace(() => new MemoryStore().createBody()),
     openBody: () => undefined,
     onStored: () => {},
   });
