@@ -10,29 +10,29 @@ import type { RingPrivacy } from "./ring_privacy.ts";
 const aboutReaders = {
   /** A name that was closed once may be closed again, also by an undo or a restore. */
   nameStaysPrivate:
-    "A name stays private if you delete, replace or purge the file, undo a command, or restore an older backup.",
-  copyStaysPrivate: "A copy or a moved file stays private, unless only the same people could read its new place.",
+    "A path stays private if you delete, replace or purge the file, undo a command, or restore an older backup.",
+  copyStaysPrivate: "A copy or a moved file stays private, unless only the same people could read its new path.",
   folderOfCopies: "A folder that gets copies of private files, or of files with a password, can become private.",
   folderAfterUndo: "An undo or a restore can make such a folder public or private again.",
-  closedPreview: "An older version or a preview gets no more readers than it had, until you open its folder.",
+  closedPreview: "An older version or a preview gets no more readers than it had, until you make its folder public.",
   /** A preview that takes a password away has closed copies of the files that it spares. */
   previewCopies: "A preview keeps its files as they were.",
-  changedPassword: "A deploy that removes a password makes the files that it spares private.",
-  privateList: "`put`, `sync` and `mirror` keep private what a file `.ringprivate` names, one folder or file a line.",
+  changedPassword: "A deploy that removes a password marks the files that it keeps from other sources as private.",
+  privateList: "`put`, `sync` and `mirror` keep everything private that `.ringprivate` lists.",
   privateBackup: "If you restore only a part, or the ring has no secret, the restored files become private instead.",
   /** The undo of a restore from a backup need not open a single file in a private folder again. */
   endedException: "Copies do not get it, and the undo of a restore from a backup may not bring it back.",
   closedRing:
-    "`ring private /` also closes what was opened, and a server with `--private` makes the ring private again at each start.",
+    "`ring private /` also makes published folders and files private again, and a server with `--private` makes the ring private again at each start.",
   closedByMirror:
     "So while something private is missing from a public mirror, and for an hour after, new files and folders are stored as private.",
   privateMirror: "A private mirror makes its folder private.",
-  endedSite: "This first marks all that is not published as private, and then removes the setting.",
+  endedSite: "This first marks everything that is not published as private, and then removes the setting.",
 } as const;
 
 /** The exceptions about the files that a step changes. */
 const aboutFiles = {
-  race: "Two simultaneous writes, or two on both sides of a split, are both confirmed, and the newer one wins.",
+  race: "Two simultaneous writes, or two on both sides of a partition, are both acknowledged, and the newer one wins.",
   changedSince: "An undo skips a file that somebody has since changed, or replaced with a folder.",
   onlyCopy: "If a moved or deleted file cannot come back, both commands keep every file that may be its only copy.",
   outOfBucket: "Undo and restore keep files that were moved out of a bucket, as these are the only copies",
@@ -44,57 +44,56 @@ const aboutFiles = {
   /**
    * Nobody knows whether a file is a guest's or a deploy's: it was in a bucket, or two writers had the same content.
    */
-  either: "A mounted bucket does not store who has put a file",
-  equalUpload: "Equal files are not stored again, and files chosen together never replace each other.",
-  sparedInSite: "In the site's folder: the folders of other deploys (`--to www/docs/`), mounts and mirrors.",
+  either: "A mounted bucket does not record who uploaded a file",
+  equalUpload: "Identical files are not stored again, and files that you choose together never replace each other.",
+  sparedInSite: "In the site folder, it keeps the folders of other deploys (`--to www/docs/`), mounts and mirrors.",
   sparedElsewhere:
-    "A deploy spares the folders of other deploys (`--to docs/`), files such as `.env`, all that is private, and all that a mirror, a link, the page or a program has made.",
+    "A deploy keeps the folders of other deploys (`--to docs/`), files such as `.env`, everything private, and everything that a mirror, a share link, the web UI or a program has created.",
   /** The files of such a folder may move to the new site folder, or stay. No address may have other readers. */
   usedFolder:
-    "Public folders whose names others use stay, and are published by name: buckets, mounts, and the folders of other domains, mirrors, links and programs.",
-  oneCommand: "The writes of one program count as one command while less than ten seconds lie between them.",
+    "Public folders whose paths others depend on stay, and are published by name: buckets, mounts, and the folders of other domains, mirrors, share links and programs.",
+  oneCommand: "The writes of one program count as one command as long as they are less than ten seconds apart.",
   purgedLate:
-    "A server that is away deletes the file when it has caught up. Until then, it can send the file's versions to clients that may write it.",
+    "A server that is down deletes the file when it has caught up. Until then, it can send the file's versions to clients that may write it.",
   catchingUp: "A server that is catching up may refuse a file until it knows who may read it.",
 } as const;
 
 /** The reasons for which the ring may refuse a step, besides those about files. */
 const aboutRefusals = {
-  noRight: "A key or a link opens the folders that it names.",
-  linkLimit: "A link adds files until the folder has the size that you choose",
+  noRight: "A key or a share link grants access to the folders that it names.",
+  linkLimit: "it accepts files until the folder has the size that you choose",
   noRoom: "A server that is `full` in `ring status` refuses new files, while the others accept them.",
   takenName: "A new file cannot have the name of a folder, or be below a file, except over S3.",
   privateInBucket:
     "Objects have no ACL of their own, so a file that has to stay private is refused in a public folder.",
   noUndoInBucket: "There is no undo, and no backup.",
-  formerName: "Take them out of its local folder, or the server refuses it.",
+  formerName: "Take them out of its local folder, or the server refuses the deploy.",
   sitePassword: "It refuses while only a password of the site protects files in another public folder.",
-  keptPassword: "The servers refuse a write that would open something with a password.",
+  keptPassword: "The servers refuse a write that would make a password-protected file public.",
   beforePublic: "No undo or restore publishes a version from before `ring public`.",
-  lostPast: "A deleted file stays for 30 days, unless you purge it, or new files need its room.",
+  lostPast: "A deleted file stays for 30 days, unless you purge it, or new files need its disk space.",
   beforeSite:
-    "`ring undo` and `ring restore --at` do not take the move back, and a whole backup from before it goes only into a ring without a site folder.",
+    "`ring undo` and `ring restore --at` do not revert the move, and a whole backup from before it can be restored only into a ring without a site folder.",
 } as const;
 
 /** The cases in which a link may work or not. The model takes the ring's result, and all doors then have to agree. */
 const aboutLinks = {
-  linkComesBack: "It works again after an undo or `ring restore --at`, if the name has no other files",
+  linkComesBack: "It works again after an undo or `ring restore --at`, if the path has no other files",
   emptiedLink:
-    "A link to a folder without files may end when a command, an undo or a mirror changes that folder or one above it.",
+    "A link to a folder without files may stop working when a command, an undo or a mirror changes that folder or one above it.",
 } as const;
 
 /** The reasons for which a mirror may differ from the ring. The mirror has to name the file, or say that it waits. */
 const aboutMirrors = {
   dotFile: "New files whose names begin with a dot (except `.well-known`)",
-  olderThanPurge:
-    "A file that was last changed before the ring's copy was purged or deleted. A deletion counts only after 30 days.",
+  olderThanPurge: "A file that was last modified before the ring's copy was purged, or deleted more than 30 days ago.",
   ignoredBefore: "On the laptop, the files in `rome/raw/` are stuck until you change the line.",
   deletedBefore: "A file whose name is deleted in the ring, if the ring has had the same content under that name.",
   nameClash: "A file with the name of a folder stays only in the ring, and is reported as stuck",
   openDatabase: "It moves with a renamed folder; any other change from the ring is stuck until it is closed.",
-  openedFolder: "If somebody opens the folder later, uploads stop until it is closed.",
+  openedFolder: "If somebody makes the folder public later, uploads stop until it is private again.",
   goneFolder:
-    "If the mirrored folder itself is renamed or deleted in the ring, the mirror keeps its files, and prints how to go on.",
+    "If the mirrored folder itself is renamed or deleted in the ring, the mirror keeps its files, and prints how to continue.",
 } as const;
 
 /** The sentences of the manual, by the names of the exceptions that they allow. */

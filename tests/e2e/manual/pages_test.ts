@@ -42,7 +42,7 @@ const scenes: Readonly<Record<string, Scene>> = {
   "../README.md": {
     start: (reader) => reader.run(`cp -r '${fileURLToPath(root)}'{test_files,LICENSE} .; ln -s ../bin/ring .`),
     before: [
-      [/put/, (reader) => reader.until("ring status", /on both servers/)],
+      [/put/, (reader) => reader.until("ring status", /on all 3 servers/)],
       [/--get/, async (reader) => {
         await reader.stop(/ring server$/, "SIGKILL");
         const { child, lines } = await reader.type("./ring client --get index.html");
