@@ -22,18 +22,18 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
   }, {
     name: "status",
     synonyms: ["info", "ps", "members"],
-    help: "show the servers and the mirrors of the ring, and whether all is well",
+    help: "show the servers, mirrors and health of the ring",
     load: async () => (await import("./members/status.ts")).statusCommand,
   }],
   "To the ring": [{
     name: "put",
     synonyms: ["upload", "push", "add", "copy", "cp"],
-    help: "add files and folders to the ring",
+    help: "upload files and folders to the ring",
     load: async () => (await import("./files/put.ts")).putCommand,
   }, {
     name: "sync",
     synonyms: ["rsync", "deploy"],
-    help: "make the ring equal to a folder: upload changes, delete other files",
+    help: "deploy a folder: upload changes, delete other files",
     load: async () => (await import("./files/sync.ts")).syncCommand,
   }, {
     name: "publish",
@@ -49,7 +49,7 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
   }, {
     name: "backup",
     synonyms: ["dump", "export", "snapshot", "archive"],
-    help: "make a folder equal to the ring: download changes, delete other files",
+    help: "back up the ring to a folder: download changes, delete other files",
     load: async () => (await import("./history/backup.ts")).backupCommand,
   }, {
     name: "list",
@@ -60,7 +60,7 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
   "Both ways": [{
     name: "mirror",
     synonyms: ["dropbox"],
-    help: "keep a folder equal with the ring, both ways",
+    help: "sync a folder with the ring continuously, in both directions",
     load: async () => (await import("./mirror/mirror.ts")).mirrorCommand,
   }],
   "Within the ring": [{
@@ -76,7 +76,7 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
   }, {
     name: "mount",
     synonyms: ["bucket", "s3"],
-    help: "keep the files of a folder in a bucket of another store",
+    help: "store a folder in an external S3 bucket",
     load: async () => (await import("./files/mount.ts")).mountCommand,
   }, {
     name: "unmount",
@@ -84,37 +84,37 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
     help: "remove a mounted folder from the ring; its files stay in the bucket",
     load: async () => (await import("./files/mount.ts")).unmountCommand,
   }],
-  "Who may read": [{
+  "Access control": [{
     name: "site",
-    help: "let visitors read the site's folder, and nothing else",
+    help: "let visitors read the site folder, and nothing else",
     load: async () => (await import("./access/site.ts")).siteCommand,
   }, {
     name: "private",
     synonyms: ["close", "protect", "hide"],
-    help: "let only people with the secret, or a key, read a folder",
+    help: "make a folder private: reading it needs the secret or a key",
     load: async () => (await import("./access/private.ts")).privateCommand,
   }, {
     name: "public",
     synonyms: ["open"],
-    help: "let everybody read a private folder again",
+    help: "publish a private folder, so that everybody can read it",
     load: async () => (await import("./access/private.ts")).publicCommand,
   }, {
     name: "key",
     synonyms: ["user", "account", "password", "grant"],
-    help: "give people and programs access to some folders only",
+    help: "create, list or revoke access keys and share links",
     load: async () => (await import("./access/key.ts")).keyCommand,
   }, {
     name: "login",
     synonyms: ["signin", "web", "browser", "share"],
-    help: "print a link that opens the ring's page in your browser, logged in",
+    help: "print a link that logs your browser in to the web UI",
     load: async () => (await import("./access/login.ts")).loginCommand,
   }, {
     name: "access",
     synonyms: ["who", "devices", "sessions"],
-    help: "list all that can get into the ring, and how to end each",
+    help: "list everything that has access to the ring, and how to revoke it",
     load: async () => (await import("./access/access.ts")).accessCommand,
   }],
-  "The past": [{
+  "History": [{
     name: "log",
     synonyms: ["history", "journal", "reflog"],
     help: "show the last commands: who has changed what",
@@ -127,17 +127,17 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
   }, {
     name: "undo",
     synonyms: ["revert", "rollback", "undelete"],
-    help: "take back the last command from this machine, or any other one",
+    help: "roll back this machine's last command, or another command by its ID",
     load: async () => (await import("./history/restore.ts")).undoCommand,
   }, {
     name: "restore",
     synonyms: ["recover", "checkout"],
-    help: "bring back files as they were at a time, or from a backup",
+    help: "restore files from a point in time, the trash, or a backup",
     load: async () => (await import("./history/restore.ts")).restoreCommand,
   }, {
     name: "purge",
     synonyms: ["erase", "wipe", "shred"],
-    help: "delete a file or a folder/ with all older versions, for good",
+    help: "permanently delete a file or a folder/ with all its versions",
     load: async () => (await import("./history/purge.ts")).purgeCommand,
   }],
   "Servers": [{
@@ -147,17 +147,17 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
     load: async () => (await import("./access/invite.ts")).inviteCommand,
   }, {
     name: "secret",
-    help: "print a new secret, or change that of a running ring",
+    help: "generate a secret, or rotate the secret of a running ring",
     load: async () => (await import("./access/secret.ts")).secretCommand,
   }, {
     name: "service",
     synonyms: ["systemd", "install"],
-    help: "start a server, a backup or a mirror with the machine",
+    help: "run a server, a backup or a mirror as a system service",
     load: async () => (await import("./service/service.ts")).serviceCommand,
   }, {
     name: "upgrade",
     synonyms: ["update"],
-    help: "install a new version on a server; if it fails, restore the old one",
+    help: "install a new release on a server, and roll back if it fails",
     load: async () => (await import("./service/upgrade.ts")).upgradeCommand,
   }, {
     name: "verify",
@@ -170,11 +170,11 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
     load: async () => (await import("./members/leave.ts")).leaveCommand,
   }, {
     name: "forget",
-    help: "end a lost computer, or remove a server that is gone for good",
+    help: "revoke a lost computer, or remove a server that will not return",
     load: async () => (await import("./members/forget.ts")).forgetCommand,
   }, {
     name: "gc",
-    help: "remove the records of deleted files; all servers must be running",
+    help: "remove the tombstones of deleted files; all servers must be running",
     load: async () => (await import("./members/gc.ts")).gcCommand,
   }],
   "Learn": [{
@@ -194,7 +194,7 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
   }, {
     name: "completion",
     synonyms: ["completions", "autocomplete"],
-    help: "let the Tab key complete commands, flags, and the ring's files",
+    help: "set up shell completion for commands, flags, and the ring's files",
     load: async () => (await import("./completion/completion.ts")).completionCommand,
   }],
 };

@@ -14,8 +14,9 @@ export const accessCommand: Command = {
   usage: `\
   ring access
 
-Lists the servers, computers, logins, keys, links, previews and invitations, and the
-programs that use the ring's secret itself. It says how each ends. No password is shown.
+Lists the servers, computers, logins, keys, share links, previews and invitations, and the
+programs that use the ring's secret itself. It says how to revoke each. No password is
+shown.
 `,
   ring: "reads",
   run: showAccess,

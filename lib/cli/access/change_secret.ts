@@ -38,18 +38,19 @@ import { removeEndedAccess } from "./ended_access.ts";
 
 /** `ring secret change`. */
 export const changeSecretCommand: Command = {
-  headline: "ring secret change: give a running ring a new secret, as after a theft",
+  headline: "ring secret change: rotate the secret of a running ring, for example after a theft",
   usage: `\
   ring secret change                    all servers that are running get it
   ring secret change --without attic    all but this one, which was stolen
 
-All keys, links, logins and invitations end. Other machines join again with the invitation
-that the command prints. If it is interrupted, type it again on the same machine.
+This revokes all keys, share links, logins and invitations. Other machines join again with
+the invitation that the command prints. If it is interrupted, run it again on the same
+machine.
 `,
   flags: [{ name: "without", value: "SERVER", many: true, help: "leave out this server: its name, address or ID" }, {
     name: "yes",
     short: "y",
-    help: "do not ask",
+    help: "do not ask for confirmation",
   }],
   flagsTitle: flagsWithDefaults,
   // Each step changes the secret that a connection has to prove.

@@ -24,8 +24,8 @@ export const inviteCommand: Command = {
   flagsTitle: flagsWithDefaults,
   notes: `\
 Send an invitation only to people you trust: it gives access to all files of the ring. It
-can be used several times until it expires. It ends earlier if you forget the computer
-that has made it, or with: ring secret change
+can be used several times until it expires. To revoke it earlier, forget the computer that
+has created it, or run: ring secret change
 `,
   ring: "prefersFolder",
   run: invite,

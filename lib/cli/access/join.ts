@@ -32,14 +32,14 @@ export const joinCommand: Command<JoinOptions> = {
   ring join --forget 10.0.0.1         stop using one of them on this machine
 
 This gives the computer a key of its own, and saves it for all later commands. If the
-computer is lost, \`ring forget NAME\` ends that key. To add a server to the ring, use
+computer is lost, \`ring forget NAME\` revokes that key. To add a server to the ring, use
 \`ring server --join INVITATION\`.
 `,
   flags: [
     {
       name: "name",
       value: "NAME",
-      help: "the name of this computer in the ring (that of the machine)",
+      help: "the name of this computer in the ring (the host name)",
       excludes: ["list", "forget"],
     },
     { name: "list", help: "show the rings that you have joined" },

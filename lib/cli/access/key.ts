@@ -42,15 +42,15 @@ const folderFlags: readonly Flag[] = [
     isInRing: true,
     help: "the key may read this folder; repeat both flags for more folders",
   },
-  { name: "link", help: "make a link to one folder for guests, and print its address" },
+  { name: "link", help: "create a share link to one folder, and print its URL" },
   {
     name: "add-to",
     value: "FOLDER/",
     isInRing: true,
-    help: "with --link: guests may add files to this folder; with --read, they see them",
+    help: "with --link: guests may upload to this folder; with --read, they see it",
   },
-  { name: "days", value: "N", help: "with --link: the link ends after this many days" },
-  { name: "hide-places", help: "with --link: leave out where photos were taken" },
+  { name: "days", value: "N", help: "with --link: the link expires after this many days" },
+  { name: "hide-places", help: "with --link: strip GPS locations from photos and videos" },
 ];
 
 /** The reason in the list why a link does not work. */
@@ -62,14 +62,14 @@ const words = [
     name: "add",
     synonyms: ["create", "new", "make"],
     example: "ring key add ada --write photos/ --read docs/",
-    help: "make a key, and print its password",
+    help: "create a key, and print its password",
   },
   { name: "list", synonyms: ["ls", "show"], example: "ring key list", help: "list all keys, and what they may do" },
   {
     name: "remove",
     synonyms: ["delete", "rm", "revoke"],
     example: "ring key remove ada",
-    help: "remove a key; its password stops working",
+    help: "revoke a key or a share link",
   },
 ];
 
@@ -112,8 +112,8 @@ function subcommand(
     usage: words.map(({ example, help }) => `  ${example.padEnd(47)}${help}\n`).join(""),
     flagsTitle: flagsWithDefaults,
     notes: `\
-Log in with the name and the password over HTTP, WebDAV and S3. The page /_ring/ asks only
-for the password. For commands such as \`ring sync\`, put it into the variable RING_SECRET.
+Log in with the name and the password over HTTP, WebDAV and S3. The web UI asks only for
+the password. For commands such as \`ring sync\`, put it into the variable RING_SECRET.
 To change what a key may do, add it again with the same name: it gets a new password.
 To share an album: ring key add Oma --link --read Holiday/ --days 30
 `,

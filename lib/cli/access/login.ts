@@ -19,12 +19,12 @@ import type { GivenFlags } from "../flags/parse_flags.ts";
 import { warnIfPlain } from "./plain_http.ts";
 
 const help = {
-  headline: "ring login: print a link that opens the ring's page in your browser, logged in",
+  headline: "ring login: print a link that logs your browser in to the web UI",
   usage: `\
   ring login [--stay]
   ring login list      list the browsers that are logged in
   ring login end ID    log one of them out, such as a lost phone
-  ring login separate  give the page a port of its own, as in a new ring
+  ring login separate  give the web UI a port of its own, as in a new ring
   ring login shared    serve it with the site, whose scripts can then use logins
 `,
   flagsTitle: flagsWithDefaults,

@@ -28,7 +28,7 @@ import { noteLastCommand } from "../history/last_command.ts";
 
 /** `ring private`. */
 export const privateCommand: Command = {
-  headline: "ring private: let only people with the ring's secret read a folder, or with a key for it",
+  headline: "ring private: make a folder private: reading it needs the ring's secret, or a key",
   argument: { value: "FOLDER/", many: true, optional: true, isInRing: true },
   usage: `\
   ring private photos/       also for files that come later
@@ -53,15 +53,16 @@ In a ring with a site folder (ring site), all other folders are private already.
 
 /** `ring public`. */
 export const publicCommand: Command = {
-  headline: "ring public: let everybody read a private folder again who can reach a server",
+  headline: "ring public: publish a private folder to everybody who can reach a server",
   argument: { value: "FOLDER/", many: true, isInRing: true },
   usage: `\
   ring public photos/    also one folder of a ring that is private as a whole
   ring public /          the whole ring; folders that were made private stay private
 
-This lists the files that it opens. Secrets that a deploy would leave out stay private,
+This lists the files that become public. Secrets that a deploy would exclude stay private,
 such as .env, *.kdbx and private keys. A ring with a site folder publishes only whole
-top folders, and none with such secrets. At a terminal, it asks before it opens a mirror.
+top-level folders, and none that contain such secrets. At a terminal, the command asks
+before it publishes a mirrored folder.
 `,
   flags: [dryRunFlag, yesFlag],
   flagsTitle: flagsWithDefaults,

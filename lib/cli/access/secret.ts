@@ -8,7 +8,7 @@ export const secretCommand: Command = {
   usage: `\
   (umask 077; ring secret > secret)    save it in a file that only you can read
   ring server --secret-file secret     start each server with a copy of that file
-  ring secret change                   give all servers a new secret, as after a theft
+  ring secret change                   rotate the secret on all servers, as after a theft
   ring secret change --without attic   all but this one
 
 Most rings need no file: the first server makes a secret, and invitations pass it on.

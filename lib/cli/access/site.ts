@@ -44,15 +44,15 @@ export const siteCommand: Command = {
   ring site www/     move what is public into www/, and make all else private
   ring site --off    go back to a private ring with public folders
 `,
-  flags: [{ name: "off", help: "mark all that is not published as private, and remove the setting" }, {
+  flags: [{ name: "off", help: "mark everything unpublished as private, and remove the setting" }, {
     name: "yes",
     short: "y",
-    help: "do not ask",
+    help: "do not ask for confirmation",
   }, dryRunFlag],
   flagsTitle: flagsWithDefaults,
   notes: `\
-It first lists what it will move and what needs a change, and asks. The site moves in one
-step, and keeps its addresses. A new ring starts with \`ring server --site www/\`.
+It first lists what it will move and what needs a change, and asks for confirmation. The
+site moves atomically, and keeps its URLs. For a new ring, use \`ring server --site www/\`.
 `,
   run: async (context, given) => ({ json: await showOrChange(context, given) }),
 };

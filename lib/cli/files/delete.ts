@@ -37,8 +37,8 @@ export const deleteCommand: Command<DeleteOptions> = {
   ring delete css/            delete a folder
   ring undo                   bring back what was deleted last
 
-Deleted files stay for 30 days, unless new files need the room. The help of
-\`ring restore\` says how to get them back, and that of \`ring purge\` how to free it now.
+Deleted files stay in the trash for 30 days, unless new files need their disk space.
+\`ring restore\` gets them back, and \`ring purge\` frees their space at once.
 `,
   flags: [dryRunFlag, yesFlag],
   read: (given) => ({ names: readNames(given.argument), yes: given.has("yes"), dryRun: given.has("dry-run") }),

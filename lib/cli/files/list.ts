@@ -31,7 +31,7 @@ export const listCommand: Command<ListOptions> = {
   ring list             list all files
   ring list css/        list the files in a folder
   ring list --long      with sizes, also in a pipe
-  ring list --deleted   show the deleted files that can come back
+  ring list --deleted   show the trash: deleted files that can be restored
   ring list --locks     show which files are locked
 `,
   flags: [

@@ -42,7 +42,7 @@ import {
 /** `ring mount`. */
 export const mountCommand: Command<Wanted | undefined> = {
   headline: `\
-ring mount: keep the files of a folder in a bucket of another store, such as Ceph, Garage,
+ring mount: store a folder in an external S3 bucket, for example in Ceph, Garage,
 SeaweedFS or Amazon S3. Every server of the ring shows them`,
   argument: { value: "FOLDER/", many: true, optional: true },
   usage: `\

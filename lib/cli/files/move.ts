@@ -46,7 +46,7 @@ export const moveCommand: Command = {
   flagsTitle: flagsWithDefaults,
   notes: `\
 If one of the folders is in a bucket, each file is copied, and then deleted at its old
-place. If the command is interrupted, run it again. It never replaces a file.
+path. If the command is interrupted, run it again. It never overwrites a file.
 `,
   async run(context, given) {
     const route = await readRoute(context, given.argument);

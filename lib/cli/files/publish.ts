@@ -30,8 +30,8 @@ export const publishCommand: Command<PublishOptions> = {
   usage: `\
   ring publish 5f0c9a41be77     make this preview live
 
-All files change at one moment. If somebody else has changed one of them since the preview
-was made, nothing changes. \`ring undo\` takes it back.
+All files change atomically. If somebody else has changed one of them since the preview
+was made, nothing changes. \`ring undo\` rolls it back.
 `,
   flags: [dryRunFlag, yesFlag],
   read: (given) => ({ id: readPreviewId(given.argument), yes: given.has("yes"), dryRun: given.has("dry-run") }),

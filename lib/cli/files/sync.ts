@@ -39,14 +39,16 @@ export const syncCommand: Command<SyncOptions> = {
   ring sync site/                 upload changes, and delete files that are not in site/
   ring sync site/ --dry-run       only print what would be done
   ring sync site/ --watch         repeat whenever a file changes
-  ring sync site/ --preview       print an address that shows the site as it will be
+  ring sync site/ --preview       print the URL of a preview, and change nothing yet
   ring sync manual/ --to docs/    change only the folder docs/ of the ring
 
-Without --to, it changes the site's folder, if the ring has one. All files change at one
-moment. \`ring undo\` takes it back. The folders of other deploys and of mirrors stay, and
-so do private files. --watch deletes files only when the folder has not changed for 2
-seconds, or 10 if pages or most files are gone, and never all pages: a program that builds
-the site may have emptied the folder.
+Without --to, it deploys to the site folder, if the ring has one. The deploy is atomic,
+and \`ring undo\` rolls it back. It keeps private files, and the folders of other deploys
+and of mirrors.
+
+A site generator may empty the folder while it builds. So --watch deletes files only after
+2 seconds without a change, or after 10 if pages or most files are gone. It never deletes
+all pages.
 `,
   flags: [
     ...uploadFlags,
@@ -60,7 +62,7 @@ the site may have emptied the folder.
     { name: "watch", help: "repeat whenever a file in the folder changes" },
     {
       name: "preview",
-      help: "change nothing yet: print an address that shows the result for a week",
+      help: "change nothing yet: print a preview URL, which works for a week",
       excludes: ["dry-run", "watch"],
     },
     yesFlag,

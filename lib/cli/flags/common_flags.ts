@@ -52,7 +52,7 @@ export const quietFlag: Flag = { name: "quiet", short: "q", help: "print errors 
 export const publicFlag: Flag = { name: "public", help: "allow public IP addresses, not only private networks" };
 
 /** The switch of commands that ask before they destroy something. */
-export const yesFlag: Flag = { name: "yes", synonyms: ["force"], help: "do not ask" };
+export const yesFlag: Flag = { name: "yes", synonyms: ["force"], help: "do not ask for confirmation" };
 
 /** The flag of `ring get` and `ring restore` for older versions. */
 export const atFlag: Flag = {
@@ -65,7 +65,7 @@ export const atFlag: Flag = {
 
 /** The flags of `ring put` and `ring sync`. */
 export const uploadFlags: readonly Flag[] = [
-  { name: "all", help: "also upload files that are normally left out, such as .env" },
+  { name: "all", help: "also upload files that are normally excluded, such as .env" },
   { name: "to", value: "FOLDER/", isInRing: true, help: "use this folder of the ring" },
 ];
 
@@ -96,7 +96,7 @@ export const connectionFlags: readonly Flag<CommonSettings>[] = withVariables([
     name: "limit-rate",
     synonyms: ["bwlimit", "limit-upload", "limit-download"],
     value: "SIZE",
-    help: "send, and receive, at most this much per second, such as 500kB",
+    help: "limit the bandwidth per second in each direction, such as 500kB",
     sets: (value) => ({ rateMax: value.bytesPerSecond(rateMin) }),
   },
   clientSecretFlag,
@@ -135,7 +135,7 @@ a server on this machine. --port without --ip means a server on this machine.
 export const uploadNote = `\
 Uploads
   If a path does not exist, nothing is uploaded. A file that cannot be read is skipped.
-  Some files in a folder are left out: version control (.git), secrets (.env, private
+  Some files in a folder are excluded: version control (.git), secrets (.env, private
   keys), system files (.DS_Store, Thumbs.db, *~), and those that the file .ringignore
   lists by the rules of .gitignore. --all uploads them too, but never the data of ring
   servers or the secret file of this command.

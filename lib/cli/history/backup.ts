@@ -29,10 +29,10 @@ export const backupCommand: Command<BackupOptions> = {
   ring backup nights/ --keep 30            keep 30 backups: nights/2026-12-21_02-00-04/
   ring backup nights/ --keep 30 --keep-monthly 12      and the last one of 12 months
 
-The folder has all files as they are, and the file .ringbackup with their types,
-permissions and dates. If the command is interrupted, run it again: it goes on.
+The folder has plain copies of all files, and the file .ringbackup with their types,
+permissions and dates. If the command is interrupted, run it again: it resumes.
 The folder remembers --keep and --keep-monthly: an omitted flag has its last value.
-\`ring restore\` brings files back, and tests a backup.
+\`ring restore\` restores files from a backup, and can verify it.
 `,
   flags: [
     {
@@ -44,7 +44,7 @@ The folder remembers --keep and --keep-monthly: an omitted flag has its last val
     {
       name: "keep-monthly",
       value: "NUMBER",
-      help: "keep the last backup of each of this many months; 0 ends that",
+      help: "keep the last backup of each of this many months; 0 turns that off",
     },
     { name: "nightly", help: "tell the ring that a timer runs this backup every night" },
     {

@@ -38,7 +38,7 @@ export const purgeCommand: Command<PurgeOptions> = {
   usage: `\
   ring purge .env                a leaked key
   ring purge films/              all files that the folder has, or has had
-  ring purge films/ --deleted    only its deleted files: this makes room
+  ring purge films/ --deleted    only its deleted files: this frees disk space
 
 This cannot be undone. Servers that are switched off delete the file when they return.
 Copies outside the ring remain: downloads, caches, backups, and for 30 days
@@ -48,7 +48,7 @@ or a key, change it.
   flags: [dryRunFlag, yesFlag, {
     name: "deleted",
     synonyms: ["trash", "bin"],
-    help: "purge only files that are deleted already; needs all servers",
+    help: "empty the trash: purge only deleted files; needs all servers",
   }],
   read: (given) => ({
     name: readNames(given.argument)[0] ?? "",

@@ -44,13 +44,13 @@ import { describeStuckMirrors } from "./stuck_mirrors.ts";
 export const undoCommand: Command<UndoOptions> = {
   argument: { value: "[ID]", optional: true },
   usage: `\
-  ring undo                take back the last put, sync or delete from this machine
-  ring undo                run it again to take back the command before that one
-  ring undo 2al7ix8z2s     take back this command; \`ring log\` shows the IDs
+  ring undo                roll back the last put, sync or delete from this machine
+  ring undo                run it again to roll back the command before that one
+  ring undo 2al7ix8z2s     roll back this command; \`ring log\` shows the IDs
   ring undo --dry-run      only print what would be done
 
-All files that the command has uploaded or deleted become what they were before. A file
-that was changed again since then stays as it is, and its name is printed. To take back an
+All files that the command has uploaded or deleted return to their previous state. A file
+that was changed again since then stays as it is, and its name is printed. To revert an
 undo, or a change that a mirror has made, give its ID.
 `,
   flags: [dryRunFlag, yesFlag],
@@ -72,24 +72,24 @@ export const restoreCommand: Command<RestoreOptions | BackupSource | BinSource> 
   ring restore / --at 2al7ix8z2s                 as it was before this command
   ring restore / --from backup/                  everything, from a backup
 
-With only --at, files that did not exist at that time are deleted. At a terminal, it asks
-before it changes a mirrored folder that you have not named, or with --from a newer file.
-\`ring undo\` takes it back.
+With only --at, files that did not exist at that time are deleted. At a terminal, the
+command asks before it changes a mirrored folder that you have not named. With --from, it
+asks before it overwrites a newer file. \`ring undo\` reverts a restore.
 `,
   flags: [dryRunFlag, yesFlag, atFlag, {
     name: "deleted",
     synonyms: ["trash", "bin"],
-    help: "bring back deleted files; with --at, those deleted since then",
+    help: "restore files from the trash; with --at, those deleted since then",
     excludes: ["from", "lost"],
   }, {
     name: "from",
     synonyms: ["backup", "source"],
     value: "FOLDER",
-    help: "bring back files from this backup; with --dry-run, also test it",
+    help: "restore files from this backup; with --dry-run, verify it",
     excludes: ["at"],
   }, {
     name: "lost",
-    help: "with --from: bring back only the files whose content no server has any more",
+    help: "with --from: restore only the files whose content no server has any more",
     excludes: ["at"],
   }],
   read: readRestore,

@@ -18,7 +18,7 @@ import { noteLastCommand } from "../history/last_command.ts";
 export const forgetCommand: Command = {
   argument: { value: "NAME" },
   usage: `\
-  ring forget laptop    a lost computer: its key, its logins and its invitations end
+  ring forget laptop    a lost computer: revokes its key, logins and invitations
   ring forget attic     a server that is gone for good, by its name, address or ID
 
 \`ring access\` shows the names. For a computer, the command says whether that is enough.

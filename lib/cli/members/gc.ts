@@ -8,8 +8,8 @@ export const gcCommand: Command = {
   usage: `\
   ring gc
 
-Without these records, a server that was away would bring deleted files back. So the
-command needs all servers.
+A tombstone records that a file was deleted. Without it, a server that was down would
+bring the file back. So the command needs all servers.
 `,
   run: (context) =>
     context.ask(async (client) => {

@@ -29,11 +29,14 @@ export const leaveCommand: Command = {
   ring leave --ip 10.0.0.1
   ring leave --ip 10.0.0.1 --yes     even if the others lack files, or older versions
 
-Without --ip, it only stops a server on this machine. It takes one of the ring that you
-have joined if it finds no other, and if exactly one runs here; a terminal asks first.
-It waits until another server has all files and their older versions, and then until
-the server has stopped. If no other server can take the files, it refuses. If all others
-are off, it warns, and a terminal asks. Ctrl-C during the wait leaves the server running.
+The command waits until another server has all files and their older versions, and then
+until the server has stopped. Ctrl-C during the wait leaves the server running. If no
+other server can take the files, it refuses. If all others are down, it warns, and asks at
+a terminal.
+
+Without --ip, it only stops a server on this machine. If it finds no other server there,
+and exactly one server of the joined ring runs there, it stops that one. At a terminal, it
+asks first in that case.
 `,
   flags: [yesFlag],
   ring: "stopsServer",

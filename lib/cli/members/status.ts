@@ -40,7 +40,7 @@ export const statusCommand: Command<StatusOptions> = {
   usage: `\
   ring status
   ring status --check -q           for cron: print only problems, and then exit with 1
-  ring status --dismiss 3f9a2c1b   accept a problem as it is; the status shows its ID
+  ring status --dismiss 3f9a2c1b   silence a problem; the status shows its ID
 
 If all is well, every file is on every server.
 `,

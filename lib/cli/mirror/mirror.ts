@@ -71,11 +71,12 @@ export const mirrorCommand: Command<MirrorFlags> = {
   ring mirror ~/all --to /                 all files of the ring
   ring mirror ~/all --dry-run              only print what would be done first
 
-What you save in the folder is in the ring, and in its other mirrors, within a second. If
-two people change a file at the same time, the newer change wins, and the other one is
-kept beside it: "a (conflict ...).txt". Many files that change together are one change,
-which \`ring undo ID\` takes back. If all of ten or more files are gone, they come back.
-To have only some folders here, list the others in FOLDER/.ringignore, such as /videos/.
+A file that you save in the folder reaches the ring and its other mirrors within a second.
+If two people change a file at the same time, the newer change wins, and the other one is
+kept as a conflict copy: "a (conflict ...).txt". Files that change together are one
+change, which \`ring undo ID\` reverts. If a folder of ten or more files is suddenly empty,
+the files are downloaded again.
+To sync only some folders, list the others in FOLDER/.ringignore, such as /videos/.
 `,
   flags: [
     dryRunFlag,

@@ -81,9 +81,9 @@ Output
     web http://127.0.1.1:8043/
     page http://127.0.1.1:8043/_ring/
     ring 127.0.1.1:4043 -> 127.0.1.1:4044 -> (127.0.1.1:4043)
-  Open the web address in a browser to see the files, and the page to see the ring.
-  Logs go to stderr. Ctrl-C makes the server leave the ring and stop, after up to 30 s for
-  running downloads; the second Ctrl-C stops it at once.
+  "web" is the URL of the site, and "page" is the URL of the web UI. Logs go to stderr.
+  Ctrl-C starts a graceful shutdown: the server waits up to 30 s for running downloads,
+  leaves the ring, and exits. A second Ctrl-C stops it at once.
 
 Exit codes
   0 stopped as asked   1 failed   2 wrong usage   5 no server of the ring answered

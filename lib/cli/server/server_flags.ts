@@ -83,7 +83,7 @@ const ringFlags: readonly Flag<ServerOptions>[] = [
   {
     name: "name",
     value: "NAME",
-    help: "name for people, such as attic (the host's name, with --ip)",
+    help: "display name, such as attic (the host name, with --ip)",
     sets: (value) => ({ name: readServerName(value) }),
   },
   {
@@ -114,21 +114,21 @@ const siteFlags: readonly Flag<WebOptions>[] = [
     name: "ring-http-port",
     isLasting: true,
     value: "PORT",
-    help: "HTTP port of the page, /_ring/ (new rings: as --port; with HTTPS, 8043)",
+    help: "port of the web UI (new rings: as --port; with HTTPS, 8043)",
     sets: (value) => ({ ringHttpPort: value.wholeNumber(listeningPorts) }),
   },
   {
     name: "site-url",
     isLasting: true,
     value: "URL",
-    help: "address of the site behind a proxy",
+    help: "URL of the site behind a reverse proxy",
     sets: (value) => ({ siteUrl: value.folderUrl() }),
   },
   {
     name: "page-url",
     isLasting: true,
     value: "URL",
-    help: "address of the page's port behind a proxy",
+    help: "URL of the web UI behind a reverse proxy",
     sets: (value) => ({ pageUrl: value.rootUrl() }),
   },
   {
@@ -147,7 +147,7 @@ const siteFlags: readonly Flag<WebOptions>[] = [
   {
     name: "max-file",
     value: "SIZE",
-    help: "refuse larger uploads over HTTP, such as 500MB (1GiB); by default, a link may use its room",
+    help: "refuse larger uploads over HTTP, such as 500MB (1GiB); by default, a share link may use its quota",
     sets: (value) => ({ fileBytesMax: value.bytes() }),
   },
   { name: "listing", help: "list the files of folders that have no index.html", sets: () => ({ listing: true }) },
@@ -188,7 +188,7 @@ const domainFlags: readonly Flag<WebOptions>[] = [
     name: "email",
     isLasting: true,
     value: "ADDRESS",
-    help: "your address for the certificate authority; it sends no mail",
+    help: "your email address for the certificate authority; it sends no mail",
     needs: ["domain"],
   },
   {
@@ -260,7 +260,7 @@ const networkFlags: readonly Flag<ServerOptions>[] = [
   { name: "prev-port", value: "PORT", help: `the port of that server (${portDefault})` },
   {
     name: "merge",
-    help: "take this server's files along if it joins another ring",
+    help: "merge this server's files into another ring that it joins",
     needs: ["join", "prev-ip", "prev-port"],
   },
   {
@@ -271,7 +271,7 @@ const networkFlags: readonly Flag<ServerOptions>[] = [
   },
   {
     name: "hidden",
-    help: "only connect out, as behind a router (found out by --join)",
+    help: "only connect out, as behind NAT (detected by --join)",
     excludes: ["advertise", "insecure"],
     sets: () => ({ isHidden: true }),
   },
@@ -285,7 +285,7 @@ const networkFlags: readonly Flag<ServerOptions>[] = [
     name: "min-copies",
     isLasting: true,
     value: "N",
-    help: "refuse writes that fewer than N servers can store (1)",
+    help: "write quorum: refuse writes that fewer servers can store (1)",
     sets: (value) => ({ minCopies: value.wholeNumber({ min: 1, max: membersMax }) }),
   },
 ];
@@ -295,14 +295,14 @@ const limitFlags: readonly Flag<ServerOptions>[] = [
     name: "max-bytes",
     isLasting: true,
     value: "SIZE",
-    help: "store at most this much, such as 500GB (what the disk holds)",
+    help: "quota: store at most this much, such as 500GB (the whole disk)",
     sets: (value) => ({ bytesMax: value.bytes() }),
   },
   {
     name: "site-reserve",
     isLasting: true,
     value: "SIZE",
-    help: "keep this much free of private files for deploys; 0 for none (10 %, at most 1GB)",
+    help: "disk space to reserve for deploys; 0 for none (10 %, at most 1GB)",
     sets: (value) => ({ siteReserveBytes: value.text === "0" ? 0 : value.bytes() }),
   },
   {
@@ -322,7 +322,7 @@ const limitFlags: readonly Flag<ServerOptions>[] = [
     name: "keep-at-least",
     isLasting: true,
     value: "TIME",
-    help: "refuse uploads rather than drop deleted or replaced files sooner (0)",
+    help: "refuse uploads rather than evict deleted or replaced files sooner (0)",
     sets: (value) => ({ keepAtLeastMs: value.milliseconds(keepVersionsMs) }),
   },
   {
@@ -343,14 +343,14 @@ const notifyFlag: Flag<ServerOptions> = {
   name: "notify",
   isLasting: true,
   value: "URL",
-  help: "send a message to this webhook when something breaks",
+  help: "send an alert to this webhook when something breaks",
   sets: (value) => ({ notify: { url: readWebhook(value) } }),
 };
 
 const groups: readonly FlagGroup[] = [
   { title: "The server", flags: [...ringFlags, helpFlag] },
   {
-    title: "The web site",
+    title: "The site and the web UI",
     flags: [...siteFlags, { name: "no-http", help: "do not serve HTTP", excludes: httpFlags.map(({ name }) => name) }],
   },
   { title: "HTTPS for a public site", flags: domainFlags },
@@ -358,7 +358,7 @@ const groups: readonly FlagGroup[] = [
   { title: "The ring", flags: networkFlags },
   { title: "Limits", flags: limitFlags },
   {
-    title: "Logs and messages",
+    title: "Logs and alerts",
     flags: [
       notifyFlag,
       { name: "notify-ca", isLasting: true, value: "FILE", help: "CA certificate for connections to that webhook" },

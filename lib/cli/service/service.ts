@@ -54,7 +54,7 @@ Without --install, the command only prints a unit with the flags:
 On macOS it prints a property list for launchd:
   ring service --join INVITATION | sudo tee /Library/LaunchDaemons/ring.plist
 
-To keep a folder equal with the ring while you are logged in, with flags of \`ring mirror\`:
+To sync a folder with the ring while you are logged in, with the flags of \`ring mirror\`:
   ring service mirror ~/shared > ~/.config/systemd/user/ring-mirror-shared.service
 
 On Windows it prints a task for the Task Scheduler:

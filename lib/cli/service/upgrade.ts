@@ -66,7 +66,7 @@ type Say = (line: string) => void;
 
 /** `ring upgrade`. */
 export const upgradeCommand: Command = {
-  headline: "ring upgrade: install a new version of ring on a server",
+  headline: "ring upgrade: install a new release of ring on a server",
   argument: { value: "FILE", optional: true },
   usage: `\
   sudo ring upgrade ./ring-new     if the server is a service (see ring service)

@@ -28,7 +28,7 @@ export const gradeCommand: Command<GradeOptions> = {
   argument: { value: "PROGRAM", many: true, optional: true },
   usage: `\
   ring grade --template python     writes node.py, a server to begin with
-  ring grade node.py               plays the ten tasks, up to the first that is broken
+  ring grade node.py               runs the ten tasks, up to the first that is broken
   ring grade -- ruby node.rb       the same for a command in any language
   ring grade class/*               grades many programs, and prints a table
 

@@ -27,16 +27,16 @@ export const gradeGroups: readonly FlagGroup[] = [
         excludes: ["tasks"],
       },
       { name: "tasks", synonyms: ["list"], help: "describe the ten tasks" },
-      { name: "task", synonyms: ["only"], value: "LIST", help: "play only these tasks: 3 or 1-6,9" },
-      { name: "all", help: "go on after a broken task" },
-      { name: "runs", value: "N", help: `play each task this often (${gradeDefaults.runs})` },
+      { name: "task", synonyms: ["only"], value: "LIST", help: "run only these tasks: 3 or 1-6,9" },
+      { name: "all", help: "continue after a broken task" },
+      { name: "runs", value: "N", help: `run each task this often (${gradeDefaults.runs})` },
       helpFlag,
     ],
   },
   {
     title: "For teachers",
     flags: [
-      { name: "seed", value: "WORD", help: "play other runs than those that students know" },
+      { name: "seed", value: "WORD", help: "use other random runs than those that students know" },
       { name: "line", help: "print the table even for one program", excludes: ["json"] },
       { name: "json", help: "print a line of JSON for each program, with its story and link" },
       {
