@@ -5,6 +5,7 @@ import { flushBytes, Flusher } from "../../lib/storage/bodies/file_writer.ts";
 import { gatheringMax } from "../../lib/storage/bodies/large_bodies.ts";
 import { chunkBytesMax, sha256Of } from "../../lib/storage/body.ts";
 import { BodyFiles, readBytesMax } from "../../lib/storage/differences/body_files.ts";
+import { replaceMethod } from "../server/double.ts";
 import { needs } from "../support/permission.ts";
 import { testInDirectory } from "./in_directory.ts";
 
@@ -46,6 +47,34 @@ testInDirectory("BodyFiles keeps many uploads apart, gathered or not", async (di
   bodies.close();
   // These get the memory that the first have used.
   await Promise.all([upload(), upload()]);
+  bodies.close();
+});
+
+testInDirectory("a new body blocks nothing, and appears only when its name is durable", async (directory) => {
+  const bodies = new BodyFiles(directory);
+  const body = randomBytes(100_000);
+  const sha256 = sha256Of(body);
+  /** For each sync: whether the body could be found while it ran. */
+  let seen: boolean[] = [];
+  using _ = replaceMethod(Deno.FsFile.prototype, "syncSync", () => () => assert(false, "a sync blocks the server"));
+  using __ = replaceMethod(Deno.FsFile.prototype, "sync", (sync) =>
+    async function (this: Deno.FsFile) {
+      await sync.call(this);
+      seen.push(bodies.has(sha256));
+      // The cleaner may remove an older copy at any moment.
+      if (seen.length > 1) bodies.remove(sha256);
+    });
+  const upload = async () => {
+    seen = [];
+    const writer = bodies.create({ onArrival() {}, attempts: () => [undefined].values() });
+    await writer.write(body);
+    await writer.commit();
+    return [...seen, bodies.has(sha256)];
+  };
+  // The file, the new folder's parent, the folder, and the result.
+  assertEquals(await upload(), [false, false, false, true]);
+  // The older copy stays visible.
+  assertEquals(await upload(), [true, true, true]);
   bodies.close();
 });
 

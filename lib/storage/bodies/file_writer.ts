@@ -22,7 +22,7 @@ export interface FileWriterOptions extends NewBody {
   /** Yields each time that a write to the disk should be tried (`Room.attempts`). */
   readonly attempts: (writer: FileWriter) => IteratorObject<void>;
   /** Renames the complete file to its hash. */
-  readonly keep: (sha256: string, summer: BlockSummer) => void;
+  readonly keep: (sha256: string, summer: BlockSummer) => Promise<void>;
   /** The memory in which bytes are gathered. Without it, they are written as they come. */
   readonly spareChunks: SpareChunks | undefined;
   readonly onClose: () => void;
@@ -106,6 +106,7 @@ export class FileWriter implements BodyWriter {
       // If the body exists already, it is replaced by the same bytes.
       if (sha256 !== emptySha256) {
         await this.#withRoom(() => this.#options.keep(sha256, this.#summer));
+        if (!this.#isOpen) throw new Error("Closed during the sync of its directory");
         this.#isKept = true;
       }
       return { sha256, size: this.#writtenBytes };

@@ -5,7 +5,8 @@
  *
  * 1. It is written to `bodies/tmp/` under a random name, and synced.
  * 2. It is renamed to its hash.
- * 3. The directory is synced.
+ * 3. The directory is synced, in the background. Until then the body is hidden: otherwise a record could be
+ *    acknowledged, and a power failure could still lose its body.
  *
  * After a crash, files in `bodies/tmp/` and bodies without a record are removed when the store is opened.
  *
@@ -15,7 +16,7 @@ import { Turns } from "../../runtime/turn.ts";
 import type { BlockSummer } from "./block_checksums.ts";
 import { isSha256, SpareChunks } from "../body.ts";
 import type { UncheckedBody } from "./checked_reader.ts";
-import { changeMark, ifFound, makeDirectory, namesIn, syncDirectory } from "../disk/data_directory.ts";
+import { changeMark, directoryMode, ifFound, makeDirectory, namesIn, syncDirectory } from "../disk/data_directory.ts";
 import { attempt, isUnreadable } from "../disk/disk_error.ts";
 import { FileWriter, type FileWriterOptions, GrowingFile } from "./file_writer.ts";
 import { BodyDamagedError, type BodyWriter, type NewBody, randomId, type WrittenBody } from "../store.ts";
@@ -40,6 +41,12 @@ export class LargeBodies {
   readonly #growing = new Set<GrowingFile>();
   /** For each folder, the sum of the {@linkcode changeMark}s of its files, as far as this process knows. */
   readonly #marks = new Map<string, number>();
+  /** The bodies whose directory is being synced, once for each writer. Nothing removes them meanwhile. */
+  readonly #syncing: string[] = [];
+  /** Those of them whose names are not durable yet. */
+  readonly #hidden = new Set<string>();
+  /** The folders whose own names are durable. */
+  readonly #durableFolders: Set<string>;
 
   /** Creates the directory if necessary, and removes unfinished bodies. */
   constructor(directory: string) {
@@ -51,6 +58,7 @@ export class LargeBodies {
     }
     // A process that was killed may have created directories here without a sync.
     syncDirectory(directory);
+    this.#durableFolders = new Set(this.#folders());
   }
 
   /** Moves the bodies that are not needed to another directory, and returns how many. A body that `stays` is copied. */
@@ -77,18 +85,19 @@ export class LargeBodies {
   }
 
   has(sha256: string): boolean {
-    return isSha256(sha256) && ifFound(() => Deno.statSync(this.#pathOf(sha256))) !== undefined;
+    return this.sizeOf(sha256) !== undefined;
   }
 
   /** Returns the size of a body in bytes. */
   sizeOf(sha256: string): number | undefined {
-    if (!isSha256(sha256)) return undefined;
+    if (!isSha256(sha256) || this.#hidden.has(sha256)) return undefined;
     return ifFound(() => Deno.statSync(this.#pathOf(sha256)))?.size;
   }
 
   /** Opens a body. The caller closes it. */
   open(sha256: string): OpenFile | undefined {
-    return isSha256(sha256) ? ifFound(() => new OpenFile(this.#pathOf(sha256))) : undefined;
+    if (!isSha256(sha256) || this.#hidden.has(sha256)) return undefined;
+    return ifFound(() => new OpenFile(this.#pathOf(sha256)));
   }
 
   /** Starts a new body. */
@@ -100,10 +109,8 @@ export class LargeBodies {
     const writer: FileWriter = new FileWriter(file, {
       ...options,
       path,
-      keep: (sha256, summer) => {
-        this.#keep(path, sha256);
-        onArrival(sha256, summer);
-      },
+      keep: (sha256, summer) =>
+        this.#keep(path, { sha256, onDurable: () => writer.isClosed || onArrival(sha256, summer) }),
       spareChunks: this.writers.size < gatheringMax ? this.spareChunks : undefined,
       onClose: () => this.writers.delete(writer),
       openWritten: () => this.#openWritten(path, writer),
@@ -121,7 +128,7 @@ export class LargeBodies {
 
   /** Removes a body. Returns whether it was there. */
   remove(sha256: string): boolean {
-    if (!isSha256(sha256)) return false;
+    if (!isSha256(sha256) || this.#syncing.includes(sha256)) return false;
     return this.#changing(sha256, () => {
       return ifFound(() => (Deno.removeSync(this.#pathOf(sha256)), true)) ?? false;
     });
@@ -158,16 +165,29 @@ export class LargeBodies {
     for (const file of [...this.#growing, ...this.writers]) file.close();
   }
 
-  /**
-   * Renames a complete body to its hash. This is synchronous, so that no other code finds the body before its name is
-   * durable. Otherwise a record could be acknowledged, and a power failure could still lose its body.
-   */
-  #keep(path: string, sha256: string): void {
-    const folder = `${this.#directory}/${sha256.slice(0, 2)}`;
+  /** Renames a complete body to its hash, and makes that name durable. Calls `onDurable` as the body appears. */
+  async #keep(path: string, { sha256, onDurable }: { sha256: string; onDurable: () => void }): Promise<void> {
+    const name = sha256.slice(0, 2);
+    const folder = `${this.#directory}/${name}`;
+    if (!this.#durableFolders.has(name)) {
+      Deno.mkdirSync(folder, { recursive: true, mode: directoryMode });
+      using parent = Deno.openSync(this.#directory);
+      await parent.sync();
+      this.#durableFolders.add(name);
+    }
     // Opened before the rename, because opening fails if too many files are open.
     using directory = withDirectory(folder, () => Deno.openSync(folder));
+    const isNew = !this.has(sha256);
     this.#changing(sha256, () => Deno.renameSync(path, this.#pathOf(sha256)));
-    directory.syncSync();
+    if (isNew) this.#hidden.add(sha256);
+    this.#syncing.push(sha256);
+    try {
+      await directory.sync();
+    } finally {
+      this.#syncing.splice(this.#syncing.indexOf(sha256), 1);
+    }
+    this.#hidden.delete(sha256);
+    onDurable();
   }
 
   #pathOf(sha256: string): string {

@@ -6,7 +6,7 @@ import { ifRoom } from "./disk_error.ts";
 import { StoreInUseError, StoreOpenError } from "../store.ts";
 
 /** Only the owner may read the files of a ring. */
-const directoryMode = 0o700;
+export const directoryMode = 0o700;
 
 /** Locked by the process that has the store open. Every data directory has this file. */
 const lockName = "ring.lock";
