@@ -14,6 +14,7 @@ import { type Address, isHidden, localAddressOf } from "../ring/address.ts";
 import type { FileAnswer, InCommand, StatusAnswer, UnreachedServer } from "../ring/request.ts";
 import { type ConnectOptions, RingClient } from "./client.ts";
 import { connectToFirst } from "./first_answer.ts";
+import { type Repeatable, Restarts } from "./restarts.ts";
 import { BusyError, RingError } from "./ring_error.ts";
 import { UploadLimit, uploadsMax } from "./upload_limit.ts";
 
@@ -72,6 +73,8 @@ export class Remote {
   #answering: Address | undefined;
   /** The only server to use, while {@linkcode useServerWithRoom} is in force. */
   #withRoom: Address | undefined;
+  /** Present while {@linkcode outlastRestarts} is in force. */
+  #restarts: Restarts | undefined;
   #routes = new Map<Address, Route>();
   #hasAskedForServers = false;
   /** How many calls of {@linkcode keepConnection} are in force. */
@@ -197,7 +200,7 @@ export class Remote {
 
   /** Sends a change of many files. Warns of each server for visitors that could not store it. */
   async change(send: (client: RingClient) => Promise<FileAnswer>): Promise<FileAnswer> {
-    const answer = await this.ask(send);
+    const answer = await this.ask((client) => this.repeat(client, { request: send, isIdempotent: false }));
     if (answer.unstoredAt === undefined) return answer;
     const { members = [] } = await this.ask((client) => client.status()).catch((error) => {
       // The change has succeeded all the same.
@@ -282,7 +285,9 @@ export class Remote {
    * @throws {RingError} `unavailable` if none does; the message is about the first address.
    */
   async connect(): Promise<RingClient> {
-    const client = this.#takeKept() ?? await this.#open();
+    // A command that has never reached a server fails at once.
+    const restarts = this.#openedAt === -Infinity ? undefined : this.#restarts;
+    const client = this.#takeKept() ?? await (restarts?.connect(() => this.#open()) ?? this.#open());
     this.noteConnection(client);
     return client;
   }
@@ -334,6 +339,21 @@ export class Remote {
       if (hint === undefined || error.cause instanceof HttpAnswerError) throw error;
       throw new RingError(error.kind, `${error.message}; ${hint}`, { cause: error });
     }
+  }
+
+  /**
+   * Lets a command go on if its server restarts, until the result is disposed of: {@linkcode connect} waits for a
+   * server, and {@linkcode repeat} repeats requests. Has no effect if only one server is known.
+   */
+  outlastRestarts(): Disposable {
+    if (this.#options.addresses.length > 1) this.#restarts = new Restarts();
+    return { [Symbol.dispose]: () => this.#restarts = undefined };
+  }
+
+  /** Sends a request over `client`. During {@linkcode outlastRestarts}, repeats it if its server stops. */
+  repeat<T>(client: RingClient, repeatable: Repeatable<T>): Promise<T> {
+    const connect = () => this.connect();
+    return this.#restarts?.repeat(client, { ...repeatable, connect }) ?? repeatable.request(client);
   }
 
   /** Lets requests that follow each other use one connection, until the result is disposed of. */

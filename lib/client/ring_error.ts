@@ -47,6 +47,13 @@ export class BusyError extends RingError {
   }
 }
 
+/** The server is stopping. Another server, or this one after its restart, can handle the request. */
+export class StoppingError extends RingError {
+  constructor(message: string) {
+    super("unavailable", message);
+  }
+}
+
 /** The server has no room for a file. */
 export class NoRoomError extends RingError {
   /** `reason` is the part of the message that is the same for all files. */

@@ -116,6 +116,7 @@ export class Uploads {
     const privateParts = await planPrivate(context, this.#listed);
     await closeFolders(context, privateParts);
     const planned = withPasswords(steps, { files: this.#listed.files, isInBucket: tags !== undefined });
+    using _ = context.outlastRestarts();
     const results = sendWhereRoom(context, {
       steps: uploadsLast(planned),
       send: (steps) => send(context, steps, { ...options, mode, privateParts, report: context, showsProgress: true }),
@@ -143,6 +144,7 @@ export class Uploads {
     const context = this.#context;
     const privateParts = await planPrivate(context, this.#listed);
     let [sha256, putCount]: [string | undefined, number] = [undefined, 0];
+    using _ = context.outlastRestarts();
     const results = sendWhereRoom(context, {
       steps: uploadsLast(steps),
       async *send(steps) {

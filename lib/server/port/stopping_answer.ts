@@ -2,10 +2,10 @@
 import type { Backend } from "../../files/server_backend.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import type { Incoming } from "../../protocol/wire/messages.ts";
-import type { ClientAnswer } from "../../ring/request.ts";
+import { type ClientAnswer, stoppingError } from "../../ring/request.ts";
 
 /** The answer to new requests while the server stops. */
-export const stoppingRefusal = { status: 503, error: "This server is leaving the ring; ask another" } as const;
+export const stoppingRefusal = { status: 503, error: stoppingError } as const;
 
 /** The requests that are refused from the beginning of a stop, as their commands need the server for longer. */
 const lasting: readonly Incoming["type"][] = ["WATCH", "VERIFY", "ROTATE"];

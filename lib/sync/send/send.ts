@@ -26,7 +26,7 @@ import { only } from "../shared_lists.ts";
 import { moveFile } from "./move_file.ts";
 import { isSmall, putPacks } from "./packs.ts";
 import { cannotHide, noPrivateParts, type PrivateParts } from "./private_places.ts";
-import { findStaged, putFile } from "./put_file.ts";
+import { findStaged, putFile, type PutFileOptions } from "./put_file.ts";
 import { type Copy, hasOldName, isDeletion, isUpload, linesOf, type Staged, type Step, type Upload } from "./step.ts";
 
 /** With fewer small files than this, a PUT for each is quick enough, and the route one by one makes no packs. */
@@ -249,7 +249,7 @@ class Sender {
     // A mirror's note must not wait for a film that does not fit.
     const restAfter = (step: Upload) => this.#options.mode !== "whole" && isSmall(step) ? 0 : unsentBytes - step.size;
     const put = stageBy((client, step) =>
-      putFile(client, step, { remote, progress, stages: true, following: restAfter(step) })
+      this.#putFile(client, step, { progress, stages: true, following: restAfter(step) })
     );
     const withoutRoom = new Map<Upload, Failure>();
     for await (const failure of remote.each(uploads, { act: put, sizeOf, limit: this.#limit })) {
@@ -439,14 +439,18 @@ class Sender {
           return await this.#listAlone(client, step);
         }
         const { readers } = this.#private.protect(step);
-        const answer = await putFile(
-          client,
-          { ...step, ...optional("readers", readers) },
-          { remote: this.#remote, progress, tags: this.#options.tags },
-        );
+        const { tags } = this.#options;
+        const answer = await this.#putFile(client, { ...step, ...optional("readers", readers) }, { progress, tags });
         return { ...answer, hasReplaced: answer.status === 200 };
       }
     }
+  }
+
+  /** Uploads a file, and again if its server has stopped meanwhile. A stream can be read only once. */
+  #putFile(client: RingClient, step: Upload, options: Omit<PutFileOptions, "remote">): ReturnType<typeof putFile> {
+    const remote = this.#remote;
+    const request = (client: RingClient) => putFile(client, step, { ...options, remote });
+    return step.source === undefined ? remote.repeat(client, { request, isIdempotent: true }) : request(client);
   }
 
   /** Sends a step that no other request can express as a list with only that step. */
