@@ -1,0 +1,27 @@
+import { Readable } from "node:stream";
+import { assertEquals } from "@std/assert";
+import type { WebRequest } from "../../../lib/web/http/request.ts";
+import { interimMs, keepWaiting } from "../../../lib/web/s3/interim_replies.ts";
+import { TestClock } from "../../support/test_clock.ts";
+
+const aws = "aws-cli/1.45.11 Python/3.11.7 botocore/1.43.11";
+
+for (
+  const { client, agent, complete, replies } of [
+    { client: "aws", agent: aws, complete: true, replies: 2 },
+    { client: "aws, while it still sends", agent: aws, complete: false, replies: 0 },
+    { client: "rclone", agent: "rclone/v1.60.1", complete: true, replies: 0 },
+  ]
+) {
+  Deno.test(`a slow write sends ${replies} interim replies to ${client}, and none after its answer`, () => {
+    using clock = new TestClock();
+    let count = 0;
+    const request = { headers: { "user-agent": agent }, complete, sendContinue: () => count++ };
+    const waiting = keepWaiting(Object.assign(new Readable(), request) as unknown as WebRequest);
+    clock.advance(interimMs);
+    clock.advance(interimMs);
+    waiting?.[Symbol.dispose]();
+    clock.advance(interimMs);
+    assertEquals(count, replies);
+  });
+}
