@@ -144,7 +144,8 @@ export class Pipeline {
    */
   #send(request: ClientRequest, upload: Uint8Array | SentBody | undefined): Promise<void> {
     logClient(() => `to ${this.#address}: ${JSON.stringify(request)}`);
-    const head = encodeRequest(upload === undefined ? request : { ...request, ...this.#connection.askForProgress() });
+    const mayTakeLong = upload !== undefined || request.type === "KEEP";
+    const head = encodeRequest(mayTakeLong ? { ...request, ...this.#connection.askForProgress() } : request);
     // `receive()` reports failures.
     if (upload instanceof SentBody) {
       void this.#connection.send(head);

@@ -150,6 +150,7 @@ export class ServerParts {
       refusals,
       partialBodyMs: options.partialBodyMs,
       others: () => this.driver.node.circle.slice(1),
+      arePartsLagging: () => this.driver.node.arePartsLagging,
     });
     this.fetcher = new Fetcher(dialler, this.transfers);
     this.#names = new ServerNames({

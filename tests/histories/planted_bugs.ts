@@ -9,6 +9,7 @@ import { deployBugs } from "./deploy_bugs.ts";
 import { dueBugs } from "./due_bugs.ts";
 import { linkBugs } from "./link_bugs.ts";
 import { mirrorBugs } from "./mirrors/planted_bugs.ts";
+import { lineBugs } from "./line_bugs.ts";
 import { partBugs } from "./part_bugs.ts";
 import { photoBugs } from "./photo_bugs.ts";
 import type { RuleName } from "./rules.ts";
@@ -410,6 +411,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...siteBugs,
   ...dueBugs,
   ...partBugs,
+  ...lineBugs,
   ...statusBugs,
   ...mirrorBugs,
 ];

@@ -95,6 +95,9 @@ export const rules = {
   /** No server leaves or is forgotten in silence with the only copy of a file, and no other one has to stay. */
   onlyCopies: ({ result }: Evidence) => result.silentLeaves ?? [],
 
+  /** A transfer that makes progress does not fail, and neither floods a thin line nor waits for a catch-up. */
+  slowTransfers: ({ result }: Evidence) => result.failedTransfers ?? [],
+
   /** A command names exactly the servers that have not stored its revocation. */
   revocations: ({ result }: Evidence) => result.silentRevocations ?? [],
 

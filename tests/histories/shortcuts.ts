@@ -13,6 +13,12 @@ export const shortcuts: readonly Mutant[] = [
     replace: "credentials === undefined && party?.invitation === undefined",
   },
   {
+    name: "the parts of an S3 upload may be small",
+    file: "lib/web/s3/uploads.ts",
+    find: "partBytesMin = 5 * 1024 ** 2",
+    replace: "partBytesMin = 70_000",
+  },
+  {
     name: "the reserve for a full disk is small",
     file: "lib/storage/space/disk_space.ts",
     find: "reserveBytes = 8 * 1024 * 1024",

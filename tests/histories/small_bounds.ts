@@ -19,7 +19,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
 
   // Replication and repair
   "ring/repair/tombstone_gc.ts": { collectRecordsMax: 2 },
-  "ring/replication/local_store.ts": { smallFetchesMax: 2, largeFetchesMax: 1 },
+  "ring/replication/fetch_queues.ts": { smallFetchesMax: 2, largeFetchesMax: 1 },
   "ring/replication/writes.ts": { writesMax: 2 },
   "server/peers/missed_versions.ts": { fetchesMax: 2, batchVersionsMax: 2 },
   "server/bodies/page_bodies.ts": { pageBodyBytesMax: 100 },

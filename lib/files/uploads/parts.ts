@@ -1,7 +1,7 @@
 /**
  * Parts: the bytes of unfinished uploads over HTTP, for S3 (`lib/web/s3/uploads.ts`) and for tus (`resumable.ts`).
  *
- * Each part is a file of the ring's own in `_ring/parts/`. It is acknowledged when all live servers have it, so a
+ * Each part is a file of the ring's own in `_ring/parts/`. All live servers store it, so a
  * client can go on at any server. The server that gets the last request joins the parts to one file, and deletes them.
  */
 import { Buffer } from "node:buffer";

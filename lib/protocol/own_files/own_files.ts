@@ -7,7 +7,7 @@
  *
  * Put a new kind below `_ring/notices/`: servers and clients of all releases accept that folder, and hide it.
  */
-import { ownFolder, purgedFolder, stagingFolder } from "../../ring/file_record.ts";
+import { ownFolder, partsFolder, purgedFolder, stagingFolder } from "../../ring/file_record.ts";
 
 /** The thing that a file is about. Clients that may use it may use the file, too. */
 export interface Subject {
@@ -51,7 +51,7 @@ const table = {
   objectIndex: { prefix: "_ring/notices/names/", about: "object" },
   /** Unfinished uploads to S3 (`lib/web/s3/uploads.ts`), and their parts. */
   uploads: { prefix: "_ring/uploads/", about: "bucket" },
-  parts: { prefix: "_ring/parts/", about: "upload" },
+  parts: { prefix: partsFolder, about: "upload" },
   /** Resumable uploads (`lib/files/uploads/`): their claims of room, their bytes, and their results. */
   claims: { prefix: "_ring/parts/open/", about: "ring" },
   uploadedBytes: { prefix: "_ring/parts/bytes/", about: "ring" },

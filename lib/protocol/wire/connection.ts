@@ -130,6 +130,11 @@ export class FrameConnection {
     return { progressMs: Math.ceil(this.#stallTimer.stallMs / reportsPerTimeout) };
   }
 
+  /** Returns the result of `work`, and sends progress reports meanwhile if the other side has asked for them. */
+  reportProgressDuring<Result>(work: Promise<Result>): Promise<Result> {
+    return this.#reporter.during(work);
+  }
+
   /** Ends the timeout for an answer. */
   noteAnswer(): void {
     this.#stallTimer.noteAnswer();
@@ -156,7 +161,7 @@ export class FrameConnection {
     assert(event.type === "frame", `expected a frame, but the decoder returned "${event.type}"`);
     const { value, size } = event;
     this.#bodySize = size;
-    if (size !== undefined) this.#reporter.beginBody(value);
+    this.#reporter.noteFrame(value, { hasBody: size !== undefined });
     this.noteAnswer();
     if (size === 0) await this.skipBody();
     return { value, size };

@@ -8,6 +8,8 @@
  * The sender cannot see this by itself. Its system accepts at once what a slow line carries in a minute, and then
  * accepts nothing for a long time. Only the receiver sees each packet, so it decides whether a body is too slow
  * (`stall.ts`). Older releases ignore `progressMs`, and never ask for reports.
+ *
+ * A server repeats the last report while it passes the body on to the other servers. That line may be slow, too.
  */
 import type { FrameConnection } from "./connection.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
@@ -24,6 +26,8 @@ export class ProgressReporter {
   readonly #connection: FrameConnection;
   /** The body that is being received, if its sender has asked for reports. */
   #body: { readonly progressMs: number; isReported: boolean } | undefined;
+  /** The interval that the other side has last asked for, in milliseconds. */
+  #progressMs: number | undefined;
   /** Outlasts a body, so that a series of short bodies is reported, too. */
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -31,10 +35,18 @@ export class ProgressReporter {
     this.#connection = connection;
   }
 
-  /** Notes a frame that a body follows. */
-  beginBody({ progressMs }: JsonObject): void {
+  /** Notes a frame that has arrived. */
+  noteFrame({ progressMs }: JsonObject, { hasBody }: { hasBody: boolean }): void {
     if (typeof progressMs !== "number") return;
-    this.#body = { progressMs: Math.min(Math.max(progressMs, progressMsMin), progressMsMax), isReported: false };
+    this.#progressMs = Math.min(Math.max(progressMs, progressMsMin), progressMsMax);
+    if (hasBody) this.#body = { progressMs: this.#progressMs, isReported: false };
+  }
+
+  /** Sends reports until `work` has ended, if the other side has asked for any. The work needs a timeout of its own. */
+  async during<Result>(work: Promise<Result>): Promise<Result> {
+    if (this.#progressMs === undefined) return await work;
+    const timer = setInterval(() => this.#body ?? this.#send({ receiving: false }), this.#progressMs);
+    return await work.finally(() => clearInterval(timer));
   }
 
   /** Schedules a report. Without reads, as when the disk hangs, the reports end and the sender times out. */

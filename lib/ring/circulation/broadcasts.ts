@@ -33,6 +33,8 @@ export interface BroadcastPlan {
   readonly timeoutMs: number;
   /** The limit for the whole broadcast in milliseconds, even if reports keep arriving. */
   readonly timeoutMsMax?: number;
+  /** With so many copies, a WRITE counts as complete when its time is over. With fewer, `timeoutMsMax` does not apply. */
+  readonly copiesEnough?: number;
   /** Called once, at the end. */
   readonly then: (end: BroadcastEnd) => void;
 }
@@ -90,6 +92,11 @@ export class Broadcast {
   /** Whether all live members have stored it. */
   get isEverywhere(): boolean {
     return this.copies === this.#parts.membership.others.length + 1;
+  }
+
+  /** Whether it has the copies with which it may end early. */
+  get hasEnough(): boolean {
+    return this.copies >= (this.plan.copiesEnough ?? Infinity);
   }
 
   /** `confirmed` if a server has stored it; otherwise the servers that may have received it, and have not failed. */
@@ -271,8 +278,9 @@ export class Broadcasts {
     for (const [sequence, broadcast] of [...this.#open]) {
       if (now < broadcast.deadline) continue;
       this.#open.delete(sequence);
-      this.#parts.effects.add({ type: "refused", bound: "circle_time" });
-      broadcast.plan.then({ type: "timeout" });
+      const { hasEnough } = broadcast;
+      if (!hasEnough) this.#parts.effects.add({ type: "refused", bound: "circle_time" });
+      broadcast.plan.then(hasEnough ? { type: "complete", command: undefined } : { type: "timeout" });
     }
     this.#deadline = Infinity;
     for (const { deadline } of this.#open.values()) {
@@ -282,7 +290,7 @@ export class Broadcasts {
 
   /** A server has received the message, or a part of a body: extends the deadline. */
   #noteNews(broadcast: Broadcast): void {
-    const { begunAt, attempt, statuses, plan: { timeoutMs, timeoutMsMax = timeoutMs } } = broadcast;
+    const { begunAt, attempt, statuses, plan: { timeoutMs, timeoutMsMax = timeoutMs, copiesEnough = 0 } } = broadcast;
     const { self, effects } = this.#parts;
     const now = effects.now.monotonic;
     const [oldest] = this.#open.values();
@@ -291,8 +299,8 @@ export class Broadcasts {
     broadcast.movedAt = now;
     // A server that catches up from this one would miss a write that this one has not stored.
     if (statuses.get(self) !== "stored") return;
-    const deadline = Math.min(now + timeoutMs, begunAt + timeoutMsMax);
-    broadcast.deadline = Math.max(broadcast.deadline, deadline);
+    const latest = broadcast.copies < copiesEnough ? Infinity : begunAt + timeoutMsMax;
+    broadcast.deadline = Math.max(broadcast.deadline, Math.min(now + timeoutMs, latest));
   }
 
   /** Adds the digest of this server's list to a WRITE: servers that know other members answer with theirs. */

@@ -5,14 +5,10 @@
  * stored without its body: if the disk does not have the body, it is fetched from another server first.
  */
 import type { Address } from "../address.ts";
-import { changeName, type FileRecord, hasLargeBody, newerOf } from "../file_record.ts";
+import { changeName, type FileRecord, hasLargeBody, isLargePart, newerOf } from "../file_record.ts";
 import type { Parts } from "../parts.ts";
 import type { Token, WriteOutcome } from "../step.ts";
-
-/** How many small bodies are fetched at the same time: about a page of records. */
-export const smallFetchesMax = 256;
-/** How many large bodies are fetched at the same time: each is a stream to the disk. */
-export const largeFetchesMax = 16;
+import { type FetchKind, FetchQueues } from "./fetch_queues.ts";
 
 /** A record to store, and where its body is. */
 export interface StoreJob {
@@ -23,6 +19,8 @@ export interface StoreJob {
   readonly sources: readonly Address[];
   /** The transfer in which a large body is sent ahead of its record. */
   readonly upload?: string | undefined;
+  /** The queue for the fetch of a large body; `read` if absent. */
+  readonly kind?: Exclude<FetchKind, "small">;
   /** Called about once a second while the body arrives. */
   readonly onMoving?: () => void;
   /** Whether the record is still to be stored when it is its turn to fetch the body. */
@@ -46,11 +44,10 @@ export type StoreResult = {
 
 type Then = (result: StoreResult) => void;
 
-/** Fetches of one kind: some are running, the others wait for their turn. */
-interface FetchQueue {
-  readonly runningMax: number;
-  running: number;
-  readonly waiting: { readonly job: StoreJob; readonly then: Then }[];
+/** A job that waits for a fetch, and how it goes on. */
+interface Waiting {
+  readonly job: StoreJob;
+  readonly then: Then;
 }
 
 /** Stores records on this server. */
@@ -59,12 +56,9 @@ export class LocalStore {
   readonly #jobs = new Set<StoreJob>();
   /** Reads that wait until a change is stored. */
   readonly #looks: { name: string; then: (record: FileRecord | undefined) => void }[] = [];
-  readonly #smallFetches = newFetchQueue(smallFetchesMax);
-  readonly #largeFetches = newFetchQueue(largeFetchesMax);
-  /** Bodies that are already on their way here: the server that sent them waits for this one. */
-  readonly #uploads = newFetchQueue(Infinity);
-  /** By the hash of a body that is being fetched: other jobs that need the same one, and how they go on. */
-  readonly #sharing = new Map<string, { readonly job: StoreJob; readonly then: Then }[]>();
+  readonly #queues = new FetchQueues<Waiting>();
+  /** By the hash of a body that is being fetched: other jobs that need the same one. */
+  readonly #sharing = new Map<string, Waiting[]>();
   /** The fetches that are running, and not cancelled. */
   readonly #fetching = new Map<Token, StoreJob>();
 
@@ -152,54 +146,45 @@ export class LocalStore {
     });
   }
 
-  /** Fetches a body, now or when it is its turn; returns whether a fetch has begun. */
-  #fetch(job: StoreJob, then: Then): boolean {
-    const { record, sources, upload, isSpare } = job;
+  /** Fetches a body, now or when it is its turn. */
+  #fetch(job: StoreJob, then: Then): void {
+    const { record, sources, upload, isSpare, kind: largeKind = "read" } = job;
     const { firstFiles, effects } = this.#parts;
     const sharing = this.#sharing.get(record.sha256);
-    if (sharing !== undefined) {
-      sharing.push({ job, then });
-      return false;
-    }
-    const queue = upload !== undefined ? this.#uploads : hasLargeBody(record) ? this.#largeFetches : this.#smallFetches;
-    if (queue.running >= queue.runningMax) {
-      if (firstFiles.has(record.name)) queue.waiting.unshift({ job, then });
-      else queue.waiting.push({ job, then });
-      return false;
-    }
-    queue.running++;
-    const others: { readonly job: StoreJob; readonly then: Then }[] = [];
+    if (sharing !== undefined) return void sharing.push({ job, then });
+    const kind = hasLargeBody(record) ? largeKind : "small";
+    const running = this.#queues.begin({ job, then }, { kind, isUrgent: firstFiles.has(record.name) });
+    if (running === undefined) return;
+    const others: Waiting[] = [];
     this.#sharing.set(record.sha256, others);
-    const onMoving = () => [job, ...others.map((other) => other.job)].forEach((each) => each.onMoving?.());
+    const onMoving = () => {
+      running.isSlow = true;
+      for (const each of [job, ...others.map((other) => other.job)]) each.onMoving?.();
+    };
     const token = effects.fetch({ record, sources, upload, isSpare, onMoving }, ({ ok, body, lacksRoom }) => {
       this.#fetching.delete(token);
-      queue.running--;
-      if (ok) {
+      this.#queues.end(running);
+      // A part is deleted when its upload ends. If it is no longer needed here either, the write is superseded.
+      if (ok || (isLargePart(record) && !lacksRoom)) {
         const write = { record, ...(body && { body }), ...(isSpare && { isSpare }) };
         effects.write(write, (outcome) => then(resultOf(outcome)));
       } else then({ status: "failed", reason: lacksRoom ? "full" : "bodyMissing" });
       this.#sharing.delete(record.sha256);
       // The disk has the body now. If it does not, the next job fetches it from its own sources.
       for (const other of others) this.#write(other.job, other.then);
-      this.#fetchNext(queue);
+      this.#fetchNext();
     });
     this.#fetching.set(token, job);
-    return true;
   }
 
-  /** Begins the fetch whose turn it is, and drops those that are not wanted any more. */
-  #fetchNext({ waiting }: FetchQueue): void {
-    for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+  /** Begins the fetches whose turn it is, and drops those that are not wanted any more. */
+  #fetchNext(): void {
+    for (let next = this.#queues.takeNext(); next !== undefined; next = this.#queues.takeNext()) {
       const { job, then } = next;
-      const isWanted = job.isWanted?.() ?? true;
-      if (!isWanted) then({ status: "failed", reason: "bodyMissing" });
-      else if (this.#fetch(job, then)) return;
+      if (job.isWanted?.() ?? true) this.#fetch(job, then);
+      else then({ status: "failed", reason: "bodyMissing" });
     }
   }
-}
-
-function newFetchQueue(runningMax: number): FetchQueue {
-  return { runningMax, running: 0, waiting: [] };
 }
 
 function resultOf(outcome: WriteOutcome): StoreResult {

@@ -21,7 +21,7 @@ import type { Refusals } from "../../status/traffic/activity.ts";
 import { logger } from "../../runtime/log.ts";
 import { optional } from "../../protocol/field.ts";
 import { PatchError } from "../../protocol/pieces.ts";
-import type { FrameConnection } from "../../protocol/wire/connection.ts";
+import { ConnectionError, type FrameConnection } from "../../protocol/wire/connection.ts";
 import { encodeRequest } from "../../protocol/wire/messages.ts";
 import { stallMs } from "../../protocol/wire/stall.ts";
 import type { Address } from "../../ring/address.ts";
@@ -44,7 +44,7 @@ import { openRemoteBody } from "./remote_body.ts";
 /**
  * How long a record waits for the upload of its body to begin, in milliseconds. Record and body arrive on two
  * connections. That of the body may have to be opened first, at each server in turn, and a lost packet may delay
- * either. If a server fetches a body that is already on its way, the link carries it twice.
+ * either. On a slow line, the body may also wait behind the end of the last one on its connection.
  */
 const beginMs = 4000;
 
@@ -104,6 +104,8 @@ export interface BodyTransfersOptions {
   readonly partialBodyMs?: number | undefined;
   /** The live members other than this server, from its successor on. */
   readonly others: () => readonly Member[];
+  /** Whether the other servers should fetch the parts of uploads, instead of receiving them at once. */
+  readonly arePartsLagging?: () => boolean;
 }
 
 /** Receives, sends and fetches the large bodies of one server. */
@@ -115,6 +117,8 @@ export class BodyTransfers {
   readonly #fetches: BodyFetches;
   readonly #arrivals = new Map<string, Arrival>();
   readonly #ended = new BoundedMap<string, true>(endedMax);
+  /** The uploads that had not begun in time, and whose bodies this server fetches or has fetched. */
+  readonly #overtaken = new BoundedMap<string, true>(endedMax);
   /** For records that have arrived before their uploads: each resolves when the upload begins. */
   readonly #awaitedUploads = new Map<string, PromiseWithResolvers<void>>();
   #count = 0;
@@ -140,7 +144,7 @@ export class BodyTransfers {
     chunks: AsyncIterable<Uint8Array>,
     { name, size, transfer, ...file }: NewFile,
   ): Promise<ReceivedBody> {
-    const { self, boot, store } = this.#options;
+    const { self, boot, store, arePartsLagging } = this.#options;
     const upload = `${self}-${boot}-${++this.#count}`;
     // A part of an upload of S3 or tus does not say how many will follow.
     const [{ following }, isInParts] = [file, file.isInParts || isPart({ name })];
@@ -153,7 +157,8 @@ export class BodyTransfers {
       const passed = needAtOthers(store, { size: rest, following });
       const fresh = { name: upload, size, following, forPreview: passed.forPreview, isInParts, passed };
       if (transfer) return await this.#receiveTransfer(chunks, { ...fresh, transfer });
-      return { ...await this.receive(chunks, { ...fresh, visited: [] }), upload };
+      const isPassedOn = !(isPart({ name }) && arePartsLagging?.());
+      return { ...await this.receive(chunks, { ...fresh, visited: [], isPassedOn }), ...(isPassedOn && { upload }) };
     }
     const body = new GrowingBody(store, { size, isList });
     try {
@@ -213,6 +218,11 @@ export class BodyTransfers {
       this.#sendNothing(upload);
       return Promise.resolve({ sha256: emptySha256, size });
     }
+    if (this.#overtaken.has(name)) {
+      return Promise.reject(
+        new ConnectionError("Cannot accept a body: it was fetched, and would cross the line twice"),
+      );
+    }
     if (upload.label !== undefined) this.#partialBodies.dropFile(upload.label);
     const isRead = this.#receivers(upload).length > 0;
     const body = part ?? new GrowingBody(this.#options.store, { isRead, size, following, forPreview, isInParts });
@@ -238,7 +248,12 @@ export class BodyTransfers {
     const { store } = this.#options;
     const { record, upload } = task;
     if (upload !== undefined) await this.#untilArrived(upload, onMoving);
-    return store.hasBody(record.sha256) ? "stored" : await this.#fetches.fetch(task, onMoving);
+    if (store.hasBody(record.sha256)) return "stored";
+    if (upload === undefined || this.#ended.has(upload)) return await this.#fetches.fetch(task, onMoving);
+    this.#overtaken.set(upload, true);
+    const outcome = await this.#fetches.fetch(task, onMoving);
+    if (outcome !== "stored") this.#overtaken.delete(upload);
+    return outcome;
   }
 
   /** Opens a body at another server, to read it from there; `undefined` if that is not possible. */

@@ -392,10 +392,10 @@ export class Session {
         );
         return await this.#answers.add({ answer: { type: "JUDGE", status: 200, ...verdict } });
       }
-      case "KEEP":
-        return await this.#answers.add(
-          answerOf(this.#handle(message, () => backend.siteChanges.keep(message, refusalToWrite))),
-        );
+      case "KEEP": {
+        const kept = this.#handle(message, () => backend.siteChanges.keep(message, refusalToWrite));
+        return await this.#answers.add(answerOf(this.#options.connection.reportProgressDuring(kept)));
+      }
       case "PUBLISH":
         return await this.#answers.add(
           answerOf(this.#handle(message, () => backend.siteChanges.publish(message.list, refusalToWrite))),
@@ -584,7 +584,7 @@ export class Session {
         ...(before === undefined ? {} : { before }),
       };
       const facts = mirrored && { more: withFacts(ask.more, { putBy: "mirror", series }) };
-      return await this.#answers.add(this.#handle(put, async () => {
+      const stored = this.#handle(put, async () => {
         const limits = { ...(copied !== undefined && { sources: [{ name: copied }] }), ...(readers && { readers }) };
         if (!beside) {
           return await this.#access.files.request({ ...ask, ...facts, ...condition }, limits);
@@ -594,7 +594,8 @@ export class Session {
         );
         backend.siteChanges.staged.noteUploads([ask], this.#access.refusalToWrite);
         return { answer: { ...answer, item, isNew: backend.siteChanges.isNew(item) } };
-      }));
+      });
+      return await this.#answers.add(ask.size > inlineBytesMax ? connection.reportProgressDuring(stored) : stored);
     } catch (error) {
       if (error instanceof PatchError) {
         const reason = `The patch cannot be applied, as ${error.message}: send the whole file`;

@@ -17,6 +17,7 @@ import { guestPut, promote, putHidden } from "./guests.ts";
 import { login, logout } from "./logins.ts";
 import { movedSite } from "./moved_site.ts";
 import { onlyCopies } from "./only_copies.ts";
+import { slowTransfers } from "./slow_transfers.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, uncover, undo } from "./past.ts";
 import { lookAt, placelessLink, putFilm } from "./photos.ts";
 import { getLarge, guess, putLarge } from "./pieces.ts";
@@ -110,6 +111,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     fullServerSite,
     deploysAndFaults,
     onlyCopies,
+    slowTransfers,
     changeDomains,
     stopInDownload,
     movedSite,

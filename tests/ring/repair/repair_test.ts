@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { smallFetchesMax } from "../../../lib/ring/replication/local_store.ts";
+import { smallFetchesMax } from "../../../lib/ring/replication/fetch_queues.ts";
 import { pageRecordsMax } from "../../../lib/ring/file_record.ts";
 import { messageLevel } from "../../../lib/ring/message.ts";
 import { pageTimeoutMs, pageTriesMax } from "../../../lib/ring/repair/pull.ts";

@@ -1,10 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import {
-  largeFetchesMax,
-  LocalStore,
-  smallFetchesMax,
-  type StoreResult,
-} from "../../../lib/ring/replication/local_store.ts";
+import { largeFetchesMax, smallFetchesMax } from "../../../lib/ring/replication/fetch_queues.ts";
+import { LocalStore, type StoreJob, type StoreResult } from "../../../lib/ring/replication/local_store.ts";
 import { type FileRecord, inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { StampClock, stampZero } from "../../../lib/ring/stamp.ts";
 import type { WriteOutcome } from "../../../lib/ring/step.ts";
@@ -23,7 +19,7 @@ class StoreHarness extends PartHarness {
   readonly events: string[] = [];
   #writes: readonly { readonly token: number }[] = [];
 
-  store(record: FileRecord, more: { body?: Uint8Array; upload?: string; sources?: string[] } = {}) {
+  store(record: FileRecord, more: Partial<StoreJob> = {}) {
     this.step(() =>
       this.localStore.store({ record, sources, ...more }, (result) => {
         this.results.push(result);
@@ -212,7 +208,7 @@ Deno.test("small and large bodies do not wait for each other", () => {
 Deno.test("a body that is arriving does not wait for bodies that are pulled", () => {
   const harness = new StoreHarness();
   for (let n = 0; n < largeFetchesMax; n++) harness.store(largeRecordOf(`pulled ${n}`));
-  for (let n = 0; n < 2; n++) harness.store(largeRecordOf(`put ${n}`), { upload: `upload ${n}` });
+  for (let n = 0; n < 2; n++) harness.store(largeRecordOf(`put ${n}`), { upload: `upload ${n}`, kind: "write" });
   for (let n = 0; n < largeFetchesMax + 2; n++) harness.written({ outcome: "bodyMissing" });
   const uploads = harness.take("fetch").map(({ upload }) => upload).filter(Boolean);
   assertEquals(uploads, ["upload 0", "upload 1"]);
@@ -221,7 +217,7 @@ Deno.test("a body that is arriving does not wait for bodies that are pulled", ()
 Deno.test("bodies that are pulled do not wait for bodies that are arriving", () => {
   const harness = new StoreHarness();
   for (let n = 0; n < largeFetchesMax; n++) {
-    harness.store(largeRecordOf(`put ${n}`), { upload: `upload ${n}` });
+    harness.store(largeRecordOf(`put ${n}`), { upload: `upload ${n}`, kind: "write" });
   }
   harness.store(largeRecordOf("pulled"));
   for (let n = 0; n <= largeFetchesMax; n++) harness.written({ outcome: "bodyMissing" });

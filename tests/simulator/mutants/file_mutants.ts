@@ -395,8 +395,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "the author of another server's write is lost",
     file: "lib/ring/replication/writes.ts",
-    find: "localStore.store({ record, body, sources, upload, isSpare, onMoving }",
+    find: "localStore.store({ record, body, sources, upload, kind, isSpare, onMoving }",
     replace:
-      "const { more: _, ...rest } = record;\n      localStore.store({ record: rest, body, sources, upload, isSpare, onMoving }",
+      "const { more: _, ...rest } = record;\n      localStore.store({ record: rest, body, sources, upload, kind, isSpare, onMoving }",
   },
 ];
