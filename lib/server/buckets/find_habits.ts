@@ -1,4 +1,4 @@
-/** Finds out how a store differs from Amazon S3, with three empty objects that are deleted afterwards. */
+/** Finds out how a store differs from Amazon S3, with three tiny objects that are deleted afterwards. */
 import { randomUUID } from "node:crypto";
 import type { StoreHabits } from "../../ring/request.ts";
 import type { Bucket } from "../../storage/bucket/bucket.ts";
@@ -15,7 +15,9 @@ export async function findHabits(bucket: Bucket): Promise<StoreHabits> {
   const written = new Set<string>();
   const isAccepted = async (key: string, condition = {}) => {
     try {
-      await bucket.put(key, ReadableStream.from([]), { size: 0, ...condition });
+      // A repeated write counts as done if the object has its content, so a second one needs another content.
+      const body = new Uint8Array(written.has(key) ? 1 : 0);
+      await bucket.put(key, ReadableStream.from([body]), { size: body.length, ...condition });
       written.add(key);
       return true;
     } catch (error) {

@@ -1,5 +1,6 @@
 /** Mounted folders with a fake store, whose answers a test sets. */
 import { assertEquals } from "@std/assert";
+import { hash } from "node:crypto";
 import { ByteCache } from "../../../lib/files/byte_cache.ts";
 import { failingMsMax, MountWatch } from "../../../lib/server/buckets/mount_watch.ts";
 import { MountedFolder } from "../../../lib/server/buckets/mounted_folder.ts";
@@ -47,6 +48,14 @@ testWithNet("an upload that the store refuses makes room for the next one", () =
     assertEquals(answer.status, 502);
     await slots.take(3, { waitMs: 1000 });
   });
+});
+
+testWithNet("a store checks conditions also if a refused write of the test had to be repeated", () => {
+  const headers = { "etag": `"${hash("md5", "", "hex")}"`, "content-length": "0" };
+  const [stored, refused] = [{ headers }, { status: 412, body: errorXml("PreconditionFailed") }];
+  const closed: MockAnswer = (request) => request.socket.destroy();
+  const answers = [stored, refused, closed, refused, stored, stored, stored, "<ListBucketResult/>"];
+  return withFolder(answers, async (folder) => assertEquals((await folder.findHabits())?.checksConditions, true));
 });
 
 for (const size of [10, 100_000]) {
