@@ -459,6 +459,51 @@ testWithNet(
 );
 
 testWithNet(
+  "an upload in parts to a bucket may end with the checksum of its parts' checksums",
+  () =>
+    withMount(async ({ ask, ring }) => {
+      // These are the requests of `echo hi | mc pipe`.
+      const s3 = s3Of(ring);
+      const [uploadId = ""] = textsIn(await s3({ method: "POST", target: "/films/a?uploads" }), "UploadId");
+      const target = `/films/a?uploadId=${encodeURIComponent(uploadId)}`;
+      const sumOf = (value: string) => ({ "x-amz-checksum-crc32c": value });
+      const part = await s3({
+        method: "PUT",
+        target: `${target}&partNumber=1`,
+        headers: sumOf("G9ywgw=="),
+        body: "hi\n",
+      });
+      const body = `<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>${part.header("etag")}</ETag>` +
+        "<ChecksumCRC32C>G9ywgw==</ChecksumCRC32C></Part></CompleteMultipartUpload>";
+      await s3({ method: "POST", target, headers: sumOf("AAAAAA=="), body });
+      assertEquals(await statusOf(ask("films/a")), 404);
+      await s3({ method: "POST", target, headers: sumOf("hSEgHA=="), body });
+      assertEquals((await ask("films/a")).text, "hi\n");
+    }),
+);
+
+testWithNet(
+  "a list of versions has the objects of a bucket, and a list of its uploads is refused",
+  () =>
+    withMount(async ({ ask, ring }) => {
+      const s3 = s3Of(ring);
+      for (const name of ["a", "b/1", "c"]) await ask(`films/${name}`, { method: "PUT", body: name });
+      const list = async (query: string) => {
+        const answer = await s3(`/films?versions&delimiter=%2F&max-keys=2${query}`);
+        return ["Key", "VersionId", "IsLatest", "Prefix", "NextKeyMarker"].map((name) =>
+          textsIn(answer, name).join(" ")
+        );
+      };
+      assertEquals(await list(""), ["a", "null", "true", " b/", "b/"]);
+      assertEquals(await list("&key-marker=a&version-id-marker=null"), ["c", "null", "true", " b/", ""]);
+      assertEquals(await list("&key-marker=b%2F"), ["c", "null", "true", "", ""]);
+      await s3({ method: "DELETE", target: "/films/a?versionId=null" });
+      assertEquals(await statusOf(ask("films/a")), 404);
+      assertEquals(textsIn(await s3("/films?uploads"), "Code"), ["NotImplemented"]);
+    }),
+);
+
+testWithNet(
   "of two uploads in parts that must not replace a file, the bucket takes one",
   () =>
     withMount(async ({ ring }) => {
