@@ -39,13 +39,15 @@ export class FolderActivity {
   }
 
   /**
-   * The path of the file that was closed at `path`. Qt's programs write a file without a name (O_TMPFILE), and link it
-   * before they close it. Linux then reports `#` and the number of its inode.
+   * Corrects the event for the close of a file that was opened without a name (O_TMPFILE). Qt's programs link such a
+   * file just before they close it. Deno reports that close as the removal of `#` and the number of the inode.
    */
-  findClosed(path: string): string {
-    const [, inode] = /^#(\d+)$/.exec(basename(path)) ?? [];
-    if (inode === undefined) return path;
-    return this.#writing.keys().find((one) => dirname(one) === dirname(path) && inodeOf(one) === Number(inode)) ?? path;
+  withNamedClose(event: FolderEvent): FolderEvent {
+    const { kind, paths: [path = ""] } = event;
+    const inode = kind === "remove" ? /^#(\d+)$/.exec(basename(path))?.[1] : undefined;
+    if (inode === undefined) return event;
+    const named = this.#writing.keys().find((one) => dirname(one) === dirname(path) && inodeOf(one) === Number(inode));
+    return named === undefined ? event : { kind: "access", paths: [named] };
   }
 
   /** Handles an event. Returns whether the folder has changed. */

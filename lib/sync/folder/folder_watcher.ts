@@ -223,8 +223,7 @@ export class FolderWatcher implements Disposable {
 
   #handle(reported: FolderEvent): void {
     const { clock, onEvent } = this.#options;
-    const { kind, paths } = reported;
-    const event = kind === "access" ? { kind, paths: paths.map((path) => this.activity.findClosed(path)) } : reported;
+    const event = this.activity.withNamedClose(reported);
     // Events about new folders may be among the lost ones.
     this.#tree.isStale ||= event.flag === "rescan" || this.#reported.count === overflowEvents;
     if (this.#reported.count === 0) this.#reported.firstAt = clock.now();

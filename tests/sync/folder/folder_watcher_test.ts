@@ -117,7 +117,9 @@ Deno.test("a file that was opened without a name is complete when it is closed",
   const areWritten = () => ["linked", "open"].map((name) => folder.watcher.activity.isWriting(folder.path(name)));
   await eventually(() => areWritten().every(Boolean));
   // Deno cannot use O_TMPFILE. This causes the same event.
-  Deno.writeTextFileSync(folder.path(`#${Deno.statSync(folder.path("linked")).ino}`), "");
+  const unnamed = folder.path(`#${Deno.statSync(folder.path("linked")).ino}`);
+  Deno.symlinkSync("linked", unnamed);
+  Deno.removeSync(unnamed);
   await folder.save("last");
   assertEquals(areWritten(), [false, true]);
 });
