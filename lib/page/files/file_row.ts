@@ -137,12 +137,22 @@ function countOf({ files, isMore }: Entry): string {
 /** How many letters at the end of a long name are always visible. */
 const endLength = 14;
 
-/** A long name as two parts: the style sheet shortens only the first, so that the end stays visible. */
+/** The letters of Hebrew, Arabic and the other scripts that run from right to left. */
+const rightToLeft = /[\u0590-\u08ff]/;
+
+/**
+ * A long name as two parts: the style sheet shortens only the first, so that the end stays visible. A name that runs
+ * from right to left is split only before its extension, as the two parts are shown from left to right.
+ */
 export function words(name: string): HTMLSpanElement {
   const letters = [...name];
-  const start = letters.length > 1.5 * endLength ? letters.length - endLength : letters.length;
-  const parts = [letters.slice(0, start).join(""), letters.slice(start).join("")];
-  return element("span", { class: "words" }, ...parts.map((part) => element("span", {}, part)));
+  const end = rightToLeft.test(name)
+    ? /\.\w{1,8}$/.exec(name)?.[0] ?? ""
+    : letters.length > 1.5 * endLength
+    ? letters.slice(-endLength).join("")
+    : "";
+  const start = element("span", { dir: "auto" }, name.slice(0, name.length - end.length));
+  return element("span", { class: "words" }, start, element("span", {}, end));
 }
 
 /**
