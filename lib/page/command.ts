@@ -14,9 +14,14 @@ export interface Done {
   command?: string | undefined;
   /** Of its files. */
   names?: readonly string[];
+  /** Whether the action was an undo. Its button is Redo then, which Ctrl-Z does not press. */
+  isUndo?: boolean;
   /** Called after an undo. */
   onUndo?: () => void;
 }
+
+/** The result of an undo or a restore, or the reason why it has failed. */
+export type ChangedBack = { id: string; done: Undone } | { error: string };
 
 /**
  * Notes how far the server's clock is ahead of the browser's: the ID of a command contains the server's time.
@@ -47,7 +52,7 @@ export function beginCommand(what: string): { id: string; headers: { "Ring-Comma
 export function undoCommand(
   id: string,
   { isDryRun = false }: { isDryRun?: boolean } = {},
-): Promise<{ id: string; done: Undone } | { error: string }> {
+): Promise<ChangedBack> {
   return changeBack("undo", { id, ...(isDryRun ? { "dry-run": "" } : {}) }, { what: `undo ${id}` });
 }
 
@@ -60,7 +65,7 @@ export function undoCommand(
 export function restoreAll(
   at: number,
   { folder, isDryRun }: { folder: string; isDryRun: boolean },
-): Promise<{ id: string; done: Undone } | { error: string }> {
+): Promise<ChangedBack> {
   const query = { at: new Date(at).toISOString(), ...(folder === "" ? {} : { folder }) };
   return changeBack("restore", { ...query, ...(isDryRun && { "dry-run": "" }) }, { what: `restore ${folder || "/"}` });
 }
@@ -74,7 +79,7 @@ export async function changeBack(
   action: "undo" | "restore" | "undelete",
   requests: Record<string, string> | Record<string, string>[],
   { what, body = null }: { what: string; body?: string | null },
-): Promise<{ id: string; done: Undone } | { error: string }> {
+): Promise<ChangedBack> {
   const { id, headers } = beginCommand(what);
   const done: Undone = { restored: 0, deleted: 0, kept: 0, names: [] };
   for (const parameters of [requests].flat()) {

@@ -6,6 +6,7 @@ import type { Version } from "../protocol/http_replies.ts";
 import { firstList } from "./files/first_list.ts"; // first, as it sends a request
 import { countText } from "../runtime/counts.ts";
 import { home, lacksFiles, publicUrl, ringUrl } from "./addresses.ts";
+import { Actions, type OnProgress } from "./controls/actions.ts";
 import { announce } from "./controls/announcer.ts";
 import { Circle } from "./servers/circle.ts";
 import { type Done, noteClock, takeLinkNews } from "./command.ts";
@@ -24,14 +25,15 @@ import { link } from "./login/link.ts";
 import { LoginMenu, lostLogin } from "./login/login_menu.ts";
 import { isIp, type Member, stateOf } from "../status/members.ts";
 import { askNewFolder, askNewName, askTarget } from "./files/name_questions.ts";
-import { overlap, parentOf } from "./files/names.ts";
+import { describeNames, lastPart, overlap, parentOf } from "./files/names.ts";
 import { Panel } from "./controls/panel.ts";
+import { dropRepeatedPresses, hasText, isUndoKey, onPress } from "./controls/presses.ts";
 import type { Context } from "./files/renaming.ts";
 import { enterLink, followLink, isAdder, isGuest, leaveIfEnded, mayChange, showRights } from "./login/rights.ts";
 import { Ring } from "./servers/ring.ts";
-import { fileRoute, parts, readRoute } from "./route.ts";
+import { fileRoute, followRename, parts, readRoute } from "./route.ts";
 import { Selection } from "./files/selection.ts";
-import { describeState } from "../status/state.ts";
+import { describeState, type PageState } from "../status/state.ts";
 import { StateView } from "./servers/state_view.ts";
 import { startTheme } from "./shared/theme.ts";
 import { confirmStart } from "./shared/too_old.ts";
@@ -58,25 +60,29 @@ const checksPauseMs = 12_000;
 
 let checksShownFrom = -Infinity;
 
+dropRepeatedPresses();
 startTheme(find("theme", HTMLButtonElement));
 const toast = new Toast(announce);
+const actions = new Actions(toast);
 const selection = new Selection(announce);
 const files: FileList = new FileList(selection, {
   firstList,
+  running: actions,
   onDelete: remove,
   onBringBack: bringBack,
-  onUndo: (command) => history?.undo(command),
-  onMove: (names, folder) => move(names, { folder, isCopy: false }),
+  onUndo: undo,
+  onMove: (names, folder) => {
+    if (files.past === undefined && mayChange(ring.status, folder)) move(names, { folder, isCopy: false });
+  },
   onShow: showFolder,
   viewer: {
     onDownload: download,
     onSend: async (photo) => {
       if (document.body.classList.contains("owner")) return share({ isPrivate: false, ...photo });
-      (await loadParts())?.sendPhoto(photo, publicUrl(photo.name, ring.status));
+      await (await loadParts())?.sendPhoto(photo, publicUrl(photo.name, ring.status));
     },
-    mayDelete: (names) =>
-      files.past === undefined && names.every((name) => mayChange(ring.status, name) || uploads?.canTakeBack(name)),
-    onDelete: (names) => names.every((name) => mayChange(ring.status, name)) ? remove(names) : takeBack(names),
+    mayDelete: (names) => files.past === undefined && mayDelete(names),
+    onDelete: remove,
   },
 });
 const ring = new Ring({
@@ -103,7 +109,6 @@ const ring = new Ring({
   onOwn: handleOwn,
   onHealth: showRing,
 });
-const moving: Context = { ring, files, isPrivate: (name) => files.entryOf(name)?.isPrivate === true };
 /** Absent until files are added. */
 let uploads: Uploads | undefined;
 /** Both are absent until {@linkcode startOwnerParts} is done, and for a guest with a link. */
@@ -139,24 +144,14 @@ const hops = new Hops((travel) => {
   return message === "CHECK" ? checkMs : Math.max(hopMs.min, Math.min(hopMs.max, share));
 });
 
-find("selection-download", HTMLButtonElement).addEventListener("click", () => {
-  download(selection.names);
-});
+onPress(find("selection-download", HTMLButtonElement), () => download(selection.names));
 find("selection-delete", HTMLButtonElement).addEventListener("click", () => remove(selection.names));
 find("selection-move", HTMLButtonElement).addEventListener("click", async () => {
   const { names } = selection;
   const target = await askTarget(names, ring.status);
   if (target !== undefined) await move(names, target);
 });
-find("new-folder", HTMLButtonElement).addEventListener("click", async () => {
-  const folder = await askNewFolder(files.folder);
-  if (folder === undefined) return;
-  const made = await (await loadParts())?.makeFolder(folder, moving);
-  if (made === undefined) return;
-  if ("error" in made) return toast.show(`No folder was made: ${made.error}`);
-  location.hash = fileRoute(folder);
-  if (made.note !== "") toast.show(made.note);
-});
+find("new-folder", HTMLButtonElement).addEventListener("click", makeFolder);
 find("rename-folder", HTMLButtonElement).addEventListener("click", () => rename(files.folder));
 // On a phone, a button opens the rarer tools, and any click closes them.
 document.addEventListener("click", ({ target }) => {
@@ -164,14 +159,12 @@ document.addEventListener("click", ({ target }) => {
   const opens = target instanceof Node && opener.contains(target) && opener.getAttribute("aria-expanded") === "false";
   setAttributes(opener, { "aria-expanded": `${opens}` });
 });
-find("use-phone", HTMLButtonElement).addEventListener("click", async () => {
-  (await loadOwnerParts()).showPhoneCode();
-});
+onPress(find("use-phone", HTMLButtonElement), async () => (await loadOwnerParts()).showPhoneCode());
 for (const id of ["who-access", "access-open"]) {
-  find(id, HTMLButtonElement).addEventListener("click", async () => (await loadOwnerParts()).showAccess());
+  onPress(find(id, HTMLButtonElement), async () => (await loadOwnerParts()).showAccess());
 }
-find("share", HTMLButtonElement).addEventListener("click", () => share({ name: files.folder }));
-find("download-all", HTMLButtonElement).addEventListener("click", () => download(files.wholeList));
+onPress(find("share", HTMLButtonElement), () => share({ name: files.folder }));
+onPress(find("download-all", HTMLButtonElement), () => download(files.wholeList));
 // A browser does not say why a download has failed, and a link may refuse some files.
 document.addEventListener("click", async ({ target }) => {
   const anchor = target instanceof Element && ring.status?.isLink ? target.closest("a[download]") : null;
@@ -186,16 +179,14 @@ find("skip", HTMLElement).addEventListener("click", (event) => {
   find("main", HTMLElement).focus();
 });
 document.addEventListener("keydown", (event) => {
-  const { key, ctrlKey, metaKey, shiftKey, target } = event;
-  const search = find("files-search", HTMLInputElement);
-  const field = target instanceof Element ? target.closest("input:not([type=checkbox]), dialog") : null;
-  if (key === "/" && field === null) {
+  const { key, target } = event;
+  const isIn = (selector: string) => target instanceof Element && target.closest(selector) !== null;
+  if (key === "/" && !isIn("input:not([type=checkbox]), dialog")) {
     event.preventDefault();
-    search.focus();
+    find("files-search", HTMLElement).focus();
   }
   // Undo also works in an empty search field, which gets the focus after the last file of a folder was deleted.
-  const hasText = field !== null && (field !== search || search.value !== "");
-  if (key === "z" && (ctrlKey || metaKey) && !shiftKey && !hasText) toast.press("Undo");
+  if (isUndoKey(event) && !hasText(target) && !isIn("dialog:not(#viewer)")) actions.whenIdle(() => toast.press("Undo"));
 });
 setInterval(() => {
   showRing();
@@ -217,7 +208,7 @@ async function startOwnerParts(): Promise<void> {
   try {
     const { HistoryParts, ServerParts } = await loadOwnerParts();
     if (history !== undefined) return;
-    history = new HistoryParts({ ring, files, toast, onDone: showDone, onLook: showRing });
+    history = new HistoryParts({ ring, files, toast, actions, onDone: showDone, onLook: showRing });
     serverParts = new ServerParts({ ring, panel, toast });
     circles.push(serverParts.circle);
     history.show();
@@ -336,15 +327,13 @@ function showRoute(): Promise<void> | undefined {
 
 /** Shows the servers as they are now. */
 function showRing(): void {
-  if (ring.isAsleep) {
-    document.title = "ring";
-    return;
-  }
+  if (ring.isAsleep) return showTitle();
   const past = readRoute().part === "files" ? files.past : undefined;
   const facts = factsOf(ring, { uploads: uploads?.left ?? 0, ...(past === undefined ? {} : { past }) });
   const { servers, files: count } = facts;
-  if (ring.hasLostLogin) state.show(lostLogin, []);
-  else state.show(describeState(facts), servers);
+  const described = ring.hasLostLogin ? lostLogin : describeState(facts);
+  state.show(described, ring.hasLostLogin ? [] : servers);
+  showTitle(described);
   // Uploads wait for the line, so people on a train can go on adding files.
   const isStopped = facts.silentSince !== undefined && !facts.isGuest && !ring.hasLostLogin && !uploads?.left;
   document.body.classList.toggle("stopped", isStopped);
@@ -357,6 +346,13 @@ function showRing(): void {
     title: count === undefined ? "" : count.toLocaleString("en"),
     text: count === undefined ? "" : isEqual && servers.length > 1 ? "files on each" : "files",
   });
+}
+
+/** Names the tab after its folder, and the state of the ring if that is known. An alarm comes first. */
+function showTitle({ title, tone }: Partial<PageState> = {}): void {
+  const folder = readRoute().part === "files" && link === undefined ? lastPart(files.folder).slice(0, -1) : "";
+  const words = tone === "alarm" ? [`⚠ ${title}`, folder] : [folder, title];
+  document.title = document.body.dataset.title ?? [...words, "ring"].filter(Boolean).join(" – ");
 }
 
 function handleMembers(members: readonly Member[], previous: readonly Member[]): void {
@@ -438,71 +434,125 @@ function showElsewhere(): void {
   link.href = properHref;
 }
 
+/** Whether the user can delete these files, or take them back as a guest who has added them. */
+function mayDelete(names: readonly string[]): boolean {
+  return names.every((name) => mayChange(ring.status, name) || uploads?.canTakeBack(name));
+}
+
+/** @param names of the files and folders to delete */
+function remove(names: readonly string[]): void {
+  if (names.length === 0 || !mayDelete(names)) return;
+  const act = names.every((name) => mayChange(ring.status, name)) ? deleteChosen : takeBack;
+  actions.run({ text: `Deleting ${describeNames(names)}`, subjects: names }, (onProgress) => act(names, onProgress));
+}
+
+/** The parts for an action on the files that the list shows now. */
+function contextNow(): Context {
+  return { ring, files: files.snapshot() };
+}
+
 /** Deletes a photo that this page has added for a guest, with those of its files that came from here, too. */
 async function takeBack(chosen: readonly string[]): Promise<void> {
-  const found = await (await loadOnDemand()).findBundles(chosen, { files });
+  const context = contextNow();
+  const found = await (await loadParts())?.findBundles(chosen, context);
+  if (found === undefined) return;
   if ("error" in found) return toast.show(`Not taken back: ${found.error}`);
   await uploads?.takeBack(found.bundles.flat());
 }
 
-/** @param chosen files and folders to delete */
-async function remove(chosen: readonly string[]): Promise<void> {
+async function deleteChosen(chosen: readonly string[], onProgress: OnProgress): Promise<void> {
+  const context = contextNow();
   const parts = await loadParts();
   if (parts === undefined || !await parts.confirmLostPasswords(chosen, { verb: "Delete", ring })) return;
-  const found = await parts.findBundles(chosen, { files });
+  const found = await parts.findBundles(chosen, context);
   if ("error" in found) return toast.show(`Not deleted: ${found.error}`);
   const names = found.bundles.flat();
   const { undoBytes, mounts = [] } = ring.status ?? {};
   const inBucket = overlap(names, mounts) ? "The ring keeps no older versions of files in a bucket" : "";
   const done = await parts.deleteFiles(found, {
     // Guests can neither undo nor purge.
-    bytes: isGuest(ring.status) ? 0 : names.reduce((sum, name) => sum + (files.entryOf(name)?.size ?? 0), 0),
+    bytes: isGuest(ring.status) ? 0 : names.reduce((sum, name) => sum + (context.files.entryOf(name)?.size ?? 0), 0),
     loss: undoBytes === undefined ? "The servers keep no older versions" : inBucket,
-    onProgress: (text) => toast.show(text, { isLasting: true }),
+    onProgress,
   });
   if (done === undefined) return;
-  selection.clear();
+  selection.release(chosen);
+  files.remove(done.gone);
   const { part, rest } = readRoute();
-  if (part === "files" && names.includes(rest)) location.replace(fileRoute(files.folder));
+  if (part === "files" && done.gone.includes(rest)) location.replace(fileRoute(files.folder));
   showDone(done);
   // Reloads the history now: an empty list needs it to show the time of the deletion, and Undo.
   history?.load();
 }
 
+async function makeFolder(): Promise<void> {
+  const parent = files.folder;
+  const folder = await askNewFolder(parent);
+  if (folder === undefined) return;
+  await actions.run({ text: `Making ${lastPart(folder)}`, subjects: [folder] }, async () => {
+    const made = await (await loadParts())?.makeFolder(folder, contextNow());
+    if (made === undefined) return;
+    if ("error" in made) return toast.show(`No folder was made: ${made.error}`);
+    // The user may have gone elsewhere meanwhile.
+    if (readRoute().part === "files" && files.folder === parent) location.hash = fileRoute(folder);
+    if (made.note !== "") toast.show(made.note);
+  });
+}
+
 /** @param name of the open file or folder */
 async function rename(name: string): Promise<void> {
+  const context = contextNow();
   const to = await askNewName(name, ring.status);
   if (to === undefined) return;
-  const renamed = await (await loadParts())?.rename({ from: name, to }, moving);
-  if (renamed === undefined) return;
-  if ("error" in renamed) return toast.show(`Not renamed: ${renamed.error}`);
-  location.replace(fileRoute(to));
-  const { command, note } = renamed;
-  const onUndo = () => readRoute().rest === to && location.replace(fileRoute(name));
-  const verb = parentOf(to) === parentOf(name) ? "Renamed" : "Moved";
-  showDone({ text: `${verb} to ${to}${note && `. ${note}`}`, command, names: [name, to], onUndo });
+  await actions.run({ text: `Renaming ${lastPart(name)}`, subjects: [name] }, async () => {
+    const renamed = await (await loadParts())?.rename({ from: name, to }, context);
+    if (renamed === undefined) return;
+    if ("error" in renamed) return toast.show(`Not renamed: ${renamed.error}`);
+    followRename({ from: name, to });
+    const { command, note } = renamed;
+    const onUndo = () => followRename({ from: to, to: name });
+    const verb = parentOf(to) === parentOf(name) ? "Renamed" : "Moved";
+    showDone({ text: `${verb} to ${to}${note && `. ${note}`}`, command, names: [name, to], onUndo });
+  });
 }
 
 async function move(names: readonly string[], { folder, isCopy }: { folder: string; isCopy: boolean }): Promise<void> {
-  const moved = await (await loadParts())?.moveTo(folder, { ...moving, names, isCopy });
-  if (moved === undefined) return;
-  selection.clear();
-  showDone(moved);
+  const context = contextNow();
+  const text = `${isCopy ? "Copying" : "Moving"} ${describeNames(names)}`;
+  await actions.run({ text, subjects: names }, async (onProgress) => {
+    const moved = await (await loadParts())?.moveTo(folder, { ...context, names, isCopy, onProgress });
+    if (moved === undefined) return;
+    selection.release(names);
+    files.remove(moved.gone ?? []);
+    showDone(moved);
+  });
 }
 
-async function bringBack(name: string, version: Pick<Version, "written" | "stamp" | "name">): Promise<void> {
-  const done = await (await loadParts())?.bringBack(name, version);
-  if (done !== undefined) showDone(done);
+function bringBack(name: string, version: Pick<Version, "written" | "stamp" | "name">): void {
+  actions.run({ text: `Restoring ${lastPart(name)}`, subjects: [name] }, async () => {
+    const done = await (await loadParts())?.bringBack(name, version);
+    if (done !== undefined) showDone(done);
+  });
 }
 
-function showDone({ text, command, names = [], onUndo }: Done): void {
+/** Undoes the command of an action without a question. */
+function undo(command: string, { isUndo = false, onUndo }: Pick<Done, "isUndo" | "onUndo"> = {}): void {
+  actions.run({ text: isUndo ? "Redoing" : "Undoing", subjects: [command] }, async () => {
+    await startOwnerParts();
+    if (history === undefined) showDone({ text: "Not taken back: the server did not answer", command, isUndo });
+    else if (await history.undo({ command, isUndo })) onUndo?.();
+  });
+}
+
+function showDone(done: Done): void {
+  const { text, command, names = [], isUndo } = done;
   const { undoBytes, mounts = [] } = ring.status ?? {};
   // The ring keeps no older versions of files in a bucket.
   const canUndo = command !== undefined && undoBytes !== undefined && !overlap(names, mounts) && !isGuest(ring.status);
   const news = takeLinkNews();
   toast.show(
     news ? text.replace(/\.$/, "") + news : text,
-    canUndo ? { action: "Undo", act: () => startOwnerParts().then(() => history?.undo(command).then(onUndo)) } : {},
+    canUndo ? { action: isUndo ? "Redo" : "Undo", act: () => undo(command, done) } : {},
   );
   // Updates the numbers of files in folders at once. The events of the servers only contain single files.
   files.load();

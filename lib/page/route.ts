@@ -3,6 +3,7 @@
  * server. So the browser's Back button works, and files and servers have links.
  */
 
+import { isWithin } from "../protocol/records/name.ts";
 import { encodeName } from "./files/names.ts";
 
 type Part = "files" | "deploys" | "history" | "servers";
@@ -27,6 +28,12 @@ export function fileRoute(name: string): string {
 /** The current route with a file in the viewer; without one if `name` is empty. */
 export function photoRoute(name: string): string {
   return fileRoute(readRoute().rest) + (name === "" ? "" : `?photo=${encodeName(name)}`);
+}
+
+/** Shows a file or a folder under its new name, unless the user has gone elsewhere. */
+export function followRename({ from, to }: { from: string; to: string }): void {
+  const { part, rest } = readRoute();
+  if (part === "files" && isWithin(rest, from)) location.replace(fileRoute(to + rest.slice(from.length)));
 }
 
 export function serverRoute(address: string): string {

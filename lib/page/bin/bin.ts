@@ -101,7 +101,8 @@ class BinDialog {
   }
 
   #setBusy(isBusy: boolean): void {
-    this.#progress.hidden = !isBusy;
+    // It keeps its space, so that the list does not move.
+    this.#progress.style.visibility = isBusy ? "" : "hidden";
     this.#progress.removeAttribute("value");
     this.#list.root.inert = isBusy;
     this.#empty.disabled = this.#restoreAll.disabled = isBusy || this.#files.every(({ isOther }) => isOther);

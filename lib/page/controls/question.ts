@@ -22,7 +22,7 @@ export async function ask(question: Question): Promise<string | undefined> {
   return (await choose(question))?.text;
 }
 
-/** Waits until no question is open. For a question that comes by itself, and not after a click. */
+/** Waits until no question is open. */
 export async function whenFree(): Promise<void> {
   const dialog = find("question", HTMLDialogElement);
   while (dialog.open) {
@@ -31,10 +31,12 @@ export async function whenFree(): Promise<void> {
 }
 
 /** Like {@linkcode ask}, for a question with two buttons. `isOther` tells whether the second one was pressed. */
-export function choose(
+export async function choose(
   { title, text, confirm, other = "", input, selected }: Question,
 ): Promise<{ text: string; isOther: boolean } | undefined> {
   const dialog = find("question", HTMLDialogElement);
+  // On a slow line, two actions may ask. One answer must not count for both.
+  while (dialog.open) await whenFree();
   const field = find("question-input", HTMLInputElement);
   const end = new AbortController();
   const { signal } = end;
@@ -50,7 +52,7 @@ export function choose(
   // No submit button: Enter would press it, as it comes first.
   find("question-other", HTMLElement).addEventListener("click", () => dialog.close("other"), { signal });
   find("question-cancel", HTMLElement).addEventListener("click", () => dialog.close(), { signal });
-  return new Promise((resolve) => {
+  return await new Promise((resolve) => {
     dialog.addEventListener("close", () => {
       end.abort();
       const { returnValue } = dialog;

@@ -31,15 +31,21 @@ export class Toast {
     });
   }
 
+  /** Whether it shows the result of an action, and not its progress. */
+  get hasResult(): boolean {
+    return !this.#root.hidden && !this.#root.classList.contains("busy");
+  }
+
   /** Presses the button of the message, if it is shown and has this text. */
   press(action: string): void {
     if (!this.#root.hidden && this.#action.textContent === action) this.#action.click();
   }
 
-  /** @param options the label of a button and its action; whether the message stays until the next one */
+  /** @param options the label of a button and its action. A message about progress stays until the next one */
   show(
     text: string,
-    { action = "", act = () => {}, isLasting = false }: { action?: string; act?: () => void; isLasting?: boolean } = {},
+    { action = "", act = () => {}, isProgress = false }: { action?: string; act?: () => void; isProgress?: boolean } =
+      {},
   ): void {
     clearTimeout(this.#hiding);
     this.#act = act;
@@ -47,7 +53,7 @@ export class Toast {
     setText(this.#action, action);
     this.#action.hidden = action === "";
     this.#root.hidden = false;
-    if (isLasting) return;
+    if (this.#root.classList.toggle("busy", isProgress)) return;
     this.#announce(text);
     this.#hiding = setTimeout(() => this.#hideLater(), shownMs);
   }

@@ -10,7 +10,7 @@ import { forEachAtOnce } from "../../runtime/pool.ts";
 import { mayWrite } from "../login/log_in.ts";
 import { parallelMax } from "../parallel.ts";
 import { readJson } from "../read_json.ts";
-import type { FileList } from "./file_list.ts";
+import type { Entry } from "./folder.ts";
 import { readNames } from "./folder_names.ts";
 import { listNames, parentOf } from "./names.ts";
 
@@ -25,7 +25,11 @@ export interface Bundles {
 }
 
 /** The list in which the user has chosen the files. */
-export type ChosenIn = Pick<FileList, "entryOf" | "companions">;
+export interface ChosenIn {
+  readonly entryOf: (name: string) => Entry | undefined;
+  /** The further files of the tiles, by the names of the tiles. */
+  readonly companions: ReadonlyMap<string, readonly Entry[]>;
+}
 
 /** The error if it is unknown which files belong to a photo. Nothing is changed then. */
 export const notListed = { error: "the server did not list the folder" };

@@ -1,13 +1,13 @@
 /**
  * Deletes files and folders. Asks for confirmation only if Undo is impossible, as the ring keeps no older versions.
  */
-import { countText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl } from "../addresses.ts";
 import { beginCommand, send } from "../command.ts";
 import { type Bundles, describeBundles } from "./bundles.ts";
-import { lastPart } from "./names.ts";
+import { describeNames } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
+import type { OnProgress } from "../controls/actions.ts";
 import { ask } from "../controls/question.ts";
 import { capitalize, formatSize, largeDeletionBytes } from "../../status/units.ts";
 
@@ -19,59 +19,53 @@ const namesMax = 5;
  *
  * @param options `loss` is the reason why this cannot be undone; empty if it can. `bytes` is the known size of the
  * files
- * @returns what was done, and the ID of the command for Undo; `undefined` if the user has cancelled
+ * @returns what was done, the ID of the command for Undo, and the names that are gone; `undefined` if the user has cancelled
  */
 export async function deleteFiles(
   found: Bundles,
-  { loss, bytes, onProgress }: { loss: string; bytes: number; onProgress: (text: string) => void },
-): Promise<{ text: string; command?: string } | undefined> {
+  { loss, bytes, onProgress }: { loss: string; bytes: number; onProgress: OnProgress },
+): Promise<{ text: string; command?: string; gone: string[] } | undefined> {
   const names = found.bundles.flat();
   if (loss !== "" && await confirm(names, loss) === undefined) return undefined;
   const { id, headers } = beginCommand(`delete ${names[0]}${names.length > 1 ? " …" : ""}`);
-  const failures: string[] = [];
-  let [done, reason] = [0, ""];
+  const [gone, failures]: [string[], string[]] = [[], []];
+  let [deleted, reason] = [0, ""];
   await forEachAtOnce(found.bundles, {
     atOnce: parallelMax,
     async act(bundle) {
       for (const [index, name] of bundle.entries()) {
         const answer = await send(fileUrl(name), { method: "DELETE", headers });
+        if (!("error" in answer)) deleted++;
         // 404: another client has already deleted it.
-        if (!("error" in answer) || answer.status === 404) continue;
+        if (!("error" in answer) || answer.status === 404) {
+          gone.push(name);
+          continue;
+        }
         // A photo that stays keeps its film and its edits.
         failures.push(...bundle.slice(index));
         reason = answer.error;
         break;
       }
-      done += bundle.length;
-      if (names.length > 1) onProgress(`Deleted ${done} of ${names.length.toLocaleString("en")}`);
+      onProgress(gone.length + failures.length, names.length);
     },
   });
-  const deleted = names.length - failures.length;
-  const command = deleted === 0 || loss !== "" ? {} : { command: id };
+  const result = deleted === 0 || loss !== "" ? { gone } : { gone, command: id };
   if (failures.length > 0) {
-    const rest = failures.length === 1 ? failures[0] : countText(failures.length, "file");
-    return { text: `Not deleted: ${rest}. ${capitalize(reason)}`, ...command };
+    return { text: `Not deleted: ${describeNames(failures)}. ${capitalize(reason)}`, ...result };
   }
+  if (deleted === 0) return { text: `Already deleted: ${describeNames(names)}`, gone };
   const kept = loss === "" && bytes >= largeDeletionBytes
     ? `. ${formatSize(bytes)} stay for Undo; Empty under Deleted files frees the room`
     : "";
   const note = describeBundles(found);
-  return { text: `${describe(names)} deleted from all servers${kept}${note && `. ${note}`}`, ...command };
+  return { text: `${describeNames(names)} deleted from all servers${kept}${note && `. ${note}`}`, ...result };
 }
 
 function confirm(names: readonly string[], loss: string): Promise<string | undefined> {
   const more = names.length > namesMax ? `, and ${names.length - namesMax} more` : "";
   return ask({
-    title: `Delete ${describe(names)} from every server?`,
+    title: `Delete ${describeNames(names)} from every server?`,
     text: `${names.slice(0, namesMax).join(", ")}${more}. ${loss}: this cannot be taken back.`,
     confirm: "Delete",
   });
-}
-
-function describe(names: readonly string[]): string {
-  const [first = ""] = names;
-  if (names.length === 1) return lastPart(first);
-  return names.some((name) => name.endsWith("/"))
-    ? `${names.length.toLocaleString("en")} files and folders`
-    : countText(names.length, "file");
 }

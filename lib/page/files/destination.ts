@@ -8,11 +8,12 @@
  *
  * In a ring without a secret, everybody can use all files, and nothing is asked or said.
  */
-import { topOf } from "../../protocol/records/name.ts";
+import { isHeadersFile, topOf } from "../../protocol/records/name.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl, isOutsideSite } from "../addresses.ts";
 import { type Answer, call, send } from "../command.ts";
-import { ask, whenFree } from "../controls/question.ts";
+import { ask } from "../controls/question.ts";
+import type { ChosenIn } from "./bundles.ts";
 import { lastPart, listNames, overlap, parentOf } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
 import { readJson } from "../read_json.ts";
@@ -24,6 +25,9 @@ export type Prepared = { note: string; isPublic?: boolean } | { error: string; s
 
 /** A file or a folder, and its new name. */
 export type Move = { from: string; to: string };
+
+/** How many files, or bundles of them, are in one request with a list of moves. */
+const listedMovesMax = 100;
 
 interface Options {
   ring: Ring;
@@ -79,7 +83,6 @@ export async function prepareFolders(
     (hasPassword && question === undefined ? locked : open).push(folder);
   }
   if (question !== undefined && open.length > 0) {
-    await whenFree();
     if (await ask({ title: describe(open, "public"), ...question }) === undefined) return undefined;
   }
   const notes = [
@@ -122,27 +125,23 @@ export async function prepareUpload(
 /**
  * Prepares moves or copies into one folder.
  *
- * @param options `isPrivate` tells what the list shows about a name. `along` are the files that follow a photo
+ * @param options `files` is the list that shows them. `along` are the files that follow a photo
  */
 export async function prepareMoves(
   moves: readonly Move[],
-  { verb, isPrivate, along, ...options }: Options & {
+  { verb, files, along, ...options }: Options & {
     verb: string;
     along: readonly string[];
-    isPrivate: (name: string) => boolean;
+    files: ChosenIn;
   },
 ): Promise<Prepared> {
   const { ring } = options;
   if (!knowsReaders(ring)) return { note: "" };
   const sources = moves.map(({ from }) => from);
+  const isPrivate = (name: string) => files.entryOf(name)?.isPrivate === true;
   if (ring.status?.site !== undefined) {
-    let opens = false;
-    await forEachAtOnce(moves.filter(({ to }) => !isOutsideSite(to, ring.status)), {
-      atOnce: parallelMax,
-      async act({ from, to }) {
-        if (!opens && await wouldOpen({ from, to, ...(verb === "Copy" && { copy: "" }) })) opens = true;
-      },
-    });
+    const intoSite = moves.filter(({ to }) => !isOutsideSite(to, ring.status));
+    const opens = (await judgeMoves(intoSite, { isCopy: verb === "Copy" })).some(opensFiles);
     const text = "This publishes private files: everybody who knows their addresses can then read them." +
       (along.length === 0 ? "" : ` That includes ${listNames(along)}, which may say where a photo was taken.`);
     const folders = new Set(moves.map(({ to }) => isTop(to) ? to : parentOf(to)));
@@ -184,7 +183,9 @@ export async function confirmLostPasswords(
   { verb, ring }: { verb: string; ring: Ring },
 ): Promise<boolean> {
   for (const name of names.filter((name) => lastPart(name) === "_headers")) {
-    if (!await (ring.status?.site === undefined ? hasPasswords(name) : wouldOpen({ from: name }))) continue;
+    if (
+      !await (ring.status?.site === undefined ? hasPasswords(name) : call("judge", { from: name }).then(opensFiles))
+    ) continue;
     const text = "Everybody can then read the pages that it protects, unless they are private.";
     return await ask({ title: `${verb} the passwords in ${name}?`, text, confirm: verb }) !== undefined;
   }
@@ -196,9 +197,35 @@ async function hasPasswords(name: string): Promise<boolean> {
   return "error" in answer || /^\s+basic-auth\s*:/im.test(await answer.reply.text());
 }
 
-/** Asks the server whether a change would open files. One that it would refuse opens none. True without an answer. */
-async function wouldOpen(change: Record<string, string>): Promise<boolean> {
-  const answer = await call("judge", change);
+/** Divides moves into lists for one request each, and calls `act` for a few lists at a time. */
+export function forEachList<Item>(items: readonly Item[], act: (list: Item[]) => Promise<void>): Promise<void> {
+  const length = Math.ceil(items.length / listedMovesMax);
+  const lists = Array.from({ length }, (_, at) => items.slice(at * listedMovesMax, (at + 1) * listedMovesMax));
+  return forEachAtOnce(lists, { atOnce: parallelMax, act });
+}
+
+/** Asks the server what moves or copies would do, with as few requests as possible. */
+export async function judgeMoves(moves: readonly Move[], { isCopy }: { isCopy: boolean }): Promise<Answer<"judge">[]> {
+  const copy = isCopy ? { copy: "" } : {};
+  const answers: Answer<"judge">[] = [];
+  // A `_headers` must not count for the other files, as its own move may fail.
+  const isListed = ({ from, to }: Move) => !from.endsWith("/") && !isHeadersFile(from) && !isHeadersFile(to);
+  const [listed, singles] = [moves.filter(isListed), moves.filter((move) => !isListed(move))];
+  await forEachList(listed, async (some) => {
+    const answer = await call("judge", copy, { body: JSON.stringify(some) });
+    // The refusal of one file hides the verdict on the others, which move without it.
+    if ("json" in answer && answer.json.refusal !== undefined) singles.push(...some);
+    else answers.push(answer);
+  });
+  await forEachAtOnce(singles, {
+    atOnce: parallelMax,
+    act: async (move) => answers.push(await call("judge", { ...move, ...copy })),
+  });
+  return answers;
+}
+
+/** Whether a change would open files. One that the server would refuse opens none. True without an answer. */
+function opensFiles(answer: Answer<"judge">): boolean {
   return "error" in answer || Boolean(answer.json.opened);
 }
 

@@ -4,7 +4,9 @@
  * it.
  */
 import { countText } from "../../runtime/counts.ts";
+import type { Actions } from "../controls/actions.ts";
 import { announce } from "../controls/announcer.ts";
+import type { ChosenIn } from "./bundles.ts";
 import { startDragging } from "./dragging.ts";
 import { element, find, setAttributes, setText } from "../shared/element.ts";
 import { describeEmpty, forAdders, forVisitors } from "./empty_list.ts";
@@ -65,7 +67,8 @@ export class FileList {
   #rendering: ReturnType<typeof setTimeout> | undefined;
   #searching: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(selection: Selection, { onUndo, onMove, onShow, viewer, firstList, ...actions }: RowActions & {
+  constructor(selection: Selection, { running, onUndo, onMove, onShow, viewer, firstList, ...actions }: RowActions & {
+    running: Actions;
     onUndo: (command: string) => void;
     onMove: (names: readonly string[], folder: string) => void;
     onShow: () => void;
@@ -78,7 +81,7 @@ export class FileList {
       viewer: { ...viewer, onClose },
       render: () => this.#render(),
     });
-    this.#rows = new ListRows({ folder, selection, gallery, links: this.links, locks: this.locks, actions });
+    this.#rows = new ListRows({ folder, selection, gallery, links: this.links, locks: this.locks, actions, running });
     this.#selection = selection;
     this.#onShow = onShow;
     this.#undoEmpty.addEventListener("click", () => onUndo(this.#emptied?.undo ?? ""));
@@ -89,7 +92,11 @@ export class FileList {
     for (const button of this.#table.querySelectorAll("button[data-sort]")) {
       button.addEventListener("click", () => this.#handleSort(button));
     }
-    startKeys(this.#rows, (name) => folder.at === undefined && actions.onDelete(selection.namesWith(name)));
+    startKeys(this.#rows, (name) => {
+      // The focus may be on a row that the user has just taken out of the selection.
+      const { names } = selection;
+      if (folder.at === undefined) actions.onDelete(names.length > 0 ? names : [name]);
+    });
     startDragging(this.#section, { namesOf: (name) => selection.namesWith(name), onMove });
   }
 
@@ -117,9 +124,10 @@ export class FileList {
     return [...this.#folder.entries.values()];
   }
 
-  /** The further files of the tiles, by the names of the tiles. */
-  get companions(): ReadonlyMap<string, readonly Entry[]> {
-    return this.#rows.view.companions;
+  /** The list as it is now, for an action: the user may open another folder while that waits for the server. */
+  snapshot(): ChosenIn {
+    const { entries } = this.#folder;
+    return { entryOf: (name) => entries.get(name), companions: this.#rows.view.companions };
   }
 
   get #tiles(): Entry[] {
@@ -216,6 +224,13 @@ export class FileList {
   apply(record: FileChange["record"]): void {
     this.#folder.apply(record);
     if (record.deleted) this.#selection.forget(record.name);
+  }
+
+  /** Removes the files that an action has deleted or moved at once. The server's events about them may come later. */
+  remove(names: readonly string[]): void {
+    if (this.#folder.at !== undefined) return;
+    for (const name of names) this.#folder.entries.delete(name);
+    this.#render();
   }
 
   #openFolder(name: string): void {

@@ -2,6 +2,7 @@
 import type { Version } from "../../protocol/http_replies.ts";
 import { downloadAttributes, fileUrl, lacksFiles, publicUrl, tabUrl } from "../addresses.ts";
 import { copyLine } from "../controls/copy_line.ts";
+import { onPress } from "../controls/presses.ts";
 import { element } from "../shared/element.ts";
 import { describeKind } from "../../albums/file_kind.ts";
 import { type Entry, ReadError, readFiles } from "./folder.ts";
@@ -37,7 +38,7 @@ export class FilePanel {
     { ring, files }: { ring: Ring; files: { readonly folder: string } },
     actions: {
       onRename: (name: string) => void;
-      onShare: (file: Entry) => void;
+      onShare: (file: Entry) => Promise<void>;
       onDelete: (names: readonly string[]) => void;
       onBringBack: (name: string, version: Version) => void;
     },
@@ -164,11 +165,11 @@ function openButton(href: string): HTMLAnchorElement {
 /** @param button it shows the first word of its label; `name` is that of its icon, and `users` are those who see it */
 function actionButton(
   { label, name, users = "writers" }: { label: string; name: string; users?: "owners" | "writers" },
-  act: () => void,
+  act: () => unknown,
 ): HTMLButtonElement {
   const attributes = { type: "button", class: users, "aria-label": label };
   const button = element("button", attributes, icon(name), label.replace(/ .*/, ""));
-  button.addEventListener("click", act);
+  onPress(button, act);
   return button;
 }
 

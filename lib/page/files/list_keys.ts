@@ -1,5 +1,4 @@
 /** The keys in the list of files. */
-import { isFolder } from "../../albums/file_kind.ts";
 import { fileRoute } from "../route.ts";
 import { find } from "../shared/element.ts";
 import type { ListRows } from "./list_rows.ts";
@@ -14,23 +13,28 @@ export function startKeys(rows: ListRows, onDelete: (name: string) => void): voi
     event.preventDefault();
     rows.focus.moveFar(0);
   });
+  const showFocused = () => {
+    const name = document.activeElement?.closest("tr")?.dataset.name ?? "";
+    if (rows.open !== "" && name !== "" && !name.endsWith("/")) location.replace(fileRoute(name));
+  };
+  // While a key is held, the panel waits: browsers refuse to change the address that often.
+  rows.body.addEventListener("keyup", ({ key }) => /^(Arrow|Home$|End$)/.test(key) && showFocused());
   rows.body.addEventListener("keydown", (event) => {
-    const { key, target } = event;
+    const { key, target, repeat } = event;
     const row = target instanceof Element ? target.closest("tr") : null;
     if (row === null) return;
     const { name = "", index = "" } = row.dataset;
     const neighbour = rows.layout.neighbourOf(Number(index), key) ?? -1;
-    const next = rows.view.tiles[neighbour];
-    if (next !== undefined) {
+    if (rows.view.tiles[neighbour] !== undefined) {
       event.preventDefault();
       rows.focus.move(neighbour);
-      if (rows.open !== "" && !isFolder(next)) location.replace(fileRoute(next.name));
+      if (!repeat) showFocused();
     } else if (key === "Home" || key === "End") {
       event.preventDefault();
       rows.focus.moveFar(key === "Home" ? 0 : rows.view.tiles.length - 1);
     } else if (key === " " && target instanceof HTMLAnchorElement) {
       event.preventDefault();
-      row.querySelector("input")?.click();
+      if (!repeat) row.querySelector("input")?.click();
     } else if (key === "Delete") onDelete(name);
   });
 }

@@ -1,6 +1,7 @@
 /** The rows or tiles that are in the document: only those near the screen, and each made again only after a change. */
 import { isFolder } from "../../albums/file_kind.ts";
 import { formatAge } from "../../status/units.ts";
+import type { Actions } from "../controls/actions.ts";
 import { link } from "../login/link.ts";
 import { element, find, setAttributes } from "../shared/element.ts";
 import { fileRow, replaceRows, type RowActions } from "./file_row.ts";
@@ -25,6 +26,7 @@ interface Parts {
   readonly links: LinkCounts;
   readonly locks: Locks;
   readonly actions: RowActions;
+  readonly running: Actions;
 }
 
 export class ListRows {
@@ -40,7 +42,7 @@ export class ListRows {
 
   constructor(parts: Parts) {
     this.#parts = parts;
-    const render = parts.selection.onChange = () => this.render();
+    const render = parts.selection.onChange = parts.running.onChange = () => this.render();
     this.body.addEventListener("click", (event) => this.#handleClick(event));
     addEventListener("scroll", () => this.layout.needsOthers() && render(), { passive: true });
     addEventListener("resize", render);
@@ -84,7 +86,7 @@ export class ListRows {
   /** The row of an entry. Reuses the existing row if only its position has changed. */
   #rowOf(entry: Entry, index: number): Row {
     const { name, modified } = entry;
-    const { folder: { at, search }, selection, gallery, links, locks, actions } = this.#parts;
+    const { folder: { at, search }, selection, gallery, links, locks, actions, running } = this.#parts;
     const { isTiled: isTile } = this.layout;
     const isPicked = selection.has(name);
     const facts = {
@@ -106,7 +108,12 @@ export class ListRows {
       thumbnail: isTile ? gallery.loaded?.thumbnailOf(entry) : undefined,
       ...actions,
     });
-    const classes = [isPicked && "picked", name === this.open && "open", ...this.layout.classesOf(index)];
+    const classes = [
+      isPicked && "picked",
+      name === this.open && "open",
+      running.has(name) && "busy",
+      ...this.layout.classesOf(index),
+    ];
     setAttributes(row, { "data-index": index, "aria-rowindex": index + 2, class: classes.filter(Boolean).join(" ") });
     return { entry, row, look };
   }

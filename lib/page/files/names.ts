@@ -1,4 +1,5 @@
 /** Names of files and folders. The name of a folder ends with a slash. */
+import { countText } from "../../runtime/counts.ts";
 
 /** The most names in one sentence. */
 const listedMax = 5;
@@ -42,6 +43,15 @@ export function overlap(names: readonly string[], folders: readonly string[]): b
 export function listNames(names: readonly string[]): string {
   const more = names.length > listedMax ? [`${names.length - listedMax} more`] : [];
   return new Intl.ListFormat("en-GB").format([...names.slice(0, listedMax).map(lastPart), ...more]);
+}
+
+/** The name of one file without its folder, or the number of several. */
+export function describeNames(names: readonly string[]): string {
+  const [first = ""] = names;
+  if (names.length === 1) return lastPart(first);
+  return names.some((name) => name.endsWith("/"))
+    ? `${names.length.toLocaleString("en")} files and folders`
+    : countText(names.length, "file");
 }
 
 /** A name as the path of a URL. */

@@ -1,14 +1,16 @@
 /** Renames, moves and copies files and folders. A name includes the folder. */
-import type { Replies } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { fileUrl } from "../addresses.ts";
-import { beginCommand, call, send } from "../command.ts";
+import { beginCommand, send } from "../command.ts";
+import type { OnProgress } from "../controls/actions.ts";
 import {
   closeMoved,
   confirmLostPasswords,
+  forEachList,
+  judgeMoves,
   type Move,
   type Prepared,
   prepareFolders,
@@ -20,11 +22,11 @@ import { parallelMax } from "../parallel.ts";
 import { followerName } from "../../albums/shot_files.ts";
 import { type ChosenIn, describeBundles, findBundles, notListed } from "./bundles.ts";
 import { readNames } from "./folder_names.ts";
-import { readJson } from "../read_json.ts";
+import { readJson, urlWith } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 
-/** The result as a sentence. If anything was moved, also the ID of the command, and the old and new names. */
-type Moved = { text: string; command?: string; names?: string[] };
+/** The result as a sentence. If anything was moved, also the ID of the command, the old and new `names`, and the names that are `gone`. */
+type Moved = { text: string; command?: string; names?: string[]; gone?: string[] };
 
 /** The most sentences about who can read the folders. */
 const notesMax = 3;
@@ -33,8 +35,6 @@ const notesMax = 3;
 export interface Context {
   ring: Ring;
   files: ChosenIn;
-  /** Whether the list shows a file or a folder as private. */
-  isPrivate: (name: string) => boolean;
 }
 
 /**
@@ -75,15 +75,9 @@ export async function rename(
 /** Asks the server who gains files by these moves, and returns its sentences. A guest learns nothing of other links. */
 async function describeNewReaders(moves: readonly Move[], { ring }: Context): Promise<string> {
   if (!ring.hasSecret || ring.status?.isLink) return "";
-  const gains: (Replies["judge"]["gains"])[] = [];
-  await forEachAtOnce(moves.filter(({ from, to }) => parentOf(from) !== parentOf(to)), {
-    atOnce: parallelMax,
-    async act({ from, to }) {
-      const answer = await call("judge", { from, to, copy: "" });
-      if ("json" in answer) gains.push(answer.json.gains);
-    },
-  });
-  return describeGains(gains.flatMap((some) => some ?? []), { isDone: true }).map((line) => `${line}.`).join(" ");
+  const answers = await judgeMoves(moves.filter(({ from, to }) => parentOf(from) !== parentOf(to)), { isCopy: true });
+  const gains = answers.flatMap((answer) => "json" in answer ? answer.json.gains ?? [] : []);
+  return describeGains(gains, { isDone: true }).map((line) => `${line}.`).join(" ");
 }
 
 /** A sentence about the mirrors that lose their folders when these names move; empty if there are none. */
@@ -104,7 +98,11 @@ async function describeMirrors(names: readonly string[], { ring }: Context): Pro
  */
 export async function moveTo(
   folder: string,
-  { names, isCopy, ...context }: Context & { names: readonly string[]; isCopy: boolean },
+  { names, isCopy, onProgress, ...context }: Context & {
+    names: readonly string[];
+    isCopy: boolean;
+    onProgress: OnProgress;
+  },
 ): Promise<Moved | undefined> {
   const [method, verb, past] = isCopy ? ["COPY", "Copy", "copied"] as const : ["MOVE", "Move", "moved"] as const;
   const what = `${names[0]}${names.length > 1 ? " …" : ""}`;
@@ -136,18 +134,31 @@ export async function moveTo(
       moved.add(from);
       notes.push(await closeMoved(to, { ...context, headers }));
     }
+    onProgress(moved.size, moves.length);
   };
   const [first, ...others] = bundles;
   // The first one makes the folder if there is none.
   if (first !== undefined) await carryOut(first);
-  await forEachAtOnce(others, { atOnce: parallelMax, act: carryOut });
+  const hasFolder = (bundle: readonly Move[]) => bundle.some(({ from }) => from.endsWith("/"));
+  await forEachAtOnce(others.filter(hasFolder), { atOnce: parallelMax, act: carryOut });
+  await forEachList(others.filter((bundle) => !hasFolder(bundle)), async (some) => {
+    const body = JSON.stringify(some.flat());
+    const answer = await send(urlWith("move", isCopy ? { copy: "" } : {}), { method: "POST", headers, body });
+    if (!("error" in answer)) {
+      for (const { from } of some.flat()) moved.add(from);
+      onProgress(moved.size, moves.length);
+    } else if (answer.status !== undefined && answer.status !== 401 && answer.status < 500) {
+      // Nothing has changed, as one of the files cannot move, or is in a bucket.
+      await forEachAtOnce(some, { atOnce: parallelMax, act: carryOut });
+    } else errors.push(answer.error);
+  });
   const done = moved.size;
   const failure = errors.length === 0 ? "" : `${countText(moves.length - done, "file")} not ${past}: ${errors[0]}`;
   if (done === 0) return { text: failure };
   const followers = describeBundles({ ...found, along: found.along.filter((name) => moved.has(name)) });
   const note = [...notes.filter(Boolean).slice(0, notesMax), followers].join(" ").trim();
   const text = [`${countText(done, "file")} ${past} to ${place}`, failure, note].filter(Boolean).join(". ");
-  return { text, command: id, names: moves.flatMap(({ from, to }) => [from, to]) };
+  return { text, command: id, names: moves.flatMap(({ from, to }) => [from, to]), gone: isCopy ? [] : [...moved] };
 }
 
 /** Makes a folder. Returns who can read it, an error, or `undefined` if the user has cancelled. */

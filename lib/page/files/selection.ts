@@ -69,6 +69,14 @@ export class Selection {
     else this.#show();
   }
 
+  /** Ends the selection after an action on these files, but keeps those that the user has selected meanwhile. */
+  release(names: readonly string[]): void {
+    for (const name of names) this.#picked.delete(name);
+    if (this.#picked.size === 0) this.#isChoosing = false;
+    this.#show();
+    this.onChange();
+  }
+
   /** Selects an entry, or ends that. With `isRange`, the same happens to all since the last one. */
   toggle(name: string, { isRange }: { isRange: boolean }): void {
     const range = this.#range(isRange ? this.#last : name, name);

@@ -5,6 +5,7 @@ import { home } from "../addresses.ts";
 import { call, takeLinkNews } from "../command.ts";
 import { icon } from "../controls/icon.ts";
 import { linkLine } from "../controls/link_line.ts";
+import { onPress, whileBusy } from "../controls/presses.ts";
 import { element, setText } from "../shared/element.ts";
 import { placeOf } from "./link_counts.ts";
 import { lastPart } from "./names.ts";
@@ -187,7 +188,7 @@ export async function openSharing(
 
   let loading = load();
   await loading;
-  // A second click may have come while the links were read.
+  // Another button may have opened one while the links were read.
   if (document.querySelector("dialog.share") !== null) return;
   document.body.append(dialog);
   dialog.showModal();
@@ -275,6 +276,7 @@ function shareForm(
     ),
   );
   const inside = element("small", { class: "bad" });
+  const submit = element("button", { class: "primary" }, "Make a link");
   const form = element("form", { class: "sharing" }, element("label", { for: "sharing-name" }, "With whom?"), ...[
     name,
     kind,
@@ -286,7 +288,7 @@ function shareForm(
     inside,
     element("label", { for: "sharing-from" }, "Your name, for the album"),
     from,
-  ], element("button", { class: "primary" }, "Make a link"));
+  ], submit);
   let shown: Facts = { isPrivate: false };
   const show = (facts: Facts) => {
     const { isPrivate, hasPassword, privateInside = [], site } = shown = facts;
@@ -314,7 +316,7 @@ function shareForm(
   form.addEventListener("submit", (event) => {
     event.preventDefault();
     store(ownNameKey, from.value);
-    onSubmit({
+    const made = onSubmit({
       name: name.value,
       ...(from.value !== "" && { from: from.value }),
       kind: kind.value,
@@ -324,6 +326,7 @@ function shareForm(
       ...(hides.checked && !placing.hidden && { "hide-places": "" }),
       ...(covers.checked && !covering.hidden && { cover: "" }),
     });
+    whileBusy(submit, made);
   });
   return { form, show };
 }
@@ -380,13 +383,13 @@ function shareItem(
     rights: string;
     hasEnded: boolean;
     place: string;
-    act: (share: Share, action: Action) => void;
+    act: (share: Share, action: Action) => Promise<void>;
   },
 ): HTMLLIElement {
   const { name, label = name, isLink = false, until } = share;
   const button: (action: Action, text: string, rest: string) => HTMLElement = (action, text, rest) => {
     const button = element("button", { type: "button", "aria-label": `${text} ${rest}` }, text);
-    button.addEventListener("click", () => act(share, action));
+    onPress(button, () => act(share, action));
     return button;
   };
   const isUsable = isLink && !hasEnded;
@@ -446,7 +449,8 @@ function accessLine(place: string, onChange: () => Promise<void>) {
     );
   };
   if (isFile(place)) return { line: element("p", {}, said), show };
-  input.addEventListener("change", async () => {
+  input.addEventListener("change", () => whileBusy(input, change()));
+  async function change(): Promise<void> {
     const query = new URLSearchParams({ folder: place, acl: input.checked ? "private" : "public" });
     isChanging = true;
     const answer = !await confirmAccess(place, input.checked) ? { error: "" } : await call("access", query);
@@ -462,7 +466,7 @@ function accessLine(place: string, onChange: () => Promise<void>) {
     const news = takeLinkNews().slice(". ".length);
     setText(problem, [server && warning, names && kept, news && `${news}.`].filter(Boolean).join(" "));
     await onChange();
-  });
+  }
   const label = place === "" ? "Keep all files private" : "Keep this folder private";
   const words = element("span", {}, label, said, problem);
   return { line: element("label", { class: "notify" }, input, words), show };

@@ -5,6 +5,7 @@ import { home, isOutsideSite, publicUrl, ringUrl } from "../addresses.ts";
 import { authorOf } from "./authors.ts";
 import { beginCommand, send } from "../command.ts";
 import { copyLine } from "../controls/copy_line.ts";
+import { onPress } from "../controls/presses.ts";
 import { element, find, replaceContent } from "../shared/element.ts";
 import type { History } from "./history.ts";
 import { deedItem } from "./history_view.ts";
@@ -82,7 +83,7 @@ export class Deploys {
     const count = files === undefined ? "" : `, ${countText(files, "file")}`;
     const open = { class: "button", target: "_blank", rel: "noopener" };
     const publish = element("button", { type: "button", class: "primary" }, "Make live");
-    publish.addEventListener("click", () => this.#publish(preview, publish));
+    onPress(publish, () => this.#publish(preview));
     const words = element(
       "div",
       {},
@@ -116,11 +117,9 @@ export class Deploys {
     return address.href;
   }
 
-  async #publish({ id, folder }: Preview, button: HTMLButtonElement): Promise<void> {
-    button.disabled = true;
+  async #publish({ id, folder }: Preview): Promise<void> {
     const { id: command, headers } = beginCommand(`publish ${id.slice(0, 12)}`);
     const answer = await send(ringUrl(home, `publish?id=${id}`), { method: "POST", headers });
-    button.disabled = false;
     const what = folder === "" ? "The preview" : `The preview of ${folder}`;
     this.#actions.onDone(
       "error" in answer

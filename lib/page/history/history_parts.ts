@@ -5,6 +5,7 @@
 import { formatBriefly } from "../../status/units.ts";
 import { BinButton } from "../bin/bin.ts";
 import type { Done } from "../command.ts";
+import type { Actions } from "../controls/actions.ts";
 import type { Toast } from "../controls/toast.ts";
 import type { FileList } from "../files/file_list.ts";
 import { readRoute } from "../route.ts";
@@ -24,6 +25,7 @@ interface Page {
   readonly ring: Ring;
   readonly files: FileList;
   readonly toast: Toast;
+  readonly actions: Actions;
   readonly onDone: (done: Done) => void;
   /** Called when the list shows another time. */
   readonly onLook: () => void;
@@ -39,9 +41,9 @@ export class HistoryParts {
   readonly timeSlider: TimeSlider;
 
   constructor(page: Page) {
-    const { ring, files, toast, onDone, onLook } = this.#page = page;
+    const { ring, files, toast, actions, onDone, onLook } = this.#page = page;
     const history = this.#history = new History(ring, () => this.show());
-    const undoing = this.#undoing = new Undoing(history, { toast, onDone });
+    const undoing = this.#undoing = new Undoing(history, { actions, onDone });
     const onUndo = (command: string) => undoing.askAndUndo(command);
     this.#view = new HistoryView(history, { onUndo, onRestore: (at) => undoing.restoreTo(at) });
     this.#deploys = new Deploys(ring, history, { onDone, onUndo });
@@ -71,9 +73,9 @@ export class HistoryParts {
     this.#history.refresh();
   }
 
-  /** Undoes a command without a question. */
-  undo(command: string): Promise<void> {
-    return this.#undoing.undo(command);
+  /** Undoes a command without a question. Returns whether that has worked. */
+  undo(done: { command: string; isUndo?: boolean }): Promise<boolean> {
+    return this.#undoing.undo(done);
   }
 
   show(): void {

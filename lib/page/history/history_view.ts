@@ -3,6 +3,7 @@ import { element, find, replaceContent, setText } from "../shared/element.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import type { Deed, History } from "./history.ts";
 import { icon } from "../controls/icon.ts";
+import { onPress } from "../controls/presses.ts";
 import { logIn } from "../login/log_in.ts";
 import { fileRoute } from "../route.ts";
 import { lastPart } from "../files/names.ts";
@@ -43,7 +44,7 @@ export class HistoryView {
   ) {
     this.#history = history;
     this.#onUndo = onUndo;
-    this.#more.addEventListener("click", () => history.loadMore());
+    onPress(this.#more, () => history.loadMore());
     this.#login.querySelector("button")?.addEventListener("click", () => logIn());
     this.#lookBack.addEventListener("submit", (event) => {
       event.preventDefault();

@@ -3,28 +3,32 @@ import type { Undone } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
 import { formatExactly } from "../../status/units.ts";
-import { restoreAll, undoCommand } from "../command.ts";
+import { type ChangedBack, type Done, restoreAll, undoCommand } from "../command.ts";
+import type { Actions } from "../controls/actions.ts";
 import { ask } from "../controls/question.ts";
-import type { Toast } from "../controls/toast.ts";
 import type { History } from "./history.ts";
 
 export class Undoing {
   #history;
-  #toast;
+  #actions;
   #onDone;
 
   /** @param parts `onDone` gets the result as a sentence, and the ID of the command that has taken something back */
   constructor(
     history: History,
-    { toast, onDone }: { toast: Toast; onDone: (done: { text: string; command?: string }) => void },
+    { actions, onDone }: { actions: Actions; onDone: (done: Done) => void },
   ) {
     this.#history = history;
-    this.#toast = toast;
+    this.#actions = actions;
     this.#onDone = onDone;
   }
 
   /** Undoes a command of the history. Asks first if this deletes files, or lets others read some. */
-  async askAndUndo(command: string): Promise<void> {
+  askAndUndo(command: string): Promise<void> {
+    return this.#actions.run({ text: "Undoing", subjects: [command] }, () => this.#askAndUndo(command));
+  }
+
+  async #askAndUndo(command: string): Promise<void> {
     const plan = await undoCommand(command, { isDryRun: true });
     if ("error" in plan) return this.#show(plan);
     const { deleted, moved } = countApart(plan.done);
@@ -40,12 +44,19 @@ export class Undoing {
       text: `${[...deleted === 0 ? [] : [deletion], ...readers].join(". ")}.`,
       confirm: "Undo",
     });
-    if (answer !== undefined) await this.undo(command);
+    if (answer !== undefined) await this.undo({ command });
   }
 
-  async undo(command: string): Promise<void> {
-    this.#toast.show("Taking it back…", { isLasting: true });
-    this.#show(await undoCommand(command));
+  /**
+   * Undoes a command without a question. Returns whether the server has answered without an error.
+   *
+   * @param done `isUndo` if the command was an undo itself
+   */
+  async undo({ command, isUndo = false }: { command: string; isUndo?: boolean }): Promise<boolean> {
+    const undone = await undoCommand(command);
+    // After an error the button stays, so that the user can try again.
+    this.#show(undone, "error" in undone ? { command, isUndo } : { isUndo: !isUndo });
+    return !("error" in undone);
   }
 
   /**
@@ -54,6 +65,11 @@ export class Undoing {
    * @param at in milliseconds since 1970
    */
   async restoreTo(at: number, folder: string = ""): Promise<boolean> {
+    const action = { text: `Restoring ${folder || "all files"}`, subjects: [folder] };
+    return await this.#actions.run(action, () => this.#restoreTo(at, folder)) === true;
+  }
+
+  async #restoreTo(at: number, folder: string): Promise<boolean> {
     const plan = await restoreAll(at, { folder, isDryRun: true });
     if ("error" in plan || plan.done.restored + plan.done.deleted === 0) {
       this.#show(plan);
@@ -77,8 +93,8 @@ export class Undoing {
     return !("error" in restoredAll);
   }
 
-  #show(undone: Awaited<ReturnType<typeof undoCommand>>): void {
-    if ("error" in undone) return this.#toast.show(`Not taken back: ${undone.error}`);
+  #show(undone: ChangedBack, button: Pick<Done, "command" | "isUndo"> = {}): void {
+    if ("error" in undone) return this.#onDone({ text: `Not taken back: ${undone.error}`, ...button });
     const { restored, deleted, moved, kept, names } = countApart(undone.done);
     const parts = [
       ...(restored === 0 ? [] : [`${countText(restored, "file")} restored`]),
@@ -94,7 +110,7 @@ export class Undoing {
       text: [parts.join(", ") || "Nothing has changed since", ...describeReaders({ ...undone.done, gains: [] })].join(
         ". ",
       ),
-      ...(restored + deleted + moved === 0 ? {} : { command: undone.id }),
+      ...(restored + deleted + moved === 0 ? {} : { ...button, command: undone.id }),
     });
     this.#history.refresh();
   }

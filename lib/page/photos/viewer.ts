@@ -8,6 +8,7 @@
 import { reasonIn } from "../command.ts";
 import { element, find, replaceContent, setAttributes, setText } from "../shared/element.ts";
 import { icon } from "../controls/icon.ts";
+import { onPress } from "../controls/presses.ts";
 import { isFilm } from "../../albums/file_kind.ts";
 import { lastPart } from "../files/names.ts";
 import { formatClock, formatDay } from "../../albums/arrangement.ts";
@@ -25,16 +26,22 @@ const retryMs = 2000;
 /** How long a picture waits for the one before it, whose connection may hang, in milliseconds. */
 const turnMsMax = 10_000;
 
+/**
+ * The shortest time between two changes of the address, in milliseconds. Safari throws an error after 100 changes in
+ * 30 seconds, and other browsers have limits, too.
+ */
+const addressMs = 400;
+
 /** How far a finger moves for a swipe, in pixels. */
 const swipePixels = 40;
 
 /** A photo or a film, with the files that share its tile. `taken` is a time of `arrangement.ts`. */
 export type ViewedPhoto = Photo & { readonly taken: number | undefined; readonly companions: readonly Photo[] };
 
-/** The actions of the viewer's buttons. Those with several names get all files of a tile. */
+/** The actions of the viewer's buttons, which are busy until a returned promise resolves. Those with several names get all files of a tile. */
 export interface ViewerActions {
-  readonly onDownload: (names: readonly string[]) => void;
-  readonly onSend: (photo: Photo) => void;
+  readonly onDownload: (names: readonly string[]) => Promise<void>;
+  readonly onSend: (photo: Photo) => Promise<void>;
   readonly mayDelete: (names: readonly string[]) => boolean;
   readonly onDelete: (names: readonly string[]) => void;
   /** Gets the file that was seen last. */
@@ -49,7 +56,7 @@ export class Viewer {
   #facts = element("div", { id: "viewer-facts", hidden: true });
   #live = element("button", { id: "viewer-live", type: "button" }, icon("film"), "Live");
   #details = button("details", { label: "Details", symbol: "info" }, () => this.#toggleDetails());
-  #delete = button("delete", { label: "Delete", symbol: "bin" }, () => this.#actions.onDelete(this.#names));
+  #delete = button("delete", { label: "Delete", symbol: "bin" }, () => void this.#actions.onDelete(this.#names));
   #before = button("before", { label: "Previous", symbol: "next" }, () => this.#move(-1));
   #after = button("after", { label: "Next", symbol: "next" }, () => this.#move(1));
   #closer = button("close", { label: "Close", symbol: "close" }, () => this.#close());
@@ -73,6 +80,8 @@ export class Viewer {
   #index = 0;
   /** Whether the browser's history has an entry for the open viewer: so Back closes it, and stays in the folder. */
   #hasEntry = false;
+  /** The timer that runs after a change of the address, until the next one is allowed. */
+  #addressPause: ReturnType<typeof setTimeout> | undefined;
   #thumbnails;
   #actions;
   #zoom: Zoom | undefined;
@@ -85,6 +94,7 @@ export class Viewer {
     const dialog = this.#dialog;
     document.body.append(dialog);
     setAttributes(this.#details, { "aria-expanded": "false", "aria-controls": this.#facts.id });
+    for (const arrow of [this.#before, this.#after]) setAttributes(arrow, { "data-repeats": true });
     this.#live.addEventListener("click", () => this.#playLive());
     // Esc. The event `close` comes a frame later, and keys that are pressed until then would be lost.
     dialog.addEventListener("cancel", () => this.#close());
@@ -147,6 +157,8 @@ export class Viewer {
 
   /** Closes the dialog, stops a film, and gives the focus to the list. */
   #hide(): void {
+    clearTimeout(this.#addressPause);
+    this.#addressPause = undefined;
     this.#dialog.close();
     this.#put();
     find("selection", HTMLElement).after(find("toast", HTMLElement));
@@ -171,9 +183,18 @@ export class Viewer {
   }
 
   #show(): void {
-    history.replaceState(null, "", photoRoute(this.#file.name));
     this.#showHeader();
     this.#showOnStage(this.#file, { src: sourceOf(this.#file) });
+    if (this.#addressPause === undefined) this.#updateAddress();
+  }
+
+  /** Writes the shown file into the address, now and after each pause, until the address has it. */
+  #updateAddress(): void {
+    const { name } = this.#file;
+    this.#addressPause = undefined;
+    if (readRoute().photo === name) return;
+    this.#addressPause = setTimeout(() => this.#updateAddress(), addressMs);
+    history.replaceState(null, "", photoRoute(name));
   }
 
   #showHeader(): void {
@@ -289,11 +310,11 @@ export class Viewer {
 function button(
   name: string,
   { label, symbol }: { label: string; symbol: string },
-  act: () => void,
+  act: () => unknown,
 ): HTMLButtonElement {
   const attributes = { id: `viewer-${name}`, type: "button", class: "icon", "aria-label": label, title: label };
   const made = element("button", attributes, icon(symbol));
-  made.addEventListener("click", act);
+  onPress(made, act);
   return made;
 }
 

@@ -1,4 +1,4 @@
-/** Shows the state of the ring: the sentence at the top of the page, and the title and the icon of its tab. */
+/** Shows the state of the ring: the sentence at the top of the page, and the icon of its tab. */
 import { countText } from "../../runtime/counts.ts";
 import { Circle } from "./circle.ts";
 import { copyLine } from "../controls/copy_line.ts";
@@ -51,7 +51,6 @@ export class StateView {
     const { tone, title, more = [] } = state;
     setText(this.#title, title);
     const isAlarm = tone === "alarm";
-    document.title = document.body.dataset.title ?? `${isAlarm ? "⚠ " : ""}${title} – ring`;
     if (this.#icon) setAttributes(this.#icon, { href: isAlarm ? alarmIcon : this.#calmIcon });
     setAttributes(this.#root, {
       class: `state ${tone}${tone === "calm" || isAlarm ? "" : " tint"}${state.isLasting ? " lasting" : ""}`,
