@@ -1,6 +1,7 @@
 /** "Who has access": a dialog that lists all that can get into the ring, each with the way to end it. */
 import { type AccessRow, describeAccess } from "../../status/access.ts";
 import { call, takeLinkNews } from "../command.ts";
+import { onPress } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
 import { element } from "../shared/element.ts";
@@ -104,7 +105,7 @@ export async function showAccess(): Promise<void> {
   await showList();
 }
 
-function itemOf(row: AccessRow, onEnd: (row: AccessRow, ending: Ending) => void): HTMLLIElement {
+function itemOf(row: AccessRow, onEnd: (row: AccessRow, ending: Ending) => Promise<void>): HTMLLIElement {
   const [{ title, facts }, ending] = [describeAccess(row), endings[row.kind]];
   const text = element("span", {}, element("b", {}, title), element("span", { class: "small soft" }, facts.join("; ")));
   if (ending === undefined) {
@@ -112,7 +113,7 @@ function itemOf(row: AccessRow, onEnd: (row: AccessRow, ending: Ending) => void)
     return element("li", {}, text);
   }
   const button = element("button", { type: "button", "aria-label": `${ending.verb} ${nameOf(row)}` }, ending.verb);
-  button.addEventListener("click", () => onEnd(row, ending));
+  onPress(button, () => onEnd(row, ending));
   return element("li", {}, text, button);
 }
 

@@ -1,6 +1,7 @@
 /** The login dialog. In a ring with a secret, users have to log in before they can write. */
 import type { OwnStatus } from "../../protocol/http_replies.ts";
 import { home, ringUrl } from "../addresses.ts";
+import { whileBusy } from "../controls/presses.ts";
 import { find, setText } from "../shared/element.ts";
 import { leaveIfEnded } from "./rights.ts";
 
@@ -53,7 +54,9 @@ function ask(): Promise<boolean> {
     }, { signal });
     form.addEventListener("submit", async (event) => {
       event.preventDefault();
-      const problem = await send(secret.value);
+      const sent = send(secret.value);
+      whileBusy(find("login-submit", HTMLElement), sent);
+      const problem = await sent;
       setText(error, problem ?? "");
       if (problem === undefined) succeed();
     }, { signal });

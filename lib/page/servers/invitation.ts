@@ -1,6 +1,7 @@
 /** The invitation: shows how to add a server to the ring. */
 import { call } from "../command.ts";
 import { copyLine } from "../controls/copy_line.ts";
+import { onPress } from "../controls/presses.ts";
 import { element, find, setText } from "../shared/element.ts";
 import { joinCommand } from "./join_command.ts";
 import type { Ring } from "./ring.ts";
@@ -20,7 +21,7 @@ export function showInvitation(ring: Ring): void {
   if (!takesInvitations) return host.replaceChildren(copyLine(command));
   const button = element("button", { type: "button" }, "Make an invitation");
   const note = element("p", { class: "small soft" });
-  button.addEventListener("click", async () => {
+  onPress(button, async () => {
     const answer = await call("invite");
     if ("error" in answer) return setText(note, answer.error);
     const { invitation, until } = answer.json;

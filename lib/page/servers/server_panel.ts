@@ -7,6 +7,7 @@ import { element, setText } from "../shared/element.ts";
 import { describeServer, type ListedFacts as ServerFacts } from "./facts.ts";
 import { icon } from "../controls/icon.ts";
 import type { Panel } from "../controls/panel.ts";
+import { onPress } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
 import { showDisk } from "./servers_view.ts";
 import { formatMs, serverName, startCommand } from "../../status/state.ts";
@@ -66,7 +67,7 @@ export class ServerPanel {
   #buttons({ address, name, state, isOwn, href }: ServerFacts): HTMLDivElement {
     const isGone = state === "dead" || state === "left";
     const dismissal = element("button", { type: "button" }, isGone ? "Forget it" : "Let it leave");
-    dismissal.addEventListener("click", () => this.#dismiss({ address, name: serverName(name), isGone }));
+    onPress(dismissal, () => this.#dismiss({ address, name: serverName(name), isGone }));
     return element(
       "div",
       { class: "buttons" },

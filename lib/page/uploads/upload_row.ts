@@ -1,5 +1,6 @@
 /** A row in the list of uploads. */
 import { countText } from "../../runtime/counts.ts";
+import { onPress } from "../controls/presses.ts";
 import { element, setText } from "../shared/element.ts";
 import { words } from "../files/file_row.ts";
 import { lastPart } from "../files/names.ts";
@@ -53,13 +54,13 @@ export class UploadRow {
   }
 
   /** Keeps the row in the list, with a button that takes the file back. */
-  offerTakeBack(act: () => void): void {
+  offerTakeBack(act: () => Promise<void>): void {
     const button = element(
       "button",
       { type: "button", class: "link", "aria-label": `Take back ${this.name}` },
       "Take back",
     );
-    button.addEventListener("click", act);
+    onPress(button, act);
     this.root.className = "own";
     this.root.replaceChildren(words(lastPart(this.name)), button);
   }
