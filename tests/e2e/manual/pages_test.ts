@@ -48,6 +48,9 @@ const scenes: Readonly<Record<string, Scene>> = {
         const { child, lines } = await reader.type("./ring client --get index.html");
         assertMatch(lines().join(), /; the server of ring-data\/4044 is running: to use it, add --port 4044$/);
         assertEquals((await child.status).code, 5);
+        // The web UI that the reader has opened outlives the first server, and shows the circle without it.
+        const [, webUi] = /<(http:\S+\/_ring\/)#\/servers>/.exec(readPage("README.md")) ?? [];
+        await reader.until(`curl -s ${webUi}status.json`, /"dead"/);
       }],
     ],
   },
