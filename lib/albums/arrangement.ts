@@ -96,11 +96,23 @@ export function isMainPhoto(file: Named): boolean {
   return isPicture(file) && !isRawPhoto(file.name);
 }
 
-/** Whether a file is the film or the raw file of the photo `main`, which has the same stem. */
-export function isCompanion(
-  file: Named,
-  { main, facts, times }: { main: Named; facts: ReadonlyMap<string, PhotoFacts>; times: ReadonlyMap<string, number> },
-): boolean {
+/** A photo, and what is known about the files that have its stem. */
+interface Shot {
+  readonly main: Named;
+  readonly facts: ReadonlyMap<string, PhotoFacts>;
+  readonly times: ReadonlyMap<string, number>;
+}
+
+/**
+ * Whether a file is the film or the raw file of the photo `main`. A film and its photo both have to record their time,
+ * because a site's video has the name of its poster, too.
+ */
+export function isCompanion(file: Named, shot: Shot): boolean {
+  return mayBeCompanion(file, shot) && (!isFilm(file) || [file, shot.main].every(({ name }) => shot.times.has(name)));
+}
+
+/** Like {@linkcode isCompanion}, but also true if a time is unknown. */
+export function mayBeCompanion(file: Named, { main, facts, times }: Shot): boolean {
   // Two phones give the same names to different photos.
   const apartMs = Math.abs((times.get(file.name) ?? NaN) - (times.get(main.name) ?? NaN));
   const isApart = apartMs > dayMs || (apartMs + shotMs) % zoneStepMs > 2 * shotMs;

@@ -4,7 +4,7 @@
  */
 import type { PhotoFacts } from "../protocol/photo_facts.ts";
 import { groupBy } from "../runtime/group_by.ts";
-import { isCompanion, isMainPhoto, timesOf } from "./arrangement.ts";
+import { isCompanion, isMainPhoto, mayBeCompanion, timesOf } from "./arrangement.ts";
 import { isFilm, isShot, type Named, stemOf, withoutEnding } from "./file_kind.ts";
 
 /** Groups the photos and films that share a stem, followed by their edits. Leaves out all other files. */
@@ -22,16 +22,10 @@ export function groupByShot<File extends Named>(files: readonly File[]): File[][
  * The chosen files of a group, and those that go along. A file stays while another photo needs it.
  *
  * @param group from {@linkcode groupByShot}
- * @param options `tiled` are the files that share a chosen tile. Another film follows only if it and its photo both
- *   record their time: a site's video has the name of its poster, too
  */
 export function withFollowers(
   group: readonly Named[],
-  { chosen, tiled, facts }: {
-    chosen: ReadonlySet<string>;
-    tiled: ReadonlySet<string>;
-    facts: ReadonlyMap<string, PhotoFacts>;
-  },
+  { chosen, facts }: { chosen: ReadonlySet<string>; facts: ReadonlyMap<string, PhotoFacts> },
 ): string[] {
   const [shots, times] = [group.filter(isShot), timesOf(facts)];
   const going = new Set(group.filter(({ name }) => chosen.has(name)));
@@ -39,11 +33,10 @@ export function withFollowers(
   for (const file of group) {
     const owners = shots.filter((shot) =>
       isShot(file)
-        ? isFilm(file) && isMainPhoto(shot) && isCompanion(file, { main: shot, facts, times })
+        ? isFilm(file) && isMainPhoto(shot) && mayBeCompanion(file, { main: shot, facts, times })
         : [stemOf(shot), shot.name.toLowerCase()].includes(stemOf(file))
     );
-    const isSure = ({ name }: Named) =>
-      !isFilm(file) || tiled.has(file.name) || (times.has(file.name) && times.has(name));
+    const isSure = (main: Named) => !isFilm(file) || isCompanion(file, { main, facts, times });
     if (owners.some(isSure) && owners.every((owner) => going.has(owner))) going.add(file);
   }
   return [...going].map(({ name }) => name);

@@ -55,6 +55,14 @@ Deno.test("a Live Photo and a raw file share the tile of their photo; a long fil
   assertEquals(tilesOf(files, false), ["1.HEIC 1.mov", "2.jpg 2.CR2", "3.jpg", "3.mov", "4.jpg", "4.mov", "5.nef"]);
 });
 
+Deno.test("a poster and its short video have a tile each, because at most one of them records its time", () => {
+  const taken = "2024-07-14T10:00:00Z";
+  for (const [poster, video] of [[{}, {}], [{ taken }, {}], [{}, { taken }]]) {
+    const files = { "hero.jpg": { ...poster }, "hero.mov": { ...video, seconds: 4 } };
+    assertEquals(tilesOf(files, false), ["hero.jpg", "hero.mov"]);
+  }
+});
+
 Deno.test("a film of the same day shares the tile of a photo only if a time zone explains the difference", () => {
   const count = (time: string) =>
     tilesOf({ "1.jpg": { taken: "2024-07-14T10:00:00" }, "1.mov": { taken: `2024-07-14T${time}`, seconds: 2 } }).length;
@@ -94,7 +102,7 @@ Deno.test("a film and edits follow their photo, unless another photo still needs
     ["a.mp4", { seconds: 60 }],
     ["a.mov", { seconds: 2, taken: "2023-01-01T10:00:00Z" }],
   ]);
-  const cases: [chosen: string, others: string, along: string, tiled?: string][] = [
+  const cases: [chosen: string, others: string, along: string][] = [
     ["a.jpg", "a.AAE A.JPG.xmp a.txt aa.xmp y/a.xmp", "a.AAE A.JPG.xmp"],
     ["a.jpg", "a.mov.XMP a.xmp A.MOV", "A.MOV a.mov.XMP a.xmp"],
     ["a.jpg", "a.nef a.xmp a.jpg.xmp a.nef.xmp", "a.jpg.xmp"],
@@ -103,14 +111,14 @@ Deno.test("a film and edits follow their photo, unless another photo still needs
     ["a.jpg a.heic", "A.MOV", "A.MOV"],
     ["a.png", "A.MOV", ""],
     ["a.jpg", "a.webm", ""],
-    ["a.png", "a.webm", "a.webm", "a.webm"],
+    ["a.png", "a.webm", ""],
     ["a.jpg", "a.mp4 a.mov", ""],
     ["A.MOV", "a.jpg a.xmp", ""],
     ["a.xmp", "a.jpg A.MOV", ""],
   ];
-  for (const [chosen, others, along, tiled = ""] of cases) {
+  for (const [chosen, others, along] of cases) {
     const files = `${chosen} ${others}`.split(" ").map((name) => ({ name, contentType: contentTypeOf(name) }));
-    const options = { chosen: new Set(chosen.split(" ")), tiled: new Set([tiled]), facts };
+    const options = { chosen: new Set(chosen.split(" ")), facts };
     const going = groupByShot(files).flatMap((group) => withFollowers(group, options));
     assertEquals(going.join(" "), `${chosen} ${along}`.trim(), others);
   }

@@ -59,7 +59,7 @@ export async function findBundles(
       const mayBeLive = group.some(isMainPhoto) && group.some((file) => isFilm(file) && !chosen.has(file.name));
       const facts = await readFacts(mayBeLive ? group.filter(isShot) : []);
       if (facts === undefined) return void (isKnown = false);
-      const bundle = withFollowers(group, { chosen, tiled, facts });
+      const bundle = withFollowers(group, { chosen, facts });
       bundles.push(bundle.sort((a, b) => Number(picked.has(b)) - Number(picked.has(a))));
       left.push(...group.map(({ name }) => name).filter((name) => !bundle.includes(name)));
     },

@@ -57,18 +57,15 @@ Deno.test({
       assertEquals(await namesIn("copies/"), ["a.jpg"]);
     });
 
-    await step("a picture without a date takes a film along only in a tile", async () => {
-      await put("posters/", ["a.png", "a.MOV", "b.png", "b.MOV"]);
-      await owner.go("posters/");
-      await watched.waitForText("a[title='a.png'] .badge", "Live");
-      await owner.transfer("posters/a.png", { target: "copies", isCopy: true });
-      await said("2 files copied");
-      await page.press("a[title='a.png']", "Delete");
-      await said("2 files deleted");
+    await step("a poster leaves the video of a site alone, in tiles and in rows", async () => {
+      await put("www/posters/", ["a.png", "a.MOV", "b.png", "b.MOV"]);
+      await owner.go("www/posters/");
+      await watched.waitForText("a[title='a.MOV'] .badge", "0:03");
+      await page.press(".tiles a[title='a.png']", "Delete");
+      await said("a.MOV stayed.");
       await page.press("table:not(.tiles) a[title='b.png']", "Delete");
-      await said("b.MOV");
-      assertEquals(await namesIn("posters/"), ["b.MOV"]);
       await said("b.MOV stayed.");
+      assertEquals(await namesIn("www/posters/"), ["a.MOV", "b.MOV"]);
     });
 
     await step("when it is deleted in the results of a search, and restored", async () => {
