@@ -10,6 +10,7 @@ import { pagePaths, pageReply } from "./page.ts";
 import type { RingRoutes } from "./ring_routes.ts";
 import * as actions from "./api/actions.ts";
 import { empty, replyWithDeleted, undelete } from "./api/bin.ts";
+import { compressList } from "./api/compression.ts";
 import type { Control } from "./api/control.ts";
 import { atFolder, type PastHandler, replyAtTime, replyWithLog, replyWithVersions } from "./api/past.ts";
 import { extend, relink, setAccess, share, showLink, unshare } from "./api/shares.ts";
@@ -105,11 +106,11 @@ export const routes: readonly Route[] = [
     whileCatchingUp: "secret",
     handle: (routes, call) => routes.health(call),
   },
-  { path: "_ring/files.json", ...forReaders, handle: report((control, request) => control.files(request)) },
+  { path: "_ring/files.json", ...forReaders, handle: compressed(report((control, request) => control.files(request))) },
   {
     path: "_ring/folder.json",
     ...forReaders,
-    handle: (routes, call) => routes.controlFor(call).folder(call.request, routes.parts.rules),
+    handle: compressed((routes, call) => routes.controlFor(call).folder(call.request, routes.parts.rules)),
   },
   { path: "_ring/locks.json", ...forReaders, handle: report((control) => control.listLocks()) },
   { path: "_ring/events", ...forReaders, takesTicket: true, handle: (routes, call) => routes.listen(call) },
@@ -167,7 +168,7 @@ export const routes: readonly Route[] = [
   { path: tusPath, isFolder: true, ...forTus },
   { path: tusPath.slice(0, -1), ...forTus },
   { path: "_ring/picture", ...forPhotos, handle: ({ photos }, { request, side }) => photos.picture(request, side) },
-  { path: "_ring/taken.json", ...forPhotos, handle: ({ photos }, { request }) => photos.dates(request) },
+  { path: "_ring/taken.json", ...forPhotos, handle: compressed(({ photos }, { request }) => photos.dates(request)) },
   {
     path: "_ring/zip",
     ...forPhotos,
@@ -249,6 +250,10 @@ function writesAll(key: Key): boolean {
 /** A handler that tells a client about the server, as far as that client may know. */
 function report(reply: (control: Control, request: WebRequest) => Reply | Promise<Reply>): Handle {
   return (routes, call) => reply(routes.controlFor(call), call.request);
+}
+
+function compressed(handle: Handle): Handle {
+  return async (routes, call) => compressList(call.request, await handle(routes, call));
 }
 
 function past(reply: PastHandler): Handle {

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { gunzipSync } from "node:zlib";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { StatusAnswer } from "../../../lib/ring/request.ts";
 import { needs } from "../../support/permission.ts";
@@ -223,6 +224,22 @@ Deno.test({
       const headers = "secret" in options ? { "Authorization": `Bearer ${text}` } : {};
       const answer = await site.ask({ target: "/_ring/health.json", headers });
       assertEquals(JSON.parse(answer.text), { ...health, problems: [{ ...lost, names: shown }, backup] });
+    }
+  },
+});
+
+Deno.test({
+  name: "a long list of files is compressed, but only for a client that accepts gzip",
+  ...needs("net"),
+  fn: async () => {
+    const files = Object.fromEntries(Array.from({ length: 100 }, (_, index) => [`trip/${index}.jpg`, `${index}`]));
+    await using site = await openSite({}, files);
+    for (const target of ["/_ring/folder.json?name=trip/", "/_ring/files.json"]) {
+      const plain = await site.ask(target);
+      const packed = await site.ask({ target, headers: { "Accept-Encoding": "br, gzip" } });
+      assertEquals([plain, packed].map((answer) => answer.header("content-encoding")), [undefined, "gzip"]);
+      assertEquals(gunzipSync(packed.body).toString(), plain.text);
+      assert(packed.body.length < plain.body.length / 3, `${packed.body.length} of ${plain.body.length} bytes`);
     }
   },
 });
