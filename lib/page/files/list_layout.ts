@@ -79,6 +79,8 @@ export class ListLayout {
     // Tiles are squares.
     this.#heights = { line: isTiled ? width / columns : numberOf("--row"), heading: numberOf("--heading") };
     this.#lines = linesOf(this.#length = length, { columns, starts });
+    // For its container queries, WebKit lays the tiles out once without the new ones, and scrolls up if that is shorter.
+    this.#body.parentElement?.style.setProperty("min-height", isTiled ? `${this.topOf(length)}px` : "");
     if (this.#body.childElementCount === 0 && length > firstEntries) {
       requestAnimationFrame(() => setTimeout(renderAgain));
       return this.range = { first: 0, end: firstEntries };

@@ -11,9 +11,13 @@ export const withinMs = 60_000;
 export class Tab {
   constructor(readonly driver: Driver, readonly engine: string) {}
 
-  /** Opens a page, waits until its script has started, and collects its errors from then on. */
   async open(url: string): Promise<void> {
     await this.driver.go(url);
+    await this.waitForStart();
+  }
+
+  /** Waits until the script of the page has started, and collects its errors from then on. */
+  async waitForStart(): Promise<void> {
     await this.waitUntil(`all("#too-old").length === 0 && all("#theme").length`);
     await this.value(`{
       window.errors = [];
@@ -118,9 +122,9 @@ export class Tab {
     assertEquals(await this.value("errors"), []);
   }
 
-  async shoot(name: string): Promise<void> {
+  async shoot(name: string, widths = [390, 1440, 1200]): Promise<void> {
     const folder = Deno.env.get("SCREENSHOTS");
-    for (const width of folder === undefined ? [] : [390, 1440, 1200]) {
+    for (const width of folder === undefined ? [] : widths) {
       await this.driver.resize(width, 800);
       await this.waitUntil(`innerWidth === ${width} && all("tbody img").every((tile) => tile.naturalWidth > 0)`);
       await Deno.writeFile(`${folder}/${name}-${width}-${this.engine}.png`, await this.driver.screenshot());

@@ -6,14 +6,15 @@
  * at home. If `SCREENSHOTS` names a folder, it gets pictures of the owner's and the guest's page at three widths.
  */
 import { assertEquals } from "@std/assert";
-import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../support/eventually.ts";
 import { launchBrowser } from "../browser/browser.ts";
 import { takePhoto } from "../browser/camera.ts";
+import { saveSecret, secret, secretFlags, siteFlags } from "../browser/owner.ts";
 import { Machine } from "../ring_process.ts";
 import { startHttp2Site } from "../web/http2_site.ts";
 import { pageOrigin } from "../web_front.ts";
 import { openChromium, openFirefox, openWebKit } from "./drivers.ts";
+import { makeLongAlbum, scrollLongAlbum } from "./long_album.ts";
 import { greenPdf } from "./pdf.ts";
 import { Tab, withinMs } from "./tab.ts";
 
@@ -27,8 +28,9 @@ Deno.test({
     await execute("ip", "link", "set", "lo", "up");
     await execute("ip", "address", "add", `${ip}/32`, "dev", "lo");
     await using machine = await Machine.create();
-    const secret = Secret.generate();
-    await Deno.writeTextFile(machine.path("secret"), secret, { mode: 0o600 });
+    await saveSecret(machine);
+    const longFlags = [...secretFlags, ...siteFlags, "--port", "4060", "--memory"];
+    const longAlbum = await makeLongAlbum(pageOrigin(await machine.startServer(longFlags, { ip })));
     const { files, late } = await makeFiles(machine);
     for (const [name, open] of Object.entries({ Chromium: openChromium, Firefox: openFirefox, WebKit: openWebKit })) {
       if (Deno.args.length > 0 && !Deno.args.includes(name)) continue;
@@ -50,10 +52,15 @@ Deno.test({
           withinMs,
         });
       });
+      await test.step(`5,000 photos on a phone, in ${name}`, async () => {
+        await using stack = new AsyncDisposableStack();
+        await Deno.mkdir(machine.path(`${name}.phone`));
+        await scrollLongAlbum(new Tab(await open({ home: machine.path(`${name}.phone`), stack }), name), longAlbum);
+      });
       await test.step(`in ${name}`, async () => {
         await using stack = new AsyncDisposableStack();
         const clock = machine.path(`${name}.clock`);
-        const flags = ["--secret-file", "secret", "--data", `${name}.data`];
+        const flags = [...secretFlags, ...siteFlags, "--data", `${name}.data`];
         const server = await machine.startServer(flags, { ip, env: await withClock(clock) });
         stack.defer(async () => void await server.stop("SIGTERM"));
         const origin = pageOrigin(server);
@@ -70,7 +77,6 @@ Deno.test({
         await openForwarded(tab, addresses);
         await renameAlbum(tab, { origin, guest, photo: late });
         await endLogin(tab, { origin, secret, photo: late });
-        await machine.run(["private", "Taxes/", ...server.clientFlags, "--secret-file", "secret"]);
         await readPdf(tab, { origin, secret });
         await openDisguisedPages(tab, { origin, secret });
         await movePhoto(tab, { origin, secret, photo: late, film: machine.path("MOV_1.mp4") });
@@ -111,11 +117,14 @@ async function walkAsOwner(
   tab: Tab,
   { origin, secret, files }: { origin: string; secret: string; files: readonly string[] },
 ): Promise<string> {
-  await tab.open(`${origin}/_ring/#/files/Summer%20in%20${tab.engine}/`);
+  await tab.driver.go(`${origin}/_ring/#/files/Summer%20in%20${tab.engine}/`);
   assertEquals(await tab.value("isSecureContext"), false);
-  await tab.waitUntil(`all("body.shut-out").length && !/server/i.test(document.body.innerText)`);
+  // With a site folder, a visitor gets only a form. The address keeps its folder.
+  await tab.click("#secret");
   await tab.shoot("visitor");
-  await tab.logIn(secret);
+  await tab.driver.type(secret);
+  await tab.click("form .primary");
+  await tab.waitForStart();
   await tab.waitUntil(`all("body.owner").length && text("#files").includes("This folder is empty")`);
   await tab.add(files.slice(0, -1));
   await tab.waitUntil(`all("tbody img").filter((tile) => tile.naturalWidth > 0).length === 7`);
