@@ -1,6 +1,6 @@
 /** An album as its guests and its owner see it: days, tiles with two files, the viewer, and what is shared. */
 import { assert, assertEquals } from "@std/assert";
-import { film, jpeg } from "../../files/photos/samples.ts";
+import { film, jpeg, png } from "../../files/photos/samples.ts";
 import { eventually } from "../../support/eventually.ts";
 import { chosenFile, startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
@@ -189,5 +189,41 @@ Deno.test({
     await page.evaluate('Object.defineProperty(film, "videoWidth", { value: 160 }).dispatchEvent(new Event("resize"))');
     assertEquals(await page.locator("#viewer-stage video").count(), 1);
     assertEquals(await page.textContent("#viewer-stage"), "");
+  },
+});
+
+Deno.test({
+  name: "in the dark theme, a black logo stands out from its transparent parts: in a tile, the viewer and the panel",
+  ...needsBrowser(),
+  fn: async () => {
+    await using album = await startAlbum();
+    const logo = png([200, 200], (x, y) => [0, 0, 0, Math.hypot(x - 100, y - 100) < 60 ? 0 : 255]);
+    for (const number of [1, 2, 3, 4]) await album.ask(`PUT www/${number}.png`, logo);
+    await using owner = await openAsOwner(await openBrowser(), album);
+    const { page } = owner;
+    await page.emulateMedia({ colorScheme: "dark" });
+    /** Asserts that the middle of a picture is grey on the screen, so that white would be visible there, too. */
+    const assertGrey = async (selector: string) => {
+      await eventually(() =>
+        page.locator(selector).evaluate((image) => "naturalWidth" in image && !!image.naturalWidth)
+      );
+      const shot = (await page.locator(selector).screenshot({ animations: "disabled" })).toString("base64");
+      const brightness = await page.evaluate<number>(`(async () => {
+        const image = Object.assign(new Image(), { src: "data:image/png;base64,${shot}" });
+        await image.decode();
+        const pen = document.createElement("canvas").getContext("2d");
+        pen.drawImage(image, -Math.round(image.width / 2), -Math.round(image.height / 2));
+        return pen.getImageData(0, 0, 1, 1).data[1];
+      })()`);
+      assert(brightness > 100 && brightness < 180, `${selector}: ${brightness}`);
+    };
+    await owner.go("www/");
+    await assertGrey("a[title='1.png'] img");
+    await page.click("a[title='1.png']");
+    await assertGrey(".frame img:only-child");
+    await page.click("#viewer-close");
+    await page.click("#files-tiles");
+    await page.click("a[title='2.png']");
+    await assertGrey(".preview img");
   },
 });
