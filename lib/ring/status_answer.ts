@@ -12,6 +12,8 @@ export interface ListedMember extends Member {
   readonly name?: string;
   /** The version of its program, if the server that answers has asked it. */
   readonly version?: string;
+  /** The root of its web UI, if that has an origin of its own, and the server that answers has asked it. */
+  readonly page?: string;
   /** The server that has passed on the last connection to it, if there was one. */
   readonly relay?: string;
 }

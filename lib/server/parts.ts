@@ -156,6 +156,7 @@ export class ServerParts {
     this.#names = new ServerNames({
       self: store.id,
       name: options.name,
+      hasPage: () => this.backend.page !== undefined,
       folder,
       jobs,
       dialler,

@@ -13,6 +13,8 @@ export interface Member {
   address: string;
   position: string;
   web?: string;
+  /** The root of its web UI, if that is not at `web`. */
+  page?: string;
   /** The name by which people know it. */
   name?: string;
   /** The server through which the page's server reaches it. */

@@ -70,7 +70,7 @@ function serversOf(ring: Ring, silentSince: number | undefined): ListedFacts[] {
   const usualMs = answers[Math.floor((answers.length - 1) / 2)] ?? 0;
   const ownAheadMs = ring.numbersOf(ownId)?.aheadMs ?? 0;
   return [...members.slice(start), ...members.slice(0, start)].map((member) => {
-    const { id, address, web, relay } = member;
+    const { id, address, web, page = web, relay } = member;
     const way = relay === undefined ? isHidden(address) && "only connects out" : `through ${relay}`;
     const isOwn = id === ownId;
     // The other servers notice later that this one is silent. If none answers, the last list is not true any more.
@@ -98,7 +98,7 @@ function serversOf(ring: Ring, silentSince: number | undefined): ListedFacts[] {
       holding: holding?.text,
       ...(way && { way }),
       ...(since === undefined ? {} : { since }),
-      ...(web === undefined || !hasPage ? {} : { href: ringUrl(web) }),
+      ...(page === undefined || !hasPage ? {} : { href: ringUrl(page) }),
       ...(isCounted ? { share: Math.min(1, numbers.files / most) } : {}),
       ...(answerMs === undefined ? {} : { answerMs }),
       ...(aheadMs === undefined ? {} : { aheadMs: aheadMs - ownAheadMs }),

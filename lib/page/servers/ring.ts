@@ -200,6 +200,14 @@ export class Ring {
     return [...live.slice(start), ...live.slice(0, start)];
   }
 
+  /**
+   * The other live servers to which the page may send its tickets. In the network of this browser, another machine may
+   * have the address of a hidden server.
+   */
+  get reachable(): Member[] {
+    return this.circle.filter(({ id, address }) => id !== this.ownId && !isHidden(address));
+  }
+
   /** The latest numbers of a server. */
   numbersOf(id: string): Numbers | undefined {
     return this.#numbers.get(id);
@@ -368,8 +376,8 @@ export class Ring {
     const previous = this.members;
     const listed = new Map(this.status?.members?.map((member) => [member.id, member]));
     this.members = mergeLists(this.#lists.values()).map((member) => {
-      const { name = member.name, relay } = listed.get(member.id) ?? {};
-      return { ...member, ...(name !== undefined && { name }), ...(relay && { relay }) };
+      const { name = member.name, relay, page } = listed.get(member.id) ?? {};
+      return { ...member, ...(name !== undefined && { name }), ...(relay && { relay }), ...(page && { page }) };
     });
     this.#noteGone(previous);
     this.#follow();
@@ -387,12 +395,8 @@ export class Ring {
 
   /** Opens streams to all live servers that accept this page, and always to the one that it came from. */
   #follow(): void {
-    const heard = this.status === undefined || this.properHref !== "" ? [] : this.circle;
-    // In the network of this browser, another machine may have the address of a hidden server, and would get the
-    // ticket.
-    const others = heard.flatMap(({ id, web, address }) =>
-      web === undefined || id === this.ownId || isHidden(address) ? [] : [new URL(web).href]
-    );
+    const heard = this.status === undefined || this.properHref !== "" ? [] : this.reachable;
+    const others = heard.flatMap(({ web }) => web === undefined ? [] : [new URL(web).href]);
     const wanted = [home, ...others];
     for (const web of this.#lists.keys()) {
       if (wanted.includes(web)) continue;

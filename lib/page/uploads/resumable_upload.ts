@@ -65,7 +65,8 @@ export class Route {
 
   /** @param web a server that has failed; another upload may have left it already */
   leave(web: string): void {
-    const webs = [home, ...this.#findOthers().webs];
+    // Servers that share a domain have the same address.
+    const webs = [...new Set([home, ...this.#findOthers().webs.map((other) => new URL(other).href)])];
     if (web === this.web) this.web = webs[webs.indexOf(web) + 1] ?? home;
   }
 }

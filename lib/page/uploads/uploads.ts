@@ -55,9 +55,9 @@ export class Uploads {
   #ring;
   #onDone;
   #route = new Route(() => {
-    const { members, ownId, status } = this.#ring;
-    const others = members.filter((member) => isLive(member) && member.id !== ownId);
-    return { webs: others.flatMap(({ web }) => web ?? []), ticket: status?.uploadTicket };
+    const { reachable, status } = this.#ring;
+    // The address of a site refuses uploads.
+    return { webs: reachable.flatMap(({ web, page = web }) => page ?? []), ticket: status?.uploadTicket };
   });
   #waiting: Job[] = [];
   /** The rows of the running requests, each with the reason why it waits, if it does. */
@@ -111,7 +111,9 @@ export class Uploads {
   async add(files: readonly NamedFile[], note: string = ""): Promise<void> {
     const [first] = files;
     if (first === undefined) return;
-    if (this.#ring.status === undefined) await this.#ring.loadStatus();
+    // The status has the addresses of the other servers, and these may have changed.
+    const loading = this.#ring.loadStatus();
+    if (this.#ring.status === undefined) await loading;
     if (this.#total.left === 0) {
       this.#total = new UploadTotal();
       this.#command = beginCommand(`put ${first.name}${files.length > 1 ? " …" : ""}`);

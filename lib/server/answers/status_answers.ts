@@ -59,7 +59,7 @@ export class StatusAnswers {
       id: this.#store.id,
       address,
       members: this.#driver.members.filter(({ status }) => status !== "forgotten").map((member) =>
-        names.withName(routes?.withWay(member) ?? member)
+        names.withPage(names.withName(routes?.withWay(member) ?? member))
       ),
       ...optional("sites", withSite(this.#options.sites)),
       ...(page === undefined ? {} : { page }),

@@ -1,15 +1,19 @@
 /**
- * Server names: finds out the names (`--name`) and the versions of the other servers.
+ * Server names: finds out the names (`--name`), the versions and the web UI's addresses of the other servers.
  *
  * The ring itself does not need names, so its messages and files have none. A server that has a name asks each member
  * for its STATUS, once in each incarnation of that member. The answer has the member's name, and the names that it has
  * learned: so a server that starts learns the names of servers that are down. Older servers answer without names.
+ *
+ * A server whose web UI has an origin of its own asks, too: a member's record has only the address of its site, which
+ * refuses uploads. A member learns that the ring separates the two while it catches up, so it is asked again afterwards.
  *
  * The names are saved in `server-names.json` in the data folder: in a ring of two, no other server knows that of a dead one.
  */
 import metadata from "../../../deno.json" with { type: "json" };
 import { parseFields } from "../../protocol/wire/frame.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
+import { isHidden } from "../../ring/address.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { ListedMember } from "../../ring/request.ts";
 import { logger } from "../../runtime/log.ts";
@@ -25,8 +29,10 @@ const log = logger("server");
 /** Dependencies and settings of {@linkcode ServerNames}. */
 export interface ServerNamesOptions {
   readonly self: MemberId;
-  /** The name of this server. Without one, it asks for no names. */
+  /** The name of this server. Without one, it shows no names. */
   readonly name: string | undefined;
+  /** Whether the web UI of this server has an origin of its own. */
+  readonly hasPage: () => boolean;
   /** The data folder, if the server has one. */
   readonly folder?: string | undefined;
   readonly jobs: Jobs;
@@ -38,19 +44,20 @@ export interface ServerNamesOptions {
 /** The name of another server. */
 interface Known {
   readonly name: string | undefined;
-  /** The incarnation in which that server has answered; absent if a third server has sent the name. */
-  readonly incarnation?: number;
+  /** The state in which that server has answered; absent if a third server has sent the name. */
+  readonly state?: string;
   readonly version?: string;
+  readonly page?: string | undefined;
 }
 
 /** The names of the servers of one ring, as one server knows them. */
 export class ServerNames implements Job {
-  readonly purpose = "learn the names of the other servers";
+  readonly purpose = "learn the names and addresses of the other servers";
   readonly retryMs = 10_000;
   readonly #options: ServerNamesOptions;
   readonly #known = new Map<MemberId, Known>();
-  /** Whether the circle has changed since the members were read, or one of them has not answered. */
-  #isDue = false;
+  /** Whether the circle has changed since the members were read. */
+  #hasChanged = false;
   readonly #path: string | undefined;
   /** The text of the file. */
   #saved: string;
@@ -74,35 +81,51 @@ export class ServerNames implements Job {
     return { ...member, ...(name !== undefined && { name }), ...(version !== undefined && { version }) };
   }
 
+  /** Adds the address of its web UI to another member, if that has an origin of its own. */
+  withPage(member: ListedMember): ListedMember {
+    const { page } = this.#known.get(member.id) ?? {};
+    return page === undefined || !this.#options.hasPage() ? member : { ...member, page };
+  }
+
   /** Asks the live members whose names may have changed. Call this whenever the circle changes. */
   refresh(): void {
-    this.#isDue = this.#options.name !== undefined;
+    this.#hasChanged = this.#options.name !== undefined;
     void this.#options.jobs.wakeEarly(this);
   }
 
   isDue(): boolean {
-    return this.#isDue;
+    return this.#hasChanged || this.#options.members().some((member) => this.#needsAnswer(member));
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    this.#isDue = false;
+    this.#hasChanged = false;
     const members = this.#options.members();
     if (members.length === 0) return;
     const ids = new Set(members.map(({ id }) => id));
     for (const id of this.#known.keys()) if (!ids.has(id)) this.#known.delete(id);
     const failures: string[] = [];
     for (const member of members) {
-      const isKnown = this.#known.get(member.id)?.incarnation === member.incarnation;
-      if (signal.aborted || member.id === this.#options.self || !isLive(member) || isKnown) continue;
+      if (signal.aborted || !this.#needsAnswer(member)) continue;
       await this.#ask(member).catch((error) => failures.push(`${member.address} does not answer: ${String(error)}`));
     }
     this.#save();
-    if (failures.length === 0) return;
-    this.#isDue = true;
-    throw new Error(failures.join("; "));
+    if (failures.length > 0) throw new Error(failures.join("; "));
+  }
+
+  #needsAnswer(member: Member): boolean {
+    const { self, name, hasPage } = this.#options;
+    const isWanted = name !== undefined || (hasPage() && member.web !== undefined && !isHidden(member.address));
+    return isWanted && member.id !== self && isLive(member) &&
+      this.#known.get(member.id)?.state !== this.#stateOf(member);
+  }
+
+  /** Changes whenever the answer of a member may change. */
+  #stateOf({ incarnation, status }: Member): string {
+    return [incarnation, status === "joining", this.#options.hasPage()].join();
   }
 
   #save(): void {
+    if (this.#options.name === undefined) return;
     const text = JSON.stringify(Object.fromEntries(this.#known.entries().map(([id, { name }]) => [id, name])));
     if (this.#path === undefined || text === this.#saved) return;
     try {
@@ -113,11 +136,13 @@ export class ServerNames implements Job {
     }
   }
 
-  async #ask({ id, address, incarnation }: Member): Promise<void> {
+  async #ask(member: Member): Promise<void> {
+    const [{ id, address }, state] = [member, this.#stateOf(member)];
     const answer = await this.#options.dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax });
     if (answer?.type !== "STATUS") throw new Error("It has sent no status");
+    const { version, page } = answer;
     for (const { id: other, name } of answer.members) {
-      if (other === id && answer.id === id) this.#known.set(id, { name, incarnation, version: answer.version });
+      if (other === id && answer.id === id) this.#known.set(id, { name, state, version, page });
       else if (name !== undefined && !this.#known.has(other)) this.#known.set(other, { name });
     }
   }

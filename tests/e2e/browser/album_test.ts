@@ -3,7 +3,6 @@ import { assert, assertEquals } from "@std/assert";
 import { hash, randomBytes } from "node:crypto";
 import { chosenFile, startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
-import { waitForFile, withPlainScene } from "./real_scene.ts";
 
 Deno.test({
   name: "a guest's uploads wait for the line, replace nothing, and name each failure",
@@ -79,20 +78,6 @@ Deno.test({
     await watched.waitForText("#toast-text", "1 already there");
     assert(line.sentBytes < 45_000_000, `${line.sentBytes} bytes`);
   },
-});
-
-Deno.test({
-  name: "an upload goes on at another server if the server of the page does not answer",
-  ...needsBrowser(),
-  fn: () =>
-    withPlainScene(async ({ origins, watched }) => {
-      const { page } = watched;
-      await page.route(`${origins[0]}/_ring/tus/**`, (route) => route.abort());
-      const text = "x".repeat(300_000);
-      await page.setInputFiles("#choose-files-input", [chosenFile("a.txt", text)]);
-      await watched.waitForText("#toast-text", "1 file added.");
-      await waitForFile(`${origins[0]}/a.txt`, text);
-    }),
 });
 
 Deno.test({

@@ -108,7 +108,7 @@ for (const [layout, withScene] of bothScenes) {
       `${layout}, if the server that served the page is killed, the page reports it, and shows the events of the others`,
     ...needsBrowser(),
     fn: () =>
-      withScene(async ({ servers, origins, sites, watched }) => {
+      withScene(async ({ servers, origins, watched }) => {
         const { page } = watched;
         watched.forgive(origins[0]!);
         await servers[0]!.stop("SIGKILL");
@@ -116,7 +116,7 @@ for (const [layout, withScene] of bothScenes) {
         const links = await page.locator("#state .buttons a").evaluateAll((all) =>
           all.map((link) => link.getAttribute("href"))
         );
-        assertEquals([...links].sort(), sites.slice(1).map((origin) => `${origin}/_ring/`).sort());
+        assertEquals([...links].sort(), origins.slice(1).map((origin) => `${origin}/_ring/`).sort());
         await putAsOwner(`${origins[1]}/later.txt`, "later");
         await watched.waitForText("#picture .centre", "1");
         watched.assertNoComplaint();

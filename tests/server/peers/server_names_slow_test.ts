@@ -6,6 +6,7 @@ import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { isServerName } from "../../../lib/protocol/wire/server_name.ts";
 import type { RunningServer } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
+import type { WebOptions } from "../../../lib/web/web_options.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithNet } from "../../support/permission.ts";
@@ -18,13 +19,13 @@ const timeoutMs = 20_000;
 /** Starts a server that stops with the stack. */
 async function start(
   stack: AsyncDisposableStack,
-  { name, after, folder }: { name?: string; after?: RunningServer; folder?: string },
+  { name, after, folder, web }: { name?: string; after?: RunningServer; folder?: string; web?: WebOptions },
 ): Promise<RunningServer> {
   const server = await startServer({
     ip,
     port: 0,
     secret,
-    web: { port: 0 },
+    web: { port: 0, ...web },
     ...(name !== undefined && { name }),
     ...(folder !== undefined && { dataDirectory: () => folder }),
     ...(after !== undefined && { previous: after.address }),
@@ -86,6 +87,21 @@ testWithNet("people with a key for a folder get no names of servers", async () =
     return (await answer.text()).includes("attic");
   };
   assertEquals([await isNamedFor(secretText), await isNamedFor(password)], [true, false]);
+});
+
+testWithNet("servers with a site folder learn the address of each other's web UI, also without names", async () => {
+  await using stack = new AsyncDisposableStack();
+  const first = await start(stack, { web: { site: "www/" } });
+  const second = await start(stack, { after: first, web: { pageUrl: "https://ui.example/" } });
+  const waitForPages = ({ address }: RunningServer, expected: string) =>
+    eventually(async () => {
+      const headers = { "Authorization": `Bearer ${secretText}` };
+      const { members } = await (await fetch(`http://${address}/_ring/status.json`, { headers })).json();
+      return members.flatMap(({ page }: { page?: string }) => page ?? []).join() === expected;
+    }, { what: expected });
+  await waitForPages(first, "https://ui.example/");
+  await waitForPages(second, `http://${first.address}/`);
+  assertEquals(await namesAt(first), "? ?");
 });
 
 Deno.test("the name of a server is a short text with a letter", () => {
