@@ -35,6 +35,7 @@ import { fileRoute, followRename, parts, readRoute } from "./route.ts";
 import { Selection } from "./files/selection.ts";
 import { describeState, type PageState } from "../status/state.ts";
 import { StateView } from "./servers/state_view.ts";
+import { showUpgrade } from "./servers/upgrade_notice.ts";
 import { startTheme } from "./shared/theme.ts";
 import { confirmStart } from "./shared/too_old.ts";
 import { Toast } from "./controls/toast.ts";
@@ -360,6 +361,7 @@ function handleMembers(members: readonly Member[], previous: readonly Member[]):
   if (previous.length > 0 && states[0] !== states[1]) history?.refresh();
   showRing();
   showElsewhere();
+  showUpgrade(ring.status?.version);
   if (followLink(ring.status)) showRoute();
   files.areReadable = !lacksFiles(ring.status);
   files.site = ring.status?.site;

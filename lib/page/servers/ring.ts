@@ -148,6 +148,8 @@ export class Ring {
 
   start(): void {
     this.#streams.follow([home]);
+    // Otherwise the stream causes this request. A hidden tab has to know the release that it came from.
+    if (this.isAsleep) this.loadStatus();
   }
 
   /** Listens again after a login: a stream from before has no events about private files. */

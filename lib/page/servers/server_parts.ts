@@ -57,7 +57,7 @@ export class ServerParts {
 
   /** Sends a notification if the ring has a new problem. */
   notify(): void {
-    this.#notifications?.look(this.#ring);
+    if (!this.#ring.isAsleep) this.#notifications?.look(this.#ring);
     this.#ring.staysAwake = this.#notifications?.isOn ?? false;
   }
 }

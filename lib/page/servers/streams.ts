@@ -1,6 +1,9 @@
 /**
  * Streams of events (Server-Sent Events) from all servers. The page needs all of them because each server reports only
  * its own messages. So the page also continues to work when the server that it came from stops.
+ *
+ * Over HTTP/1.1, a browser has only six connections to a server for all its tabs, and each stream occupies one. So a
+ * hidden tab closes its streams as soon as another tab opens them. One tab may keep them, for notifications.
  */
 import type { Member } from "../../status/members.ts";
 import { home, ringUrl } from "../addresses.ts";
@@ -20,10 +23,7 @@ const silentMs = 5000;
 /** How often silent streams are looked for, in milliseconds. */
 const lookMs = 1000;
 
-/**
- * How long a hidden page keeps its streams open, in milliseconds. Then it closes them for other tabs, because browsers
- * allow only six connections to a server.
- */
+/** How long a hidden page keeps its streams open if no other tab needs them, in milliseconds. */
 const hiddenMs = 30_000;
 
 /** The most streams that are open at the same time. */
@@ -55,11 +55,16 @@ export class Streams {
   #handlers;
   #streams = new Map<string, Stream>();
   #hiding: ReturnType<typeof setTimeout> | undefined;
-  #isAsleep = false;
+  #isAsleep = document.hidden;
+  /** A tab sends a message when it becomes visible. */
+  #tabs = new BroadcastChannel("ring-tabs");
+  /** Whether another tab has become visible after this one. */
+  #isReplaced = false;
   /** When silent streams were looked for last, and whether that was late. */
   #looked = { at: Date.now(), isLate: false };
-  /** Whether the streams stay open while the page is hidden. */
-  staysAwake = false;
+  /** Present while this tab has the lock for staying awake, or waits for it. */
+  #lockRequest: AbortController | undefined;
+  #hasLock = false;
   #ticket;
 
   /** @param ticket lets the page connect to the other servers; empty in a ring without a secret */
@@ -67,7 +72,23 @@ export class Streams {
     this.#handlers = handlers;
     this.#ticket = ticket;
     document.addEventListener("visibilitychange", () => this.#handleVisibility());
+    this.#tabs.onmessage = () => {
+      this.#isReplaced = true;
+      if (document.hidden) this.#sleep();
+    };
+    this.#handleVisibility();
     setInterval(() => this.#endSilent(), lookMs);
+  }
+
+  /**
+   * @param value whether the streams should stay open while the page is hidden. Of all tabs that want this, only one
+   *   does. It needs a secure context, as notifications do
+   */
+  set staysAwake(value: boolean) {
+    if (value === (this.#lockRequest !== undefined)) return;
+    this.#lockRequest?.abort();
+    this.#lockRequest = value ? new AbortController() : undefined;
+    if (this.#lockRequest !== undefined) this.#stayAwake(this.#lockRequest.signal);
   }
 
   /** Whether the streams are closed while the page is hidden. */
@@ -114,18 +135,35 @@ export class Streams {
 
   #handleVisibility(): void {
     clearTimeout(this.#hiding);
-    if (document.hidden) this.#hiding = setTimeout(() => this.#sleep(), hiddenMs);
-    else if (this.#isAsleep) this.#wake();
+    if (document.hidden) {
+      this.#hiding = setTimeout(() => this.#sleep(), this.#isReplaced ? 0 : hiddenMs);
+      return;
+    }
+    this.#isReplaced = false;
+    this.#tabs.postMessage("visible");
+    this.#wake();
+  }
+
+  /** Waits for the lock, and keeps the streams open until the signal aborts. A tab that is closed frees its lock. */
+  #stayAwake(signal: AbortSignal): void {
+    navigator.locks.request("ring-awake", async () => {
+      if (signal.aborted) return;
+      this.#hasLock = true;
+      this.#wake();
+      await new Promise((resolve) => signal.addEventListener("abort", resolve));
+      this.#hasLock = false;
+    });
   }
 
   #sleep(): void {
-    if (this.staysAwake) return;
+    if (this.#hasLock || this.#isAsleep) return;
     this.#isAsleep = true;
     for (const stream of this.#streams.values()) stream.close();
     this.#handlers.onSleep();
   }
 
   #wake(): void {
+    if (!this.#isAsleep) return;
     this.#isAsleep = false;
     for (const stream of this.#streams.values()) stream.open();
     this.#handlers.onWake();
