@@ -3,9 +3,10 @@ import { assert, assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
 import { eventually } from "../../support/eventually.ts";
 import { Machine } from "../ring_process.ts";
-import { webOrigin } from "../web_front.ts";
+import { pageOrigin, webOrigin } from "../web_front.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { takenAt, takePhoto } from "./camera.ts";
+import { fetchAsOwner, loginLink, saveSecret, secretFlags, siteFlags } from "./owner.ts";
 import { withScene } from "./scene.ts";
 import { WatchedPage } from "./watched_page.ts";
 
@@ -81,9 +82,10 @@ Deno.test({
   ...needsBrowser(),
   fn: async () => {
     await using machine = await Machine.create();
-    const kitchen = await machine.startServer(["--name", "kitchen"]);
-    const attic = await machine.startServer(["--name", "attic", "--prev-port", `${kitchen.port}`]);
-    const url = `${webOrigin(kitchen)}/_ring/`;
+    await saveSecret(machine);
+    const kitchen = await machine.startServer([...secretFlags, ...siteFlags, "--name", "kitchen"]);
+    const attic = await machine.startServer([...secretFlags, "--name", "attic", "--prev-port", `${kitchen.port}`]);
+    const url = await loginLink(pageOrigin(kitchen));
     await using watched = await WatchedPage.open(await openBrowser(), url, phone);
     const { page } = watched;
     await watched.waitForText("#state h1", "Both servers");
@@ -106,9 +108,9 @@ Deno.test({
     await page.fill("#question-input", "trip");
     await page.keyboard.press("Enter");
     await watched.waitForText("#toast-text", "2 files added.");
-    const answer = await fetch(`${webOrigin(attic)}/trip/Oma%20%26%20ich.jpg`);
+    const answer = await fetchAsOwner(`${pageOrigin(attic)}/trip/Oma%20%26%20ich.jpg`);
     assertEquals(await answer.bytes(), new Uint8Array(buffer));
-    const { files } = await (await fetch(`${webOrigin(attic)}/_ring/files.json`)).json();
+    const { files } = await (await fetchAsOwner(`${pageOrigin(attic)}/_ring/files.json`)).json();
     const dates = files.map(({ modified }: { modified: string }) => modified);
     assertEquals(dates, [takenAt.toISOString(), takenAt.toISOString()]);
 
