@@ -92,7 +92,7 @@ function stateMetrics(backend: Backend, now: number): Metric[] {
       gauge("ring_log_bytes", "Bytes in the log of changes.", pastBytes.log),
     ]),
     gauge("ring_members", "Servers on the list, by status.", byStatus),
-    gauge("ring_ready", "Whether this server is a full copy.", isReady ? 1 : 0),
+    gauge("ring_ready", "Whether this server has caught up with the live servers.", isReady ? 1 : 0),
     gauge("ring_disk_full", "Whether the disk has no room for files.", readOnly ? 1 : 0),
     gauge("ring_uptime_seconds", "Seconds since the start of this server.", uptime),
     ...(certifiedUntil === undefined ? [] : [
