@@ -40,7 +40,7 @@ Deno.test({
 
     await step("a held Enter does not confirm the question that it has opened", async () => {
       await page.click("#bin-open");
-      await watched.waitForText("dialog.bin", "1 deleted file");
+      await watched.waitForText("dialog.bin", "Today");
       await page.getByRole("button", { name: "Empty" }).focus();
       await page.keyboard.down("Enter");
       await watched.waitForText("#question-title", "for good");
@@ -85,8 +85,8 @@ Deno.test({
           replaceState.apply(history, parts);
         };
       }`);
-      await page.click(".tiles a[title='a.png']");
-      await page.evaluate(`for (const key of [...Array(100).fill(["Right", "Left"]).flat(), "Right"]) {
+      await page.click(".tiles a[title='c.png']");
+      await page.evaluate(`for (const key of [...Array(100).fill(["Right", "Left"]).flat(), "Left"]) {
         document.dispatchEvent(new KeyboardEvent("keydown", { key: "Arrow" + key, repeat: true }));
       }`);
       assertEquals(await page.getAttribute(".frame img:last-child", "alt"), "b.png");
