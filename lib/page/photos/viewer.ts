@@ -28,7 +28,7 @@ const turnMsMax = 10_000;
 
 /**
  * The shortest time between two changes of the address, in milliseconds. Safari throws an error after 100 changes in
- * 30 seconds, and other browsers have limits, too.
+ * 10 seconds, and other browsers have limits, too.
  */
 const addressMs = 400;
 
