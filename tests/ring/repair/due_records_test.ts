@@ -8,7 +8,7 @@ import { awaitedBytesMax } from "../../../lib/ring/replication/reads.ts";
 import { writeTimeoutMs } from "../../../lib/ring/replication/writes.ts";
 import { stampZero } from "../../../lib/ring/stamp.ts";
 import { envelope, inRing, inRingWith, last, Server } from "../harness.ts";
-import { comeBack, everywhere, report } from "../replication/replication_harness.ts";
+import { comeBack, everywhere, forward, report, write } from "../replication/replication_harness.ts";
 import { circleOf, idOf, memberOf, putOf, recordOf, stampAt, tombstoneOf } from "../sample.ts";
 import { page } from "./repair_harness.ts";
 import { claim, fetching, first, hasSite, inFirstRound, miss, receive, withSite } from "./site_harness.ts";
@@ -89,6 +89,27 @@ Deno.test("a visitor of an unchanged page waits for no body and no other server"
   assertEquals(server.answerTo(server.ask({ type: "GET", item: "www/a" }))?.status, 200);
   assertEquals([fetching(server), server.sent("FORWARD")], [["www/photo"], []]);
 });
+
+for (
+  const { name, isGone, stays } of [
+    { name: "www/a", isGone: true, stays: true },
+    { name: "www/a", isGone: false, stays: false },
+    { name: "www/_headers", isGone: true, stays: false },
+  ]
+) {
+  const title = `${name} ${stays ? "stays" : "is replaced"} if its upload breaks off`;
+  Deno.test(`${title}, and the sender is ${isGone ? "gone" : "live"}`, () => {
+    const server = withSite();
+    server.disk.add(recordOf(name, "old", { stamp: older }));
+    forward(server, write(server, photoOf(name), { upload: "upload 1" }));
+    if (isGone) {
+      server.answering.delete("C");
+      server.learn("C", memberOf("C", { status: "left" }));
+    }
+    server.fetched(last(server.jobs("fetch")), false);
+    assertEquals(newest(server, name), stays ? older : newer);
+  });
+}
 
 Deno.test("permissions are fetched first, then pages, then media, and of each the smallest first", () => {
   const large = (name: string, size: number) => fileOf(name, { size: windowBytes + size });

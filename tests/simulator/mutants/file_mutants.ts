@@ -153,9 +153,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a server that has stored one of several writes reports all as stored",
     file: "lib/ring/replication/writes.ts",
-    find: 'if (result.status === "failed") failures.push({ write: record, records: result.firstFiles });',
-    replace:
-      'if (result.status === "failed") failures.push({ write: record, records: result.firstFiles }); else failures.length = 0;',
+    find: "isCutOff ? [] : result.firstFiles });\n        }",
+    replace: "isCutOff ? [] : result.firstFiles });\n        } else failures.length = 0;",
   },
   {
     name: "a creator that has stored one of several writes counts all as stored",
