@@ -458,7 +458,7 @@ async function takeBack(chosen: readonly string[]): Promise<void> {
   const context = contextNow();
   const found = await (await loadParts())?.findBundles(chosen, context);
   if (found === undefined) return;
-  if ("error" in found) return toast.show(`Not taken back: ${found.error}`);
+  if ("error" in found) return toast.show(`Not undone: ${found.error}`);
   await uploads?.takeBack(found.bundles.flat());
 }
 
@@ -541,7 +541,7 @@ function bringBack(name: string, version: Pick<Version, "written" | "stamp" | "n
 function undo(command: string, { isUndo = false, onUndo }: Pick<Done, "isUndo" | "onUndo"> = {}): void {
   actions.run({ text: isUndo ? "Redoing" : "Undoing", subjects: [command] }, async () => {
     await startOwnerParts();
-    if (history === undefined) showDone({ text: "Not taken back: the server did not answer", command, isUndo });
+    if (history === undefined) showDone({ text: "Not undone: the server did not answer", command, isUndo });
     else if (await history.undo({ command, isUndo })) onUndo?.();
   });
 }

@@ -55,7 +55,7 @@ export async function deleteFiles(
   }
   if (deleted === 0) return { text: `Already deleted: ${describeNames(names)}`, gone };
   const kept = loss === "" && bytes >= largeDeletionBytes
-    ? `. ${formatSize(bytes)} stay for Undo; Empty under Deleted files frees the room`
+    ? `. ${formatSize(bytes)} stay for Undo; Empty under Deleted files frees the disk space`
     : "";
   const note = describeBundles(found);
   return { text: `${describeNames(names)} deleted from all servers${kept}${note && `. ${note}`}`, ...result };
@@ -65,7 +65,7 @@ function confirm(names: readonly string[], loss: string): Promise<string | undef
   const more = names.length > namesMax ? `, and ${names.length - namesMax} more` : "";
   return ask({
     title: `Delete ${describeNames(names)} from every server?`,
-    text: `${names.slice(0, namesMax).join(", ")}${more}. ${loss}: this cannot be taken back.`,
+    text: `${names.slice(0, namesMax).join(", ")}${more}. ${loss}: this cannot be undone.`,
     confirm: "Delete",
   });
 }

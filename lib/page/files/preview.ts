@@ -28,7 +28,7 @@ export function showPreview(host: HTMLElement, file: Source): void {
     host.append(picture);
   } else if (contentType.startsWith("video/")) {
     const film = element("video", { src: url, controls: true, preload: "metadata" });
-    const notice = element("p", {}, "This film cannot be played here. Download it.");
+    const notice = element("p", {}, "This video cannot be played here. Download it.");
     film.onerror = () => film.videoWidth === 0 && film.replaceWith(notice);
     replaceWhileBlank(film, notice);
     host.append(film);

@@ -35,7 +35,7 @@ const verbs = [
 ] as const;
 
 /** How long a share lasts, in days; `""` until it is ended. */
-const times = [["30", "for 30 days"], ["1", "for a day"], ["365", "for a year"], ["", "until you end it"]] as const;
+const times = [["30", "for 30 days"], ["1", "for a day"], ["365", "for a year"], ["", "until you revoke it"]] as const;
 
 /** The most characters in the name of a share, and the most private folders that are named. */
 const nameLengthMax = 60;
@@ -47,7 +47,8 @@ const closingEffects = {
   part: "Then only people with a link or a login can read it. Visitors of your web site no longer can.",
   whole: "This is a public web site. It goes offline for everybody who has no link.",
 };
-const publicEffect = "It stays public: everybody can read it without the link, also what is added, and also after End.";
+const publicEffect =
+  "It stays public: everybody can read it without the link, also new files, and even if you revoke the link.";
 
 const passwordText = "It has a password in _headers, which visitors of your site need.";
 
@@ -159,11 +160,11 @@ export async function openSharing(
     result.replaceChildren(
       action === "extend"
         ? `The link for ${label} now works until ${
-          "until" in done && done.until ? formatMoment(done.until) : "you end it"
+          "until" in done && done.until ? formatMoment(done.until) : "you revoke it"
         }.`
         : action === "relink"
         ? `The link for ${label} now opens ${place}, at its old address.`
-        : `The share with ${label} has ended${takeLinkNews()}.`,
+        : `The share with ${label} was revoked${takeLinkNews()}.`,
     );
     close.focus();
     await (loading = load());
@@ -197,7 +198,7 @@ export async function openSharing(
 
 async function confirmEnd({ name, label = name, isLink }: Share): Promise<boolean> {
   const text = `The ${isLink ? "link" : "key"} stops working for everybody who has it. This cannot be undone.`;
-  return await ask({ title: `End the share with ${label}?`, text, confirm: "End" }) !== undefined;
+  return await ask({ title: `Revoke the share with ${label}?`, text, confirm: "Revoke" }) !== undefined;
 }
 
 async function confirmRelink(share: Share, { place, facts }: { place: string; facts: Facts }): Promise<boolean> {
@@ -261,7 +262,7 @@ function shareForm(
     "label",
     { class: "notify" },
     hides,
-    element("span", {}, "Leave out where photos were taken", places),
+    element("span", {}, "Remove GPS locations", places),
   );
   const covers = element("input", { type: "checkbox" });
   const covering = element(
@@ -335,7 +336,7 @@ function shareForm(
 function describeGps({ isHidden, isOpen, canHide }: { isHidden: boolean; isOpen: boolean; canHide: boolean }) {
   if (isHidden && isOpen) return "The files stay public: without the link, they have their places.";
   if (isHidden) return "Raw photos, documents and other files are then not sent. Your files stay as they are.";
-  const fact = "Photos and films from a phone have the exact place, such as your home.";
+  const fact = "Photos and videos from a phone show exactly where they were taken.";
   return canHide ? fact : `${fact} People who can change files always get it.`;
 }
 
@@ -401,7 +402,7 @@ function shareItem(
       ? [button("extend", "Extend", `the link for ${label} by ${extensionDays} days`)]
       : []),
     ...(hasEnded && canOpen(share, place) ? [button("relink", "Use here", `the link for ${label}`)] : []),
-    button("unshare", "End", `the share with ${label}`),
+    button("unshare", "Revoke", `the share with ${label}`),
   );
   return element(
     "li",

@@ -282,5 +282,5 @@ const changeWords: Record<string, readonly [text: string, tone: Deed["tone"], mo
   alive: ["caught up", "good", "with every file"],
   dead: ["stopped answering", "bad", "the others go on"],
   left: ["left the ring", "plain", "as somebody has wanted"],
-  full: ["ran out of room", "bad", "and takes no new files"],
+  full: ["ran out of disk space", "bad", "and takes no new files"],
 };

@@ -31,7 +31,7 @@ export function describeSharing(sharing: Sharing, labels: ReadonlyMap<string, st
         lost && deed(lost, `The link for ${label} has lost ${placeOf(share)}`, "close"),
       ].flatMap((one) => one || []);
     }),
-    ...removed.map(({ name, at }) => deed(at, `The share with ${labels.get(name) ?? name} was ended`, "close")),
+    ...removed.map(({ name, at }) => deed(at, `The share with ${labels.get(name) ?? name} was revoked`, "close")),
     ...readers.map(({ folder, isPrivate, at }) =>
       deed(at, `${folder || "The ring"} was made ${isPrivate ? "private" : "public"}`, isPrivate ? "lock" : "out")
     ),

@@ -94,7 +94,7 @@ export class Undoing {
   }
 
   #show(undone: ChangedBack, button: Pick<Done, "command" | "isUndo"> = {}): void {
-    if ("error" in undone) return this.#onDone({ text: `Not taken back: ${undone.error}`, ...button });
+    if ("error" in undone) return this.#onDone({ text: `Not undone: ${undone.error}`, ...button });
     const { restored, deleted, moved, kept, names } = countApart(undone.done);
     const parts = [
       ...(restored === 0 ? [] : [`${countText(restored, "file")} restored`]),
@@ -103,7 +103,7 @@ export class Undoing {
       ...(kept === 0 ? [] : [
         `${
           kept === 1 ? names[0] : countText(kept, "file")
-        } could not be taken back: changed since then, or the old version is gone`,
+        } could not be undone: changed since then, or the old version is gone`,
       ]),
     ];
     this.#onDone({

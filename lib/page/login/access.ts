@@ -31,17 +31,17 @@ const endings: Readonly<Partial<Record<AccessRow["kind"], Ending>>> = {
     verb: "Forget",
     path: "forget-computer",
     parameter: "computer",
-    effect: "Its key, its logins and its invitations end. To come back, it has to join again.",
+    effect: "Its key, its logins and its invitations are revoked. To come back, it has to join again.",
   },
-  login: { verb: "End", path: "end-login", parameter: "id", effect: "It has to log in again." },
+  login: { verb: "Revoke", path: "end-login", parameter: "id", effect: "It has to log in again." },
   key: {
-    verb: "End",
+    verb: "Revoke",
     path: "unshare",
     parameter: "name",
     effect: "Its password stops working. This cannot be undone.",
   },
   link: {
-    verb: "End",
+    verb: "Revoke",
     path: "unshare",
     parameter: "name",
     effect: "Its address stops working. This cannot be undone.",
@@ -70,8 +70,8 @@ export async function showAccess(): Promise<void> {
     const answer = await call(path, { [parameter]: row.name });
     const lines = "json" in answer && "lines" in answer.json ? answer.json.lines : [];
     const outcome = "error" in answer
-      ? `Not ended: ${answer.error}`
-      : `The access of ${name} has ended${takeLinkNews()}.`;
+      ? `Not revoked: ${answer.error}`
+      : `The access of ${name} was revoked${takeLinkNews()}.`;
     result.replaceChildren(
       ...[outcome, ...lines].map((line) =>
         element("p", line.startsWith(" ") ? { class: "reason" } : {}, withCode(line))

@@ -11,10 +11,10 @@ const privateName = /^([^.:]+|.*\.(local|lan|internal|arpa|fritz\.box))$/;
 export function describeReach({ hostname, protocol }: Pick<URL, "hostname" | "protocol">): string | undefined {
   if (loopbackHost.test(hostname)) {
     return `Other devices cannot reach ${hostname}. ` +
-      "Open the page at an address of this computer in your network: the server needs it as --ip.";
+      "Open the web UI at an address of this computer in your network: the server needs it as --ip.";
   }
   if (privateAddress.test(hostname) || privateName.test(hostname)) {
-    return `Only your home network can reach ${hostname}. If the page has a public address, give it to the server as --page-url.`;
+    return `Only your home network can reach ${hostname}. If the web UI has a public address, give it to the server as --page-url.`;
   }
   if (protocol !== "http:") return undefined;
   return `This link crosses the internet unencrypted. For HTTPS, start the server with --domain ${hostname} --agree.`;

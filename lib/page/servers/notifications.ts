@@ -52,7 +52,7 @@ export class Notifications {
       this.#say("Your browser blocks the notifications of this page: allow them in its settings");
     }
     if (this.isOn) {
-      this.#show("Notifications look like this", "You get them while the page is open.");
+      this.#show("Notifications look like this", "You get them while this tab is open.");
     }
     store(notificationsKey, this.isOn ? "on" : undefined);
   }

@@ -57,8 +57,8 @@ export class UploadRow {
   offerTakeBack(act: () => Promise<void>): void {
     const button = element(
       "button",
-      { type: "button", class: "link", "aria-label": `Take back ${this.name}` },
-      "Take back",
+      { type: "button", class: "link", "aria-label": `Remove ${this.name}` },
+      "Remove",
     );
     onPress(button, act);
     this.root.className = "own";

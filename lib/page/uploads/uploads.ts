@@ -160,10 +160,10 @@ export class Uploads {
         headers: { ...headers, "Ring-Receipt": receipt },
       });
       if ("error" in answer) {
-        text = `${lastPart(row.name)} was not taken back: ${answer.error}.`;
+        text = `${lastPart(row.name)} was not removed: ${answer.error}.`;
         break;
       }
-      text ||= `${lastPart(row.name)} was taken back.`;
+      text ||= `${lastPart(row.name)} was removed.`;
       this.#receipts.delete(name);
       if (row.root.contains(document.activeElement)) this.#close.focus();
       row.root.remove();

@@ -32,7 +32,7 @@ Deno.test({
 
     await page.evaluate('location.hash = "#/servers"');
     await page.click("#access-open");
-    await page.getByLabel("End the key ben").click();
+    await page.getByLabel("Revoke the key ben").click();
     await page.click("#question-confirm");
     await watched.waitForText("dialog.access [role=status]", "offline) has not stored this change");
   },

@@ -67,9 +67,9 @@ Deno.test({
     await watched.assertAccessible();
     await page.tap("a[title='c (2).jpg']");
     await page.tap("#viewer-delete");
-    await watched.waitForText("#toast-text", "c.jpg was taken back.");
+    await watched.waitForText("#toast-text", "c.jpg was removed.");
     await page.tap("#viewer-close");
-    await page.getByLabel("Take back trip/c.jpg").tap();
+    await page.getByLabel("Remove trip/c.jpg").tap();
     await watched.waitForCount("#uploads-list .own", 0);
     assertEquals((await album.filesIn("trip/c")).map(({ name }) => name), ["trip/c.jpg"]);
   },
@@ -106,7 +106,7 @@ Deno.test({
     await owner.go("trip/");
     await page.setViewportSize({ width: 390, height: 844 });
     await page.click("#share");
-    await page.getByLabel("End the share with Tom").click();
+    await page.getByLabel("Revoke the share with Tom").click();
     await page.click("#question-confirm");
     await watched.waitForText("#folder-links", "1 link");
     await page.evaluate("navigator.share = async ({ url }) => void (globalThis.sent = url)");
@@ -133,7 +133,9 @@ Deno.test({
     assertEquals((await album.filesIn("Our trip/")).length, 6);
     await watched.waitForText("#folder-links", "1 link");
     await page.click("#tabs a[href='#/history']");
-    for (const text of ["moved 6 files from trip/ to Our trip/", "was made for Oma", "The share with Tom was ended"]) {
+    for (
+      const text of ["moved 6 files from trip/ to Our trip/", "was made for Oma", "The share with Tom was revoked"]
+    ) {
       await watched.waitForText("#history-list", text);
     }
     await album.ask("POST _ring/access?folder=docs/&acl=private");

@@ -141,7 +141,7 @@ Deno.test({
       await said("b.txt deleted");
       await page.route(/_ring\/undo/, (route) => route.abort(), { times: 1 });
       await page.click("#toast-action");
-      await said("Not taken back");
+      await said("Not undone");
       await page.click("#toast-action");
       await said("1 file restored");
     });

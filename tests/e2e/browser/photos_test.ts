@@ -155,9 +155,9 @@ Deno.test({
     await reader.waitForCount("#files-body tr", 1);
     assertEquals(await reader.page.isVisible("#panel [aria-label='Delete']"), false);
     reader.assertNoComplaint();
-    await owner.page.getByLabel("End the share with Tom").press("Enter");
+    await owner.page.getByLabel("Revoke the share with Tom").press("Enter");
     await owner.page.click("#question-confirm");
-    await owner.waitForText("dialog[open] [role=status]", "The share with Tom has ended.");
+    await owner.waitForText("dialog[open] [role=status]", "The share with Tom was revoked.");
     // The open page leaves by itself.
     await reader.waitForText("h1", "This link has ended");
     await reader.page.goto(link);
@@ -171,7 +171,7 @@ Deno.test({
     await owner.page.getByLabel("Show the link for Oma Käthe").click();
     await owner.waitForText("dialog[open] .line code", look);
     await owner.assertAccessible();
-    await owner.page.getByLabel("End the share with Oma Käthe").click();
+    await owner.page.getByLabel("Revoke the share with Oma Käthe").click();
     await owner.page.click("#question-confirm");
     await reader.waitForText("h1", "This link has ended");
     await reader.page.goto(`${origin}/_ring/#/files/trip/`);

@@ -166,7 +166,7 @@ Deno.test({
       await page.reload();
       await page.getByLabel("Select photos/").check();
       await page.click("#selection-delete");
-      await page.waitForSelector("#question :text('files in a bucket: this cannot be taken back')");
+      await page.waitForSelector("#question :text('files in a bucket: this cannot be undone')");
       await page.click("#question-cancel");
     }),
 });
