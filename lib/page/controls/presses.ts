@@ -13,12 +13,12 @@ export function dropRepeatedPresses(): void {
     event.preventDefault();
     event.stopImmediatePropagation();
   };
-  addEventListener("click", (event) => {
+  document.addEventListener("click", (event) => {
     const { target, detail } = event;
     if (!(target instanceof Element)) return;
     if (target.closest("[aria-disabled]") || (detail > 1 && !target.closest(repeatable))) drop(event);
   }, true);
-  addEventListener("keydown", (event) => {
+  document.addEventListener("keydown", (event) => {
     const { key, repeat, target } = event;
     const isCommand = key === "Delete" || isUndoKey(event);
     if (repeat && (key === "Enter" || (isCommand && !hasText(target)))) drop(event);
