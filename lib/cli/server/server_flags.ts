@@ -285,7 +285,7 @@ const networkFlags: readonly Flag<ServerOptions>[] = [
     name: "min-copies",
     isLasting: true,
     value: "N",
-    help: "write quorum: refuse writes that fewer servers can store (1)",
+    help: "write quorum: refuse writes with fewer than N copies (1)",
     sets: (value) => ({ minCopies: value.wholeNumber({ min: 1, max: membersMax }) }),
   },
 ];
