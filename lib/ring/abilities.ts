@@ -10,7 +10,7 @@ import type { StatusAnswer } from "./status_answer.ts";
 
 /** The releases, the oldest first. Those before 0.9.0 all call themselves 0.1.0, so they go by their commits. */
 const unnumbered = ["298c1a54", "10f43019", "1cb40d3e", "acb5577a", "b001c4b7", "a824f753"] as const;
-export const releases = [...unnumbered, "0.9.0", "0.10.0", "1.0.0", "1.1.0", "1.2.0"] as const;
+export const releases = [...unnumbered, "0.9.0", "0.10.0", "1.0.0", "1.1.0", "1.2.0", "1.3.0"] as const;
 
 interface Row {
   /** The first release that has the ability. */
