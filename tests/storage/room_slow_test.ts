@@ -4,9 +4,12 @@ import { randomBytes } from "node:crypto";
 import { DatabaseSync } from "node:sqlite";
 import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
 import { stagingFolder } from "../../lib/ring/file_record.ts";
+import { RecordWriter } from "../../lib/storage/database/record_writer.ts";
+import { fullError } from "../../lib/storage/disk/disk_error.ts";
 import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { type NewBody, StoreFullError } from "../../lib/storage/store.ts";
+import { replaceMethod } from "../server/double.ts";
 import { nextStamp, put, remove } from "./differences/large_versions.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
 import { inline, recordOf, stampAt } from "./sample.ts";
@@ -225,3 +228,14 @@ for (const isOlderRelease of [false, true]) {
     });
   });
 }
+
+testInDirectory("a store without any disk space refuses no record that it has", async (directory) => {
+  const [stored, other] = [inline("stored", { body: randomBytes(19) }), inline("other", { body: randomBytes(19) })];
+  await visit(directory, (store) => {
+    store.write([stored]);
+    using _ = replaceMethod(RecordWriter.prototype, "write", () => () => {
+      throw fullError("write records");
+    });
+    assertEquals(store.write([{ record: stored.record }, other]).map(({ outcome }) => outcome), ["superseded", "full"]);
+  });
+});

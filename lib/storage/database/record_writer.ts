@@ -109,6 +109,12 @@ export class RecordWriter {
     return record.size === 0 ? records.find(record.name) === undefined : !versions.rows.isUsed(record.sha256);
   }
 
+  /** Whether exactly this record is stored, with its body. */
+  isStored(record: FileRecord): boolean {
+    const stored = storedIn(this.#options.records.find(record.name))?.record;
+    return stored?.stamp === record.stamp && (keptBody(record) === undefined || this.#hasBody(record));
+  }
+
   /** Whether a record gives room back: it is part of a purge, or deletes a file that does not become a version. */
   makesRoom(record: FileRecord): boolean {
     const { records, versions } = this.#options;

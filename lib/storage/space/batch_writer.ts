@@ -108,9 +108,14 @@ export class BatchWriter {
   }
 
   #writeHalves(batch: readonly RecordWrite[]): readonly WriteOutcome[] {
-    if (batch.length === 1) return [{ outcome: "full" }];
+    if (batch.length === 1) return batch.map(({ record }) => this.#refuse(record));
     const middle = batch.length >> 1;
     return [...this.write(batch.slice(0, middle)), ...this.write(batch.slice(middle))];
+  }
+
+  /** Refuses a write, unless its record is stored already. A pull repeats such records, and counts each refusal as a lack. */
+  #refuse(record: FileRecord): WriteOutcome {
+    return this.#writer.isStored(record) ? { outcome: "superseded", previous: record } : { outcome: "full" };
   }
 
   /** Whether the disk has room for the rows of a change. Only a change that brings content drops versions for them. */
