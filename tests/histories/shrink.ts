@@ -46,6 +46,8 @@ export async function shrink(failed: Played, replay: Replay): Promise<Played | u
 /** The setup of a script without one feature; `undefined` if it lacks that already, or its steps need it. */
 function without({ setup, steps }: Script, feature: string): Setup | undefined {
   if (feature === "hasTroubles") return undefined;
+  if (feature === "hasDomain" && setup.lacksCertificate) return undefined;
+  if (feature === "hasWebhook" && steps.some((step) => step.do === "switchFlags")) return undefined;
   if (feature === "servers") return setup.servers > 1 ? { ...setup, servers: 1 } : undefined;
   if (feature === "hasMount" && JSON.stringify(steps).includes(mountedFolder)) return undefined;
   const rest = Object.entries(setup).filter(([name]) => name !== feature);
