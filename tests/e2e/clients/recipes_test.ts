@@ -47,7 +47,7 @@ function readRecipes() {
     site: codeUnder("README.md", "## Put a site on two machines").replace(/^np[mx] .*/gm, ""),
     mirrors: codeUnder("README.md", "## Documents and photos in the same ring"),
     webDav: uses(
-      codeUnder("docs/reference/programs.md", "# Programs"),
+      codeUnder("docs/reference/programs.md", "# WebDAV, S3 and other programs"),
       "git -C project -c user.name=a -c user.email=a@ring.test commit --allow-empty -m one",
       "git -C project push origin HEAD:main",
       "restic -r rest:http://apps:PASSWORD@10.0.0.1:4043/backups/ backup docs",
