@@ -49,6 +49,13 @@ export const partBugs: readonly PlantedBug[] = [
     replace: "if (completeness.onlyAt === undefined) return !completeness.isComplete; if (",
   },
   {
+    name: "a server takes over the lack of files that it has",
+    rule: "status",
+    file: "lib/ring/repair/completeness.ts",
+    find: "subtract(lack, here)",
+    replace: "lack",
+  },
+  {
     name: "ring leave takes the only copy of files away",
     rule: "onlyCopies",
     file: "lib/server/backend.ts",

@@ -9,6 +9,7 @@
  *    digests are equal. A pull also brings the facts of its source: so a member that has been dead for long is no doubt
  *    while one server has stayed up.
  *    A file that it lacks is *unknown*, unless it is one of the ring's own, or due. Its lists leave unknown files out.
+ *    The members mostly have the same files. So of two lacks, the greater one includes the smaller one.
  * 2. Up to which stamp tombstones were dropped. A later file of which it has no record was not deleted.
  * 3. Until a new server has pulled the first files (`first_files.ts`) for the first time: the members that have them.
  *
@@ -145,8 +146,27 @@ export class Completeness {
     this.#parts.peers.of(id).lacking ??= 0;
   }
 
-  /** A member has so many files that this server lacks. */
+  /**
+   * A member has so many files that this server lacks. If they are fewer than before, files were fetched or deleted, and
+   * the lacks of the other members shrink, too: a member that is gone cannot be counted again.
+   */
   noteLack(lack: Lack): void {
+    const { peers } = this.#parts;
+    const { lackingUnknown: before, isPartial } = peers.of(lack.id);
+    const after = unknownOf(lack);
+    this.#setLack(lack);
+    // A partial member is known not to have the files of those that are gone.
+    if (after >= before || isPartial) return;
+    const shrink = (count: number) => Math.min(count, after + Math.max(0, count - before));
+    for (const [id, peer] of peers.all) {
+      if (id === lack.id || peer.lacking === undefined) continue;
+      peer.lacking -= peer.lackingUnknown - shrink(peer.lackingUnknown);
+      [peer.lackingUnknown, peer.refusedUnknown] = [shrink(peer.lackingUnknown), shrink(peer.refusedUnknown)];
+      this.#noteChange(id);
+    }
+  }
+
+  #setLack(lack: Lack): void {
     const peer = this.#parts.peers.of(lack.id);
     [peer.lacking, peer.lackingUnknown] = [lack.files, unknownOf(lack)];
     this.#noteChange(lack.id);
@@ -185,23 +205,30 @@ export class Completeness {
     this.isUnsaved ||= differ(lack.files, saved.files) || differ(unknownOf(lack), unknownOf(saved));
   }
 
-  /** A source has sent its first page. If it lacks files of a member that is gone, so does this server. */
+  /** A source has sent its first page. If it lacks files that only a gone member has, so does this server. */
   noteSource(id: MemberId, { lacks = [] }: SourceFacts): void {
     const holders = this.#goneHoldersOf(lacks).map((holder) => holder.id);
     this.#parts.peers.of(id).isPartial = holders.length > 0;
-    for (const lack of lacks) if (holders.includes(lack.id) && this.#isOpen(lack.id)) this.noteLack(lack);
+    for (const lack of this.#sharedOf(lacks)) if (holders.includes(lack.id)) this.#setLack(lack);
+  }
+
+  /** The lacks of a source that this server has, too: without the files that the source lacks of this server. */
+  #sharedOf(lacks: readonly Lack[]): readonly Lack[] {
+    const { self } = this.#parts;
+    const here = lacks.find(({ id }) => id === self) ?? { id: self, files: 0 };
+    return lacks.map((lack) => subtract(lack, here)).filter(({ id, files }) => files > 0 && this.#isOpen(id));
   }
 
   /** This server has everything that a member has. `facts` are those of the member before it sent its records. */
   noteCompared(id: MemberId, { compared = [], lacks = [], collectedUpTo = stampZero }: SourceFacts = {}): void {
     const { peers, due, effects } = this.#parts;
-    const isOpen = (id: MemberId) => this.#isOpen(id);
-    for (const lack of lacks) if (lack.id !== this.#parts.self && isOpen(lack.id)) this.noteLack(lack);
-    for (const other of [id, ...compared].filter(isOpen)) {
+    if (this.#isOpen(id)) this.noteLack({ id, files: 0 });
+    for (const other of [id, ...compared].filter((other) => this.#isOpen(other))) {
       this.noteCounted(other);
-      this.noteLack({ id: other, files: 0 });
+      this.#setLack({ id: other, files: 0 });
       peers.of(other).lacking = undefined;
     }
+    for (const lack of this.#sharedOf(lacks)) this.#setLack(lack);
     this.noteCollected(collectedUpTo);
     due.noteList(id, { records: [], begunAt: effects.now.monotonic });
   }
@@ -303,6 +330,11 @@ export class Completeness {
 /** The lack of at least so many files, of which so many are unknown. */
 export function lackOf(id: MemberId, { files, unknown }: { readonly files: number; readonly unknown: number }): Lack {
   return files > unknown ? { id, files, known: files - unknown } : { id, files: unknown };
+}
+
+/** The part of a lack that another lack does not include. */
+function subtract(lack: Lack, other: Lack): Lack {
+  return lackOf(lack.id, { files: lack.files - other.files, unknown: Math.max(0, unknownOf(lack) - unknownOf(other)) });
 }
 
 function unknownOf({ files, known = 0 }: Lack): number {

@@ -181,7 +181,10 @@ export class Household implements Disposable {
         troubles.push({ text: `${name} lacks files`, kinds: ["behind"], server, isSure });
       }
     }
-    if (live.length < this.ring.servers.length && nowhere.length > 0) {
+    // A server that gets no records cannot catch up, so it cannot list its files for one that lacks them.
+    const isUnlisted = live.some(({ faults }) => faults.stall === "records") &&
+      lacks.values().some((names) => names.length > 0);
+    if (live.length < this.ring.servers.length && (nowhere.length > 0 || isUnlisted)) {
       troubles.push({ text: "only a server that is off has some files", kinds: ["partial"], isSure: false });
     }
     for (const server of this.rebuilt) {

@@ -104,6 +104,39 @@ Deno.test("a server that pulls from one with a lack has the same lack", () => {
   assertEquals(stateOf(server), "B: 2");
 });
 
+Deno.test("a server does not take over the lack of files that it has itself", () => {
+  for (const [lackedHere, state] of [[5, "B: 0"], [7, "B: 0"], [3, "B: 2"]] as const) {
+    const server = returning(dead("B"), memberOf("C"));
+    pageWith(server, "C", { lacks: [{ id: idOf("B"), files: 5 }, { id: idOf("A"), files: lackedHere }] });
+    assertEquals(stateOf(server), state);
+  }
+});
+
+/** An empty server that lacks two files of B, which is dead. It has begun to pull from C. */
+function besideAnother(): Server {
+  const [members, completeness] = [[memberOf("A"), dead("B"), memberOf("C")], { lacks: [{ id: idOf("B"), files: 2 }] }];
+  const server = new Server({ stored: { incarnation: 1, members, highestStamp: stampZero, completeness } });
+  server.held.add("digest");
+  server.start();
+  server.step({ type: "digested", token: last(server.jobs("digest")).token, digests: "", fileCount: 0 });
+  return server;
+}
+
+Deno.test("the lack of a dead member's files ends as far as another member has sent them", () => {
+  for (const [names, state] of [[["a", "b"], "B: 0"], [["a"], "B: 1"], [[], "B: 2"]] as const) {
+    const server = besideAnother();
+    pageWith(server, "C", { fileCount: names.length, records: names.map((name) => known(server, name)) });
+    assertEquals(stateOf(server), state);
+  }
+});
+
+Deno.test("newer files of a member that has the same lack do not end it", () => {
+  const server = besideAnother();
+  const records = [known(server, "c"), known(server, "d")];
+  pageWith(server, "C", { fileCount: 2, records, lacks: [{ id: idOf("B"), files: 2 }], next: "d" });
+  assertEquals(server.node.completenessAt(server.now).onlyAt?.map(({ files }) => files), [2]);
+});
+
 Deno.test("the lack counts down during a pull, and stays if the source dies", () => {
   const stored = { incarnation: 1, members: [memberOf("A"), memberOf("B")], highestStamp: stampZero };
   const server = new Server({ stored });

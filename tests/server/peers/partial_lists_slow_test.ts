@@ -1,10 +1,11 @@
 /** A lone server that lacks files: which requests it refuses, and which go on. The model has the lists themselves. */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { startServer } from "../../../lib/server/server.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { s3Client } from "../../web/s3/s3_client.ts";
 import { atPage, fill, visit } from "../access/site_ring.ts";
-import { untilAlive } from "../ring.ts";
+import { ip, untilAlive } from "../ring.ts";
 import { checkIntervalMs, openClub, pictureOf, startSecond } from "../sites/club.ts";
 
 const options = { server: { checkIntervalMs } };
@@ -73,6 +74,39 @@ testAsOwner("a lone server refuses exactly the requests that depend on the files
   assertEquals((await owner.run("restore Pictures/1.jpg --from ~/backup")).exitCode, 0);
   assertMatch((await owner.run("status")).output, /lack about 1 file[^]*will delete their copies/);
 }, options);
+
+testAsOwner(
+  "a complete server that restarts beside a small one goes on listing while a third is off",
+  async (owner) => {
+    await openClub(owner);
+    await fill(owner, { "Pictures/film.mp4": "film".padEnd(600_000) });
+    const { ring, secret } = owner;
+    const previous = ring.server().address;
+    const complete = await startSecond(owner);
+    await untilAlive(complete.address, 2, secret);
+    const small = await startServer({
+      ip,
+      port: 0,
+      checkIntervalMs,
+      previous,
+      bytesMax: 500_000,
+      ...(secret && { secret }),
+    });
+    ring.servers.push(small);
+    owner.address = small.address;
+    await eventually(async () => (await owner.context().status()).completeness?.lacking === 1);
+    await ring.server().stop();
+    await complete.stop();
+    owner.address = (await startSecond(owner, { previous: small.address })).address;
+    await eventually(async () => {
+      const { id, members } = await owner.context().status();
+      return members.some((member) => member.id === id && member.status === "alive");
+    });
+    assertEquals((await atPage(owner, "PROPFIND /Pictures/", { headers: { depth: "1" } })).status, 207);
+    assertNotMatch((await owner.run("status")).output, /lack about/);
+  },
+  options,
+);
 
 testAsOwner("a server counts the files of an upload that it has refused, unless all servers have", async (owner) => {
   const second = await startSecond(owner, { previous: owner.ring.server().address, bytesMax: 100_000 });
