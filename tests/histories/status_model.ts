@@ -168,8 +168,9 @@ export class StatusModel {
       this.#recent.delete(text);
     }
     const { live, servers, canSend } = this.#ring;
+    const informed = live.filter(({ faults }) => faults.stall !== "records");
     for (const { knownTo } of mayForget ? [] : this.#open.values()) {
-      if (this.#isAnyRunning(knownTo)) live.forEach(({ name }) => knownTo.add(name));
+      if (this.#isAnyRunning(knownTo)) informed.forEach(({ name }) => knownTo.add(name));
     }
     if (!mayForget && canSend && live.length === servers.length && lastedMs >= dueMs.long) {
       this.#mayHaveForgotten = false;

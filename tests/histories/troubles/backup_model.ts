@@ -5,6 +5,8 @@ const dayMs = 86_400_000;
 /** The runs of one backup. */
 export class BackupModel {
   hasFailed = false;
+  /** Whether the server of the last run lacked files. The run has failed if that server knew it. */
+  isPartial = false;
   /** The ends of the complete ones. */
   readonly #doneAt: number[] = [];
   #triedAt = 0;
@@ -13,8 +15,8 @@ export class BackupModel {
 
   constructor(readonly isNightly: boolean) {}
 
-  noteRun({ isOk, wasDismissed }: { isOk: boolean; wasDismissed: boolean }): void {
-    [this.hasFailed, this.#triedAt] = [!isOk, Date.now()];
+  noteRun({ isOk, isPartial, wasDismissed }: Record<"isOk" | "isPartial" | "wasDismissed", boolean>): void {
+    [this.hasFailed, this.isPartial, this.#triedAt] = [!isOk, isOk && isPartial, Date.now()];
     if (isOk) this.#doneAt.push(Date.now());
     else if (wasDismissed) this.#watchedAt = Date.now();
   }

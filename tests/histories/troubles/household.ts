@@ -195,8 +195,8 @@ export class Household implements Disposable {
       troubles.push({ text: "the certificate is missing", kinds: ["certificate"], isSure: true });
     }
     if (backup !== undefined) {
-      if (this.isBackupLate || backup.hasFailed || !this.#hasNotes) {
-        troubles.push({ text: texts.backup, kinds: ["backup"], isSure: this.#hasNotes });
+      if (this.isBackupLate || backup.hasFailed || backup.isPartial || !this.#hasNotes) {
+        troubles.push({ text: texts.backup, kinds: ["backup"], isSure: this.#hasNotes && !backup.isPartial });
       }
     }
     return troubles;

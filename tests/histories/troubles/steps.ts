@@ -342,7 +342,7 @@ const backup: TroubleKind<{ readonly isByHand?: boolean }> = {
       const wasDismissed = home.dismissed.has(texts.backup) && (wasLate || !backup.isExpected);
       const flags = backup.isNightly ? ["--nightly"] : [];
       const { isOk } = await hurry("the backup ends", actor.ring("backup", "nights/", "--yes", ...flags));
-      backup.noteRun({ isOk, wasDismissed });
+      backup.noteRun({ isOk, isPartial: home.lackedBy(actor.server).length > 0, wasDismissed });
       if (isOk || wasDismissed || wasLate !== backup.isLate) noteWorse(texts.backup, { home, status });
     },
 };
