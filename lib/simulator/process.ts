@@ -200,6 +200,11 @@ export class Process implements Endpoint {
     return this.#core.due?.isEmpty === false;
   }
 
+  /** The confirmed due record of a name. */
+  findDue(name: string): FileRecord | undefined {
+    return this.#core.due?.newestConfirmed(name, undefined);
+  }
+
   /** Whether it has a record, or a newer one of that name, as a due record. */
   hasDue({ name, stamp }: Pick<FileRecord, "name" | "stamp">): boolean {
     const { due } = this.#core;

@@ -304,6 +304,13 @@ function isListed(server: Server, by: Server): boolean {
     findsAt(by.process?.members ?? [], { id: server.disk.id, address: server.address });
 }
 
+/** Whether a server knows that a file was replaced, and no running server has the new content. */
+function isOutOfReach({ servers }: World, { server, name }: { server: string; name: string }): boolean {
+  const live = servers.filter(({ running }) => running !== undefined);
+  const due = live.find((one) => one.name === server)?.process?.findDue(name);
+  return due !== undefined && !due.deleted && !live.some(({ disk }) => disk.hasBody(due.sha256));
+}
+
 /** Gets every file from every server. */
 function assertReadable(world: World): void {
   world.checks.quietFrom = Infinity;
@@ -313,6 +320,7 @@ function assertReadable(world: World): void {
     const isAnswered = typeof answer === "object" && (answer.status === 200 || answer.status === 404);
     if (isAnswered || world.isBodyLost) continue;
     const heard = typeof answer === "object" ? answer.status : answer ?? "nothing";
+    if (heard === 503 && isOutOfReach(world, { server, name: ask.item })) continue;
     const message = `At the end ${server} answered GET "${ask.item}" with ${heard}`;
     throw new SimulationFailure("reads", message);
   }
