@@ -107,6 +107,7 @@ export class Checks {
   onInput(server: Server, input: Input): void {
     const { statistics } = this.#world;
     this.returns.handleInput(server, input);
+    this.coverage.handleInput(input);
     if (input.type === "message") this.#noteMessage(server, input.message);
     if (input.type === "message" && input.message.type === "INSERT") {
       const joining = this.#world.servers.filter(({ process, running }) =>

@@ -8,6 +8,7 @@
 import { compareMember, isLive, listDigest, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { CircleName, Forward, Report } from "../../ring/message.ts";
 import { type Stamp, stampZero } from "../../ring/stamp.ts";
+import type { Input } from "../../ring/step.ts";
 import { type Disk, sha256 } from "../disk.ts";
 import { assertCheck } from "../failure.ts";
 import type { Server } from "../server.ts";
@@ -19,6 +20,10 @@ export class Coverage {
   readonly #world: World;
   /** When each server last looked for a name, in virtual milliseconds. */
   readonly #looks = new Map<string, number>();
+  /** The list of each server at that time. */
+  readonly #listsAtLook = new Map<string, readonly Member[]>();
+  /** Whether the current step handles the result of a look. */
+  #isAfterLook = false;
   /** The circles in which the creator of each write has sent it. */
   readonly #circles = new Map<Stamp, Set<string>>();
   /** The servers that have passed on each attempt of a circle. */
@@ -30,9 +35,14 @@ export class Coverage {
     this.#world = world;
   }
 
+  handleInput({ type }: Input): void {
+    this.#isAfterLook = type === "looked";
+  }
+
   /** Notes that a server reads its record of a name. */
-  handleLook({ disk }: Server, item: string): void {
+  handleLook({ disk, process }: Server, item: string): void {
     this.#looks.set(`${disk.id} ${item}`, this.#world.now);
+    this.#listsAtLook.set(`${disk.id} ${item}`, process?.members ?? []);
   }
 
   /**
@@ -83,7 +93,11 @@ export class Coverage {
     const isKnown = knew.stamp !== undefined || disk.look(ask.item) !== undefined ||
       process.hasDue({ name: ask.item, stamp: stampZero });
     if (ask.type === "GET" && isKnown) return;
-    const others = process.members.filter((member) => member.id !== disk.id && isLive(member));
+    // After a search, a server reads a first file from its disk again. A member may enter during that read.
+    const before = (this.#isAfterLook && this.#listsAtLook.get(`${disk.id} ${ask.item}`)) || process.members;
+    const others = process.members.filter((member) =>
+      member.id !== disk.id && isLive(member) && before.some((one) => one.id === member.id && isLive(one))
+    );
     const unasked = others.find(({ id }) => (this.#looks.get(`${id} ${ask.item}`) ?? -Infinity) < askedAt);
     assertCheck(
       unasked === undefined,
