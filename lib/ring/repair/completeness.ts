@@ -9,7 +9,7 @@
  *    digests are equal. A pull also brings the facts of its source: so a member that has been dead for long is no doubt
  *    while one server has stayed up.
  *    A file that it lacks is *unknown*, unless it is one of the ring's own, or due. Its lists leave unknown files out.
- *    The members mostly have the same files. So of two lacks, the greater one includes the smaller one.
+ *    It counts these files, and does not know their names. It assumes that a greater count includes a smaller one.
  * 2. Up to which stamp tombstones were dropped. A later file of which it has no record was not deleted.
  * 3. Until a new server has pulled the first files (`first_files.ts`) for the first time: the members that have them.
  *
@@ -147,15 +147,15 @@ export class Completeness {
   }
 
   /**
-   * A member has so many files that this server lacks. If they are fewer than before, files were fetched or deleted, and
-   * the lacks of the other members shrink, too: a member that is gone cannot be counted again.
+   * Records how many files of a member this server lacks. A lower count means that files were fetched or deleted. That
+   * also lowers the counts for the other members, because the files of a dead member cannot be counted again.
    */
   noteLack(lack: Lack): void {
     const { peers } = this.#parts;
     const { lackingUnknown: before, isPartial } = peers.of(lack.id);
     const after = unknownOf(lack);
     this.#setLack(lack);
-    // A partial member is known not to have the files of those that are gone.
+    // A partial member lacks the files of the dead members itself, so it cannot have sent them.
     if (after >= before || isPartial) return;
     const shrink = (count: number) => Math.min(count, after + Math.max(0, count - before));
     for (const [id, peer] of peers.all) {
@@ -212,7 +212,7 @@ export class Completeness {
     for (const lack of this.#sharedOf(lacks)) if (holders.includes(lack.id)) this.#setLack(lack);
   }
 
-  /** The lacks of a source that this server has, too: without the files that the source lacks of this server. */
+  /** Returns a source's counts of missing files, minus the files that the source could fetch from this server. */
   #sharedOf(lacks: readonly Lack[]): readonly Lack[] {
     const { self } = this.#parts;
     const here = lacks.find(({ id }) => id === self) ?? { id: self, files: 0 };
@@ -332,7 +332,7 @@ export function lackOf(id: MemberId, { files, unknown }: { readonly files: numbe
   return files > unknown ? { id, files, known: files - unknown } : { id, files: unknown };
 }
 
-/** The part of a lack that another lack does not include. */
+/** Subtracts one count of missing files from another. */
 function subtract(lack: Lack, other: Lack): Lack {
   return lackOf(lack.id, { files: lack.files - other.files, unknown: Math.max(0, unknownOf(lack) - unknownOf(other)) });
 }

@@ -113,7 +113,10 @@ export class BatchWriter {
     return [...this.write(batch.slice(0, middle)), ...this.write(batch.slice(middle))];
   }
 
-  /** Refuses a write, unless its record is stored already. A pull repeats such records, and counts each refusal as a lack. */
+  /**
+   * Refuses a write, unless its record is stored already. A catch-up writes such records again, and counts each refusal
+   * as a missing file.
+   */
   #refuse(record: FileRecord): WriteOutcome {
     return this.#writer.isStored(record) ? { outcome: "superseded", previous: record } : { outcome: "full" };
   }
