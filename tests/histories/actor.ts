@@ -49,6 +49,8 @@ export interface Result {
   readonly partialLists?: readonly string[];
   /** The servers that have gone with only copies in silence, or had to stay without need. */
   readonly silentLeaves?: readonly string[];
+  /** The private files that a stranger has read in a new ring. */
+  readonly opened?: readonly string[];
   /** The transfers over a thin line that have failed, waited too long, or sent too much. */
   readonly failedTransfers?: readonly string[];
   /** The commands that have not named a server which lacks their revocation, or have named one without need. */

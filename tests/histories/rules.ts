@@ -122,6 +122,7 @@ export const rules = {
       yield `the folder ${folder} is public, although nobody has opened it`;
     }
     yield* leaksTo(evidence, (person) => !isGuest(person) && person.name !== "owner");
+    yield* evidence.result.opened ?? [];
   },
 
   /** With a site folder, a file has exactly the readers of its folder, and what asks for privacy is never public. */

@@ -125,6 +125,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "deploysAndFaults", events: ["disk", "password", "film", "key", "home", "restart"] },
   { do: "onlyCopies", room: 4, events: ["photos", "leave", "first", "restart", "forget", "dismiss"] },
   { do: "slowTransfers", event: "deploy" },
+  { do: "fullServers", methods: ["DELETE", "PUT"] },
   { do: "fullServerSite", events: ["photos", "deploy", "deployAtFull", "absence"] },
   {
     do: "changeDomains",

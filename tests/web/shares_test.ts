@@ -155,7 +155,8 @@ testWithNet("a server that catches up refuses a link whose end it has missed", a
   assertEquals((await ask()).status, 200);
   const request = backend.request.bind(backend);
   const note = { type: "GET", item: linkNoteOf("Oma"), status: 200, stamp: stampLast } as const;
-  backend.request = (ask) => ask.item === note.item ? Promise.resolve({ answer: note }) : request(ask);
+  const record = { name: note.item, stamp: note.stamp, sha256: "", size: 0, contentType: "" };
+  backend.request = (ask) => ask.item === note.item ? Promise.resolve({ answer: note, record }) : request(ask);
   backend.listVersion++;
   assertEquals((await ask()).status, 503);
 });

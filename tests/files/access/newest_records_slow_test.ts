@@ -1,5 +1,5 @@
 /** The permissions of writes at a server that may lack files, and on the records of older releases. */
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { KeptPermissions } from "../../../lib/files/access/kept_permissions.ts";
 import { findNewest } from "../../../lib/files/access/newest_records.ts";
 import { markerNameOf } from "../../../lib/protocol/own_files/marker.ts";
@@ -33,6 +33,7 @@ Deno.test("a server that lacks files finds the records of a change in few pages"
   const { backend, queries } = joining(names.map(fileOf));
   const wanted = [...names.slice(0, 600), "é/2999", "é/new"];
   const newest = await findNewest(backend, wanted.map((name) => ({ name })));
+  assert(typeof newest === "function");
   assertEquals(wanted.filter((name) => newest(name) === undefined), ["é/new"]);
   assertEquals(queries.length, 4);
 });
