@@ -57,7 +57,6 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "server/sites/site_changes.ts": { shortListBytesMax: 500 },
   "server/sites/stored_previews.ts": { lookedAtOnce: 2 },
   "server/access/known_links.ts": { pageRecords: 2 },
-  "server/access/link_ends.ts": { pageRecords: 2 },
   "server/access/marked_files.ts": { markedNamesMax: 3 },
   "server/older_releases/older_guest_files.ts": { pageRecords: 2 },
   "server/buckets/folders.ts": { keptBytesMax: 2000, scannedRecordsMax: 2 },
@@ -66,8 +65,6 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "server/buckets/object_index.ts": { writesMax: 2 },
 
   // Files, their readers and their past
-  "files/access/links.ts": { pageRecords: 2 },
-  "files/access/no_site_folder/permitted_list.ts": { pageRecords: 2 },
   "files/access/private_folders.ts": { knownMax: 2 },
   "files/access/recent_answers.ts": { answersMax: 2 },
   "files/access/site_rules.ts": { pastHeadersMax: 1 },
@@ -79,14 +76,13 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "files/history/plan_answer.ts": { checkedAtOnce: 2 },
   "files/history/undo_plan.ts": { plannedMax: 2 },
   "files/site/site_headers.ts": { keptMax: 2 },
-  "files/uploads/parts.ts": { pageRecords: 2 },
+  "files/uploads/parts.ts": { sweptRecords: 2 },
+  "files/walk.ts": { pageRecords: 2 },
 
   // HTTP
   "web/auth/keys.ts": { knownMax: 1 },
   "web/files/body_cache.ts": { keptBytesMax: 100_000, lentBytesMax: 100_000 },
   "web/files/content_coding.ts": { keptBytesMax: 4000, checksMax: 2 },
-  "web/files/file_tree.ts": { pageRecords: 2 },
-  "web/files/kept_secrets.ts": { pageRecords: 2 },
   "web/files/packed_puts.ts": { conditionalAtOnceMax: 2 },
   "web/http/quick_reader.ts": { keptBytesMax: 4000, seenMax: 4 },
   "web/restic.ts": { pageRecords: 2 },
@@ -94,8 +90,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "web/s3/merged_keys.ts": { groupedRecords: 2 },
   "web/albums.ts": { pageFiles: 2 },
   "web/api/folder.ts": { countedAtOnce: 2 },
-  "web/api/shared_place.ts": { pageMarkers: 2 },
-  "files/photos/archives.ts": { pageFiles: 2, crcsMax: 2 },
+  "files/photos/archives.ts": { crcsMax: 2 },
   "files/photos/dates.ts": { rememberedMax: 2 },
 
   // The commands

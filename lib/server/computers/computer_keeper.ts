@@ -9,9 +9,9 @@ import { randomBytes } from "node:crypto";
 import { Computers } from "../../files/access/computers.ts";
 import { listKeys } from "../../files/access/links.ts";
 import { findPasswordFiles } from "../../files/access/listed_readers.ts";
-import { unlisted } from "../../files/access/newest_records.ts";
 import { ResourceError } from "../../files/backend.ts";
 import { OwnFiles } from "../../files/own_files.ts";
+import { UnlistedError } from "../../files/walk.ts";
 import {
   createKey,
   decodeKey,
@@ -260,7 +260,7 @@ export class ComputerKeeper implements Job {
       }));
     const computers = (await this.computers.all()).map((one) => ({ ...one, usedAt: this.computers.usedAt(one) }));
     const lists = await listKeys(this.#backend, { isWhole: true });
-    if (lists === undefined) throw new ResourceError(unlisted.status, unlisted.error ?? "");
+    if (lists === undefined) throw new UnlistedError();
     const keys = [...lists.shares ?? [], ...lists.ended ?? []];
     const stored = [...await this.#readAll(ownNames.logins)].flatMap(([, text]) => decodeLogin(text) ?? []);
     const logins = currentLogins(stored, (name) => keys.some((key) => key.name === name))

@@ -6,6 +6,7 @@
  * belongs to the key that has sent it.
  */
 import { type BodySource, type PutRequest, receiveFile } from "../../files/file_request.ts";
+import { listOrEmpty } from "../../files/walk.ts";
 import { applyPatch, areWithin, bytesIn, PatchError, readRanges } from "../../protocol/pieces.ts";
 import { optional } from "../../protocol/field.ts";
 import { ConnectionError, type FrameConnection } from "../../protocol/wire/connection.ts";
@@ -151,7 +152,7 @@ export class PieceRequests {
     if (!files.isCurrent || limit === 0) return [];
     const found: Content[] = [];
     for (const prefix of new Set([item.slice(0, item.lastIndexOf("/") + 1), ""])) {
-      for (const { name, sha256, size } of await files.list({ prefix, limit }) ?? []) {
+      for (const { name, sha256, size } of await listOrEmpty(files, { prefix, limit })) {
         if (size === length && sha256 !== undefined) found.push({ item: name, sha256, size });
       }
     }

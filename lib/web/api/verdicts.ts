@@ -1,10 +1,10 @@
 /** Tells the page what a change would do, so that it asks its question only if the answer matters. */
-import { listAll, unlisted } from "../../files/access/newest_records.ts";
 import type { FileChange } from "../../files/change.ts";
 import type { Problem } from "../../files/problem.ts";
+import { walk } from "../../files/walk.ts";
 import type { VerdictCounts } from "../../protocol/http_replies.ts";
 import { isOwnFile, isWithin, nameError } from "../../protocol/records/name.ts";
-import { emptySha256 } from "../../ring/file_record.ts";
+import { emptySha256, pageRecordsMax } from "../../ring/file_record.ts";
 import type { Verdict } from "../../ring/request.ts";
 import { readMoveList } from "../dav/move_list.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
@@ -24,9 +24,8 @@ export async function judgeTransfer({ backend, query, request }: ActionContext):
   if ("detail" in transfers) return transfers;
   const files: FileChange[] = [];
   for (const { from, to } of transfers) {
-    const sources = await listAll(backend, { prefix: from }, ({ name }) => isWithin(name, from));
-    if (sources === undefined) return { status: unlisted.status, detail: unlisted.error ?? "" };
-    for (const source of sources) {
+    for await (const source of walk(backend, { prefix: from, limit: pageRecordsMax })) {
+      if (!isWithin(source.name, from)) continue;
       // A file in a bucket has no hash.
       const { name, size, sha256 = emptySha256 } = source;
       if (to !== undefined) files.push({ name: to + name.slice(from.length), size, sha256, source });

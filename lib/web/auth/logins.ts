@@ -21,6 +21,7 @@
  * be able to log in to a full ring, to delete something. These last only for an hour.
  */
 import { StatusError } from "../../files/backend.ts";
+import { listOrEmpty } from "../../files/walk.ts";
 import { isActive } from "../../protocol/own_files/computer.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
@@ -369,7 +370,7 @@ export class Logins {
     if (this.#isSpent(folder, token)) return false;
     this.#spentHere.set(token.nonce, true);
     const { prefix, keepMs } = folder;
-    const files = await this.#backend.list({ prefix, after: "", limit: spentMax }) ?? [];
+    const files = await listOrEmpty(this.#backend, { prefix, limit: spentMax });
     const expired = files.filter(({ stamp }) => stampMillis(stamp) + keepMs < Date.now());
     await Promise.all(expired.map(({ name }) => this.#backend.request({ type: "DELETE", item: name })));
     if (files.length - expired.length >= spentMax) return true;

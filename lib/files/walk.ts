@@ -1,0 +1,69 @@
+/**
+ * Lists that need an answer. `Backend.list` returns `undefined` if no server that has every file can be reached. That
+ * means "unknown", and not "empty": each function here says by its name what it does then.
+ */
+import { nextTurn } from "../runtime/turn.ts";
+import { type ClientFile, ResourceError, StatusError } from "./backend.ts";
+import type { Backend, ListQuery } from "./server_backend.ts";
+
+/** How many records a walk reads at a time, unless its caller chooses a number. */
+const pageRecords = 1000;
+
+/** The refusal of a request that needs a list, if there is none. */
+export const unlisted = { status: 503, error: "No server that holds every file can be reached; try again" } as const;
+
+/** No server that has every file can be reached. */
+export class UnlistedError extends ResourceError {
+  constructor() {
+    super(unlisted.status, unlisted.error);
+  }
+}
+
+/** The error of uploads and photos in that case. */
+export function mayLackFiles(): StatusError {
+  return new StatusError(503, "This server may lack files; try again");
+}
+
+type Lister = Pick<Backend, "list">;
+
+/** A query, and the error for the client if it is not an {@linkcode UnlistedError}. */
+type Query = ListQuery & { readonly errorOf?: () => Error };
+
+/**
+ * Yields all files of a query. Reads `limit` records at a time, and lets other requests run in between.
+ *
+ * @throws {UnlistedError} Also after some files.
+ */
+export async function* walk(files: Lister, query: Partial<Query>): AsyncGenerator<ClientFile, void, void> {
+  const { limit = pageRecords } = query;
+  for (let after = "";; await nextTurn()) {
+    const page = await listOrThrow(files, { ...query, after, limit });
+    yield* page;
+    if (page.length < limit) return;
+    after = page.at(-1)?.name ?? "";
+  }
+}
+
+/**
+ * Lists one page.
+ *
+ * @throws {UnlistedError}
+ */
+export async function listOrThrow(files: Lister, { errorOf, ...query }: Query): Promise<readonly ClientFile[]> {
+  const page = await files.list(query);
+  if (page === undefined) throw errorOf?.() ?? new UnlistedError();
+  return page;
+}
+
+/** Lists one page, or nothing. Only for callers that then show less, or skip a clean-up or a shortcut. */
+export async function listOrEmpty(files: Lister, query: ListQuery): Promise<readonly ClientFile[]> {
+  return await files.list(query) ?? [];
+}
+
+/** The result of some work; `undefined` if it has thrown an {@linkcode UnlistedError}. */
+export function unlessUnlisted<Result>(work: Promise<Result>): Promise<Result | undefined> {
+  return work.catch((error) => {
+    if (error instanceof UnlistedError) return undefined;
+    throw error;
+  });
+}
