@@ -1,7 +1,7 @@
 /** The loop "read, change, write if unchanged": no client overwrites what another one has written meanwhile. */
 import type { FileAnswer } from "../ring/request.ts";
 import type { FileRequest } from "../ring/step.ts";
-import type { FileBackend, NameOptions } from "./backend.ts";
+import type { Files, NameOptions } from "./backend.ts";
 
 /** How often a write is tried while others change the same file. */
 export const triesMax = 64;
@@ -19,7 +19,7 @@ export type WritePlan<Result> = { readonly ask: FileRequest } | { readonly resul
  * refusal. Returns any other answer, or the result of `plan`; `undefined` if others keep changing the file.
  */
 export async function writeIfUnchanged<Result>(
-  backend: Pick<FileBackend, "request">,
+  backend: Pick<Files, "request">,
   { plan, options }: {
     readonly plan: (refusal: FileAnswer | undefined) => Promise<WritePlan<Result>>;
     readonly options?: NameOptions | undefined;

@@ -1,4 +1,4 @@
-/** Problems: the answer to a request that fails. Each door sends it in its own format. */
+/** The answer to a request that fails, as a value and as an error. Each door sends it in its own format. */
 
 /** Header fields by their names in canonical case; those with the value `undefined` are not sent. */
 export type ReplyFields = Readonly<Record<string, string | undefined>>;
@@ -13,6 +13,30 @@ export interface Problem {
   /** The body, for programs that expect a format of their own, such as XML. */
   readonly document?: { readonly contentType: string; readonly text: string };
   readonly headers?: ReplyFields;
+}
+
+/** An error that is sent to the client, with an HTTP status and a message of one sentence. */
+export class StatusError extends Error {
+  override readonly name: string = "StatusError";
+  constructor(readonly status: number, message: string, options?: ErrorOptions) {
+    super(message, options);
+  }
+}
+
+/** An error for the client: a write was not done, or no server can tell whether there is a file. */
+export class ResourceError extends StatusError {
+  override readonly name = "ResourceError";
+}
+
+/** The bucket of a mounted folder does not answer, or refuses the request. */
+export class MountError extends StatusError {
+  override readonly name = "MountError";
+  constructor(
+    message: string,
+    { status = 502, ...options }: ErrorOptions & { readonly status?: number | undefined } = {},
+  ) {
+    super(status, message, options);
+  }
 }
 
 /**

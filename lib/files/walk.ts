@@ -1,10 +1,11 @@
 /**
- * Lists that need an answer. `Backend.list` returns `undefined` if no server that has every file can be reached. That
+ * Lists that need an answer. `Files.list` returns `undefined` if no server that has every file can be reached. That
  * means "unknown", and not "empty": each function here says by its name what it does then.
  */
 import { nextTurn } from "../runtime/turn.ts";
-import { type ClientFile, ResourceError, StatusError } from "./backend.ts";
-import type { Backend, ListQuery } from "./server_backend.ts";
+import type { ClientFile } from "./client_file.ts";
+import type { Files, ListQuery } from "./backend.ts";
+import { ResourceError, StatusError } from "./problem.ts";
 
 /** How many records a walk reads at a time, unless its caller chooses a number. */
 const pageRecords = 1000;
@@ -24,7 +25,7 @@ export function mayLackFiles(): StatusError {
   return new StatusError(503, "This server may lack files; try again");
 }
 
-type Lister = Pick<Backend, "list">;
+type Lister = Pick<Files, "list">;
 
 /** A query, and the error for the client if it is not an {@linkcode UnlistedError}. */
 type Query = ListQuery & { readonly errorOf?: () => Error };

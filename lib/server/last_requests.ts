@@ -12,9 +12,9 @@
  */
 import { logger } from "../runtime/log.ts";
 import type { OpenRequest } from "../web/http/connection.ts";
-import type { ServerBackend } from "./backend.ts";
 import type { Driver } from "./driver.ts";
 import type { Freshness } from "./freshness.ts";
+import type { OwnState } from "./own_state.ts";
 import type { RingPort } from "./port/ring_port.ts";
 import type { WebFront } from "./web_front.ts";
 
@@ -45,7 +45,7 @@ export interface BusyParts {
   readonly webFront: Pick<WebFront, "openRequests" | "confirmDownloads" | "endConnections" | "drain"> | undefined;
   readonly ringPort: Pick<RingPort, "isBusy">;
   readonly driver: Pick<Driver, "requestsUnderWay"> & { readonly freshness: Pick<Freshness, "siteState"> };
-  readonly backend: Pick<ServerBackend, "accepts">;
+  readonly backend: { readonly server: Pick<OwnState, "accepts"> };
 }
 
 /** Waits for the last requests of one server. */
@@ -62,7 +62,7 @@ export class LastRequests {
     const { webFront, ringPort, driver, backend } = this.#parts;
     const deadline = performance.now() + (limits.totalMs ?? Infinity);
     await this.#finishDownloads(limits);
-    backend.accepts = "reads";
+    backend.server.accepts = "reads";
     // The answer to an upload then tells its client to send the next one on another connection.
     webFront?.endConnections();
     const refusedAt = performance.now();
@@ -72,7 +72,7 @@ export class LastRequests {
     await this.#waitWhile(() => ringPort.isBusy || this.#count(isEarlier) > 0, end);
     // A server that lacks the site needs the ring for each visitor. At a closed port, browsers try another server.
     if (driver.freshness.siteState !== "whole") await this.drain(limits);
-    backend.accepts = "visits";
+    backend.server.accepts = "visits";
     await this.#waitWhile(() => ringPort.isBusy || driver.requestsUnderWay > 0, end);
   }
 

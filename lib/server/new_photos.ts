@@ -1,6 +1,6 @@
 /** Makes the tiles of photos that have just arrived, while the server is idle. So the first visitor does not wait. */
-import { findRecord } from "../files/backend.ts";
-import type { Backend } from "../files/server_backend.ts";
+import { findRecord } from "../files/client_file.ts";
+import type { Files } from "../files/backend.ts";
 import type { Pictures } from "../files/photos/pictures.ts";
 import { isOwnFile } from "../protocol/records/name.ts";
 import type { Job } from "./jobs.ts";
@@ -17,17 +17,17 @@ const idleMs = 3000;
 
 export class NewPhotos implements Job {
   readonly purpose = "make the tiles of new photos";
-  readonly #backend: Backend;
+  readonly #backend: Files;
   readonly #findPictures: () => Pictures | undefined;
   readonly #names = new Set<string>();
   #requests = 0;
   #busyAt = -Infinity;
 
   /** `findPictures` returns `undefined` if the server has no web front. */
-  constructor(backend: Backend, findPictures: () => Pictures | undefined) {
+  constructor(backend: Files, findPictures: () => Pictures | undefined) {
     this.#backend = backend;
     this.#findPictures = findPictures;
-    backend.activity.storeListeners.add((file) => this.#note(file));
+    backend.server.activity.storeListeners.add((file) => this.#note(file));
   }
 
   #note({ name, size, contentType }: { name: string; size: number; contentType: string }): void {
@@ -37,11 +37,11 @@ export class NewPhotos implements Job {
 
   isDue(): boolean {
     if (this.#names.size === 0) return false;
-    const { requests } = this.#backend.activity.traffic;
+    const { requests } = this.#backend.server.activity.traffic;
     // One request between two looks is a health check, or an open page.
     if (requests > this.#requests + 1) this.#busyAt = performance.now();
     this.#requests = requests;
-    return performance.now() > this.#busyAt + idleMs && !this.#backend.isStopping;
+    return performance.now() > this.#busyAt + idleMs && !this.#backend.server.isStopping;
   }
 
   async run(signal: AbortSignal): Promise<void> {

@@ -156,7 +156,7 @@ export class ServerParts {
     this.#names = new ServerNames({
       self: store.id,
       name: options.name,
-      hasPage: () => this.backend.page !== undefined,
+      hasPage: () => this.backend.server.page !== undefined,
       folder,
       jobs,
       dialler,
@@ -320,7 +320,7 @@ export class ServerParts {
       listener,
       admission: new Admission({ connectionsMax, perAddressMax, isMember }),
       tls: () => certificates.tls,
-      offerHttp: (connection) => this.backend.page !== undefined && web?.adopt(connection) === true,
+      offerHttp: (connection) => this.backend.server.page !== undefined && web?.adopt(connection) === true,
       session: () => ({
         secret: secrets?.admitted,
         keys: this.secretParts.keys,

@@ -73,7 +73,13 @@ export class SecretParts {
       const certified = this.#order?.waitForFirst().catch((error) =>
         driver.handleError("read the certificates", error)
       );
-      web.serve({ site, traffic: backend.activity.traffic, answerPlain, certified, accessLog: options.accessLog });
+      web.serve({
+        site,
+        traffic: backend.server.activity.traffic,
+        answerPlain,
+        certified,
+        accessLog: options.accessLog,
+      });
     }
     this.#order?.start();
   }
@@ -88,7 +94,7 @@ export class SecretParts {
     const { admitted } = secrets;
     const answer = secrets.handle(request, { isByComputer: session.isComputer });
     if (secrets.admitted === admitted) return answer;
-    this.#options.backend.activity.secretChanges++;
+    this.#options.backend.server.activity.secretChanges++;
     this.start();
     port.closeOthers(session);
     options.onSecret?.(secrets.admitted);

@@ -184,7 +184,7 @@ export const routes: readonly Route[] = [
     forKeys: (_, { url }) => !new URLSearchParams(queryOf(url)).has("at"),
   },
   { path: "_ring/undelete", ...action(undelete, { hasDryRun: true }), forKeys: (key) => !key.isLink },
-  { path: "_ring/empty", ...action(empty) },
+  { path: "_ring/empty", ...adminAction(empty) },
   {
     path: "_ring/judge",
     ...action(judgeTransfer, { hasDryRun: true }),
@@ -198,19 +198,19 @@ export const routes: readonly Route[] = [
     forKeys: true,
     handle: (routes, call) => routes.moveFiles(call),
   },
-  { path: "_ring/publish", ...action(actions.publish) },
-  { path: "_ring/forget", ...action(actions.forget) },
-  { path: "_ring/computers.json", ...action(actions.listComputers), methods: get },
-  { path: "_ring/access.json", ...action(actions.listAccess), methods: get, needsSecret: true },
-  { path: "_ring/forget-computer", ...action(actions.forgetComputer) },
-  { path: "_ring/leave", ...action(actions.leave) },
-  { path: "_ring/invite", ...action(actions.invite) },
+  { path: "_ring/publish", ...adminAction(actions.publish) },
+  { path: "_ring/forget", ...adminAction(actions.forget) },
+  { path: "_ring/computers.json", ...adminAction(actions.listComputers), methods: get },
+  { path: "_ring/access.json", ...adminAction(actions.listAccess), methods: get, needsSecret: true },
+  { path: "_ring/forget-computer", ...adminAction(actions.forgetComputer) },
+  { path: "_ring/leave", ...adminAction(actions.leave) },
+  { path: "_ring/invite", ...adminAction(actions.invite) },
   { path: "_ring/pass", ...action(actions.pass) },
   { path: "_ring/share", ...action(share) },
   { path: "_ring/link", ...action(showLink) },
   { path: "_ring/photo-link", ...forPhotos, methods: post, handle: (routes, call) => routes.linkPhoto(call) },
   { path: "_ring/extend", ...action(extend) },
-  { path: "_ring/relink", ...action(relink) },
+  { path: "_ring/relink", ...adminAction(relink) },
   { path: "_ring/unshare", ...action(unshare) },
   { path: "_ring/access", ...action(setAccess) },
 ];
@@ -265,4 +265,11 @@ function action(act: actions.Action, { hasDryRun = false } = {}): Omit<Route, "p
   const checked: actions.Action = (context) =>
     hasDryRun || !context.query.has("dry-run") ? act(context) : { status: 400, detail: "This action has no dry run" };
   return { methods: post, right: "write", handle: (routes, call) => routes.act(call, checked) };
+}
+
+/** The route of such an action must not be `forKeys`. */
+function adminAction(act: actions.AdminAction): Omit<Route, "path"> {
+  const handle: Handle = (routes, call) =>
+    action((context) => act(context, routes.adminFor(call))).handle(routes, call);
+  return { methods: post, right: "write", handle };
 }

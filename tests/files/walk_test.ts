@@ -1,7 +1,7 @@
 /** Walks and lists, and what each does while no server can list all files. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { PermittedList } from "../../lib/files/access/no_site_folder/permitted_list.ts";
-import type { ListQuery } from "../../lib/files/server_backend.ts";
+import type { ListQuery } from "../../lib/files/backend.ts";
 import { listOrEmpty, listOrThrow, unlessUnlisted, UnlistedError, walk } from "../../lib/files/walk.ts";
 import { markerLine } from "../../lib/protocol/own_files/marker.ts";
 import { FakeBackend } from "../web/fake_backend.ts";

@@ -6,7 +6,7 @@
  */
 import { Buffer } from "node:buffer";
 import { Socket } from "node:net";
-import { StatusError } from "../../lib/files/backend.ts";
+import { StatusError } from "../../lib/files/problem.ts";
 import type { Service } from "../../lib/web/http/connection.ts";
 import { callHandler, encodeHead, prepareReply, releaseReply } from "../../lib/web/http/reply.ts";
 import { WebServer } from "../../lib/web/http/web_server.ts";

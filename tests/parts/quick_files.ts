@@ -77,6 +77,7 @@ await loadPart({
   "tests/files/site/redirects_test.ts": () => import("../files/site/redirects_test.ts"),
   "tests/files/site/site_headers_test.ts": () => import("../files/site/site_headers_test.ts"),
   "tests/files/site/unusable_rules_test.ts": () => import("../files/site/unusable_rules_test.ts"),
+  "tests/files/view_test.ts": () => import("../files/view_test.ts"),
   "tests/files/walk_test.ts": () => import("../files/walk_test.ts"),
   "tests/histories/exceptions_test.ts": () => import("../histories/exceptions_test.ts"),
   "tests/histories/histories_test.ts": () => import("../histories/histories_test.ts"),

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { MountError } from "../../lib/files/backend.ts";
+import { MountError } from "../../lib/files/problem.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { davAllow } from "../../lib/web/dav/dav.ts";
 import { testWithNet } from "../support/permission.ts";

@@ -5,8 +5,7 @@ import { originOf } from "../../protocol/records/origin.ts";
 import type { PlanAnswer, PlannedStep } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
-import { findRecord } from "../backend.ts";
-import { folderOf } from "../folder.ts";
+import { findRecord } from "../client_file.ts";
 import type { HistorySource } from "./history.ts";
 import { haveSameContent } from "./past_steps.ts";
 import type { PlanPage } from "./plan_page.ts";
@@ -53,7 +52,7 @@ async function isOnlyCopy({ history, files }: HistorySource, name: string): Prom
   // Older versions of this program write only the words of the command.
   return same.some((version) => {
     const kind = commandKindOf(originOf(version));
-    return kind.type === "move" && !folderOf(files, kind.names).hasRecords;
+    return kind.type === "move" && !files.folderOf(kind.names).hasRecords;
   });
 }
 

@@ -8,9 +8,9 @@
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import { fullBuildText, isGranted, isPlainBuild } from "../../runtime/permissions.ts";
-import { StatusError } from "../backend.ts";
 import { logger } from "../../runtime/log.ts";
 import type { BodyReader, PictureSize } from "../../storage/store.ts";
+import { StatusError } from "../problem.ts";
 import { animationBytes, formatOf, isAnimated, readRange } from "./format.ts";
 import { builtFiles } from "./picture_program.ts";
 import type { Drawing } from "./picture_worker.ts";

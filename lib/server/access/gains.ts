@@ -7,7 +7,7 @@ import { SiteRules } from "../../files/access/site_rules.ts";
 import { sourcesOf } from "../../files/access/write_intent.ts";
 import type { FileChange } from "../../files/change.ts";
 import { earlierVersions } from "../../files/moves/earlier_names.ts";
-import type { Backend } from "../../files/server_backend.ts";
+import type { Files } from "../../files/backend.ts";
 import type { Share } from "../../protocol/http_replies.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isHiddenPath } from "../../protocol/records/guest_files.ts";
@@ -43,7 +43,7 @@ type Reader = Share & Readonly<Record<"now" | "after" | "former", readonly strin
 /** The gains of a change. A client with a `key` gets them as one, and only for the files that it may write. */
 export async function findGains(
   files: readonly FileChange[],
-  { backend, links, key }: { readonly backend: Backend; readonly links: LinkEnds; readonly key: Key | undefined },
+  { backend, links, key }: { readonly backend: Files; readonly links: LinkEnds; readonly key: Key | undefined },
 ): Promise<readonly Gain[]> {
   if (key?.isLink || !files.some((line) => line.moved || line.source || factOf(line, "restores"))) return [];
   const byPlace = new Map<string, Reader[]>();
@@ -74,7 +74,7 @@ export async function findGains(
 /** The links that work or may come back, and the keys. One that reads all files gains none. */
 async function listReaders(
   files: readonly FileChange[],
-  { backend, links }: { readonly backend: Backend; readonly links: LinkEnds },
+  { backend, links }: { readonly backend: Files; readonly links: LinkEnds },
 ): Promise<readonly Reader[]> {
   const { shares = [], ended = [] } = await listKeys(backend, { isWhole: true }) ?? {};
   if (shares.length + ended.length === 0) return [];
@@ -87,7 +87,7 @@ async function listReaders(
   });
 }
 
-async function findArrivals(files: readonly FileChange[], backend: Backend): Promise<readonly Arrival[]> {
+async function findArrivals(files: readonly FileChange[], backend: Files): Promise<readonly Arrival[]> {
   // The undo of a move restores a content under one name, and deletes it under another.
   const leaving = new Map<string, string[]>();
   await forEachInTurns(files, ({ name, sha256, moved }) => {

@@ -1,7 +1,7 @@
 /** Finds the keys whose folders a change has moved away. Unlike a link, a key belongs to the name of its folder. */
 import { listKeys } from "../../files/access/links.ts";
 import { currentRequester } from "../../files/client_changes.ts";
-import type { Backend } from "../../files/server_backend.ts";
+import type { Files } from "../../files/backend.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
@@ -10,7 +10,7 @@ import { forEachInTurns } from "../../runtime/turn.ts";
 import { describeLeftKeys } from "../../status/link_changes.ts";
 
 /** The sentences about these keys. A client with a key learns nothing about other keys. */
-export async function findLeftKeys(lines: readonly ListedFile[], backend: Backend): Promise<readonly string[]> {
+export async function findLeftKeys(lines: readonly ListedFile[], backend: Files): Promise<readonly string[]> {
   const folders = new Set<string>();
   await forEachInTurns(lines.filter(({ moved }) => moved), (line) => {
     const folder = foldersAbove(placeOf(line.name.normalize()) ?? "")[(factOf(line, "removes") ?? 0) - 1];

@@ -1,6 +1,6 @@
 /** A permission that is damaged on all servers may have been private. So its place is closed, and the owner is told. */
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
-import type { Backend } from "../../files/server_backend.ts";
+import type { Files } from "../../files/backend.ts";
 import { logger } from "../../runtime/log.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { privateRingName } from "../../protocol/own_files/privacy.ts";
@@ -9,7 +9,7 @@ import { withFacts } from "../../protocol/records/facts.ts";
 const log = logger("server");
 
 /** Writes the permission of a folder or of the ring again, as private. Does nothing for the names of other records. */
-export async function closeLostPlace(backend: Backend, name: string): Promise<void> {
+export async function closeLostPlace(backend: Files, name: string): Promise<void> {
   const place = name === privateRingName ? "/" : placeOf(name);
   if (!place?.endsWith("/")) return;
   const put = await receiveFile(backend, { name, size: 0 }, sourceOf(new Uint8Array(0)));

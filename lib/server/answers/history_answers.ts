@@ -106,7 +106,7 @@ export class HistoryAnswers {
         this.#newestCommands = undefined;
       });
     }
-    return { ...await this.#newestCommands.answer, keptFrom: this.#backend.past.keptFrom };
+    return { ...await this.#newestCommands.answer, keptFrom: this.#backend.past.keptFrom() };
   }
 
   async #planUndo(ask: Extract<HistoryRequest, { undo: string }>, client: string): Promise<PlanAnswer> {

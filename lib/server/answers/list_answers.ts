@@ -8,7 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { findExposed, listReaders } from "../../files/access/listed_readers.ts";
 import { aclOf } from "../../files/access/private_folders.ts";
 import { prefixForm } from "../../files/file_request.ts";
-import type { Backend } from "../../files/server_backend.ts";
+import type { Files } from "../../files/backend.ts";
 import { optional } from "../../protocol/field.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { type FileRecord, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
@@ -36,13 +36,13 @@ export class ListAnswers {
     this.#backend = backend;
     this.#driver = driver;
     this.#folders = folders;
-    this.#marked = new MarkedFiles(driver, backend.activity);
+    this.#marked = new MarkedFiles(driver, backend.server.activity);
   }
 
   /** Answers a LIST of the `files` that a client may see; waits for a while for a server that has every file. */
   async answer(
     ask: ListRequest,
-    files: Pick<Backend, "list">,
+    files: Pick<Files, "list">,
   ): Promise<ClientAnswer> {
     const hasSecret = files === this.#backend;
     if (ask.versions && hasSecret) return this.#backend.past.listNames(ask);
@@ -68,10 +68,10 @@ export class ListAnswers {
 
   async #listPage(
     { prefix, after, own, tombstones, marked, contents, withReaders }: ListRequest,
-    files: Pick<Backend, "list">,
+    files: Pick<Files, "list">,
   ): Promise<ClientAnswer> {
     // A LIST with `own` comes from another server, which finds out by itself what is mounted.
-    if (!this.#backend.isCurrent && !own) await this.#folders.learn();
+    if (!this.#backend.server.isCurrent && !own) await this.#folders.learn();
     // One more than fits, to know whether there are more.
     const query = { after, limit: pageRecordsMax + 1, tombstones };
     const page = this.#folders.of(prefix).listPage?.(files, { ...query, prefix });
@@ -114,7 +114,7 @@ export class ListAnswers {
       readonly contents: readonly string[] | undefined;
     },
   ): Promise<readonly FileRecord[] | undefined> {
-    if (!this.#backend.isCurrent) return undefined;
+    if (!this.#backend.server.isCurrent) return undefined;
     if (contents !== undefined) return await this.#marked.listWith(contents, query);
     return marked && await this.#marked.list(query);
   }

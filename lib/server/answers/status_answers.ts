@@ -50,7 +50,7 @@ export class StatusAnswers {
     const outer = routes?.lines?.outer;
     const { compared } = this.#driver.node;
     const { validFrom, validTo } = credentials() ?? {};
-    const { page } = this.#backend;
+    const { page } = this.#backend.server;
     const canUndo = this.#driver.node.allServersKeepFacts && this.#store.keepsVersions;
     return {
       type: "STATUS",
@@ -74,9 +74,9 @@ export class StatusAnswers {
       ...optional("outerSites", withSite(outer?.outerSites)),
       ...(this.#options.secrets && { rotates: true }),
       ...(this.#driver.node.acceptsPacks ? { packs: true } : {}),
-      ...(this.#backend.isCurrent ? { deployed: this.#backend.siteChanges.deploys.deployed } : {}),
-      ...(["lacking", "closed"].includes(this.#backend.siteState) && { lacksSite: true }),
-      ...(this.#backend.mayLack("") && { isPartial: true }),
+      ...(this.#backend.server.isCurrent ? { deployed: this.#backend.siteChanges.deploys.deployed } : {}),
+      ...(["lacking", "closed"].includes(this.#backend.server.siteState) && { lacksSite: true }),
+      ...(this.#backend.server.mayLack("") && { isPartial: true }),
       mounts: this.#options.folders.mounted,
       ...(validFrom === undefined ? {} : { certifiedFrom: validFrom.getTime() }),
       ...(validTo === undefined ? {} : { certifiedUntil: validTo.getTime() }),
@@ -106,7 +106,7 @@ export class StatusAnswers {
   /** How many files there are and how large they are, without the ring's own; and the digest of all records. */
   #totals(): StoreSummary & Digests {
     const summary = this.#store.summary();
-    const version = this.#backend.activity.ownFiles;
+    const version = this.#backend.server.activity.ownFiles;
     if (this.#own.version !== version) {
       this.#own = { version, ...this.#store.count(ownFolder) ?? scanOwnFiles(this.#store) };
     }

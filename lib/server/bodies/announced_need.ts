@@ -5,7 +5,7 @@ import type { NewBody } from "../../storage/store.ts";
 
 /** The need of a file of the current client. If this server is going to refuse its folder, no other one evicts for it. */
 export function needAtOthers(
-  own: { readonly bytesLeft?: number | undefined },
+  own: { readonly bytesLeft: number | undefined },
   { size = 0, following = 0 }: Pick<NewBody, "size" | "following">,
 ): StagedNeed {
   const { forPreview } = currentRequester() ?? {};

@@ -14,8 +14,8 @@
  * A body that a client has sent as a patch does not go round the ring. Each server fetches the pieces that it lacks
  * when the record arrives (`fetch_pieces.ts`).
  */
-import { BoundedMap } from "../../runtime/bounded_map.ts";
 import type { ReceivedBody } from "../../files/backend.ts";
+import { BoundedMap } from "../../runtime/bounded_map.ts";
 import type { NewFile, Transfer } from "../../files/file_request.ts";
 import type { Refusals } from "../../status/traffic/activity.ts";
 import { logger } from "../../runtime/log.ts";

@@ -1,7 +1,7 @@
 /** The content of an object in a bucket, as the body of a file. */
+import { MountError } from "../../files/problem.ts";
 import { BucketError } from "../../storage/bucket/bucket_error.ts";
 import type { Download } from "../../storage/bucket/bucket_types.ts";
-import { MountError } from "../../files/backend.ts";
 import { rangeWithin } from "../../storage/body.ts";
 import type { BodyRange, BodyReader } from "../../storage/store.ts";
 

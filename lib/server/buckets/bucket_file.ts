@@ -1,7 +1,7 @@
 /** Converts between the objects of a bucket and the records of files. */
 import { hash } from "node:crypto";
 import type { BucketObject, ObjectFields } from "../../storage/bucket/bucket_types.ts";
-import { type BucketFile, type ClientFile, isInRing } from "../../files/backend.ts";
+import { type BucketFile, type ClientFile, isInRing } from "../../files/client_file.ts";
 import type { NewFile } from "../../files/file_request.ts";
 import { contentTypeOf } from "../../protocol/records/content_type.ts";
 import { factsOf, withFacts } from "../../protocol/records/facts.ts";

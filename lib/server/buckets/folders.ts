@@ -5,11 +5,10 @@
  * The mounts are files of the ring itself. A server reads them again when one of these files has changed.
  */
 import { refuseHeaders } from "../../files/access/site_rules.ts";
-import type { NameOptions, ReceivedBody, Refusal } from "../../files/backend.ts";
 import { ByteCache } from "../../files/byte_cache.ts";
 import { folderConflict, isAscii, lookForms, type NewFile, requestForms } from "../../files/file_request.ts";
 import { endOf } from "../../files/folder.ts";
-import type { Backend, ListQuery, WebFolder } from "../../files/server_backend.ts";
+import type { Files, ListQuery, NameOptions, ReceivedBody, Refusal, WebFolder } from "../../files/backend.ts";
 import { logger } from "../../runtime/log.ts";
 import { decodeMount, mountedFolderOf } from "../../protocol/own_files/mount.ts";
 import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
@@ -58,13 +57,13 @@ const answerMsMax = 3000;
 const log = logger("fetch");
 
 /** A folder as a server uses it. */
-export interface ServedFolder extends WebFolder, Pick<Backend, "look" | "list" | "putRefusal" | "request"> {
-  /** Stores a large body as it arrives, as `FileBackend.receive`. */
+export interface ServedFolder extends WebFolder, Pick<Files, "look" | "list" | "putRefusal" | "request"> {
+  /** Stores a large body as it arrives, as `Files.receive`. */
   receive(chunks: AsyncIterable<Uint8Array>, file: NewFile): Promise<ReceivedBody>;
   /** Searches the names on this server's disk, as `Store.search`. */
   search?(options: SearchOptions): SearchPage | undefined;
   /** Answers a client's LIST with the files that `files.list` returns, if the folder has a way of its own. */
-  listPage?(files: Pick<Backend, "list">, query: ListQuery): Promise<ClientAnswer>;
+  listPage?(files: Pick<Files, "list">, query: ListQuery): Promise<ClientAnswer>;
   /** Tests the store, if the folder is mounted. */
   findHabits?(): Promise<StoreHabits | undefined>;
   /** The answer to a request about older versions, if there are none. */

@@ -2,7 +2,7 @@
  * Watches the stores of mounted folders. After a request has failed, it lists that folder until the store answers again.
  * A store that has failed for minutes is logged, and is a problem in the status.
  */
-import { MountError } from "../../files/backend.ts";
+import { MountError } from "../../files/problem.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { type Condition, lostNamesMax } from "../../ring/health_answer.ts";
 import { logger } from "../../runtime/log.ts";

@@ -5,7 +5,7 @@
  * order, also after a backup was put back, or a change was undone. The index has an object before the file is there,
  * and until after it was deleted. S3 ignores an entry without a file.
  */
-import type { FileBackend } from "../../files/backend.ts";
+import type { Files } from "../../files/backend.ts";
 import { isAscii, nameForms, receiveFile, sourceOf } from "../../files/file_request.ts";
 import { logger } from "../../runtime/log.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
@@ -25,9 +25,9 @@ type Write = Pick<ListedFile, "name" | "more" | "sha256">;
 
 /** Keeps the index for one server. */
 export class ObjectIndex {
-  readonly #backend: FileBackend;
+  readonly #backend: Files;
 
-  constructor(backend: FileBackend) {
+  constructor(backend: Files) {
     this.#backend = backend;
   }
 

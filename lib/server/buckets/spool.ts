@@ -4,7 +4,7 @@
  * The streams of an HTTP/2 connection share one window for flow control. The unread bytes of waiting uploads would fill
  * it. The running uploads would then get no more bytes, and never give up their slots.
  */
-import { MountError } from "../../files/backend.ts";
+import { MountError } from "../../files/problem.ts";
 import { type BodyWriter, StoreFullError, type WrittenBody } from "../../storage/store.ts";
 import { tooManyUploads } from "./upload_slots.ts";
 

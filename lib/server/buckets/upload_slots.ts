@@ -2,7 +2,7 @@
  * Upload slots: limits the memory of uploads to buckets. Each upload has two parts in memory, so only a limited number
  * run at a time, and the others wait.
  */
-import { MountError } from "../../files/backend.ts";
+import { MountError } from "../../files/problem.ts";
 import { partBytesOf } from "../../protocol/own_files/mount.ts";
 
 /** How many bytes of large uploads to buckets a server has in memory. */

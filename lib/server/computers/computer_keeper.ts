@@ -9,8 +9,8 @@ import { randomBytes } from "node:crypto";
 import { Computers } from "../../files/access/computers.ts";
 import { listKeys } from "../../files/access/links.ts";
 import { findPasswordFiles } from "../../files/access/listed_readers.ts";
-import { ResourceError } from "../../files/backend.ts";
 import { OwnFiles } from "../../files/own_files.ts";
+import { ResourceError } from "../../files/problem.ts";
 import { UnlistedError } from "../../files/walk.ts";
 import {
   createKey,
@@ -137,7 +137,7 @@ export class ComputerKeeper implements Job {
   }
 
   isDue(): boolean {
-    return this.#used.size > 0 && !this.#backend.isStopping;
+    return this.#used.size > 0 && !this.#backend.server.isStopping;
   }
 
   async run(): Promise<void> {

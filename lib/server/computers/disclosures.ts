@@ -4,7 +4,7 @@
  * They are in `disclosures.json` in the data folder, and not in the ring: a thief with the secret can write every file
  * of the ring. The other servers get a copy, and one with `--notify` sends the message.
  */
-import { ResourceError } from "../../files/backend.ts";
+import { ResourceError } from "../../files/problem.ts";
 import { objectOf, optional, readDate } from "../../protocol/field.ts";
 import { readDisclosures } from "../../protocol/wire/computer_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";

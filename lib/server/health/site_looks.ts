@@ -7,7 +7,7 @@
  */
 import { addAbortListener } from "node:events";
 import { isDismissedAt } from "../../files/own_files.ts";
-import type { Backend } from "../../files/server_backend.ts";
+import type { Files } from "../../files/backend.ts";
 import { optional } from "../../protocol/field.ts";
 import { connectTcp } from "../../protocol/wire/opening.ts";
 import { type HostAndPort, isHidden, parseAddress } from "../../ring/address.ts";
@@ -37,7 +37,7 @@ export interface SiteLooksOptions {
   readonly site: Condition["site"];
   readonly members: () => readonly Member[];
   readonly notes: Pick<HealthNotes, "sites" | "noteChange">;
-  readonly backend: Pick<Backend, "look">;
+  readonly backend: Pick<Files, "look">;
   readonly dialler: Pick<Dialler, "ask">;
   readonly clock?: Pick<Clock, "now" | "date">;
 }

@@ -253,7 +253,7 @@ export class MirrorKeeper implements Job {
   isDue(): boolean {
     const isLimited = performance.now() - (this.#writtenAt[writesMax - 1] ?? -Infinity) < 1000;
     const hasNone = this.#connected.size + this.#left.length + this.#events.length === 0;
-    const { isCurrent, isStopping, activity } = this.#backend;
+    const { isCurrent, isStopping, activity } = this.#backend.server;
     return !isLimited && !isStopping && (!hasNone || (isCurrent && activity.ownFiles !== this.#cleanAt));
   }
 
@@ -263,7 +263,7 @@ export class MirrorKeeper implements Job {
       if (Math.abs(now - mirror.seenAt) >= renewMs) this.#connected.set(session, { ...mirror, seenAt: now });
     }
     const isOwn = ({ server }: ListedMirror) => server === this.#self;
-    const { isCurrent, activity: { ownFiles } } = this.#backend;
+    const { isCurrent, activity: { ownFiles } } = this.#backend.server;
     const stored = isCurrent ? await this.#file.read() : this.#written;
     if (isCurrent) await this.#restoreBackups(stored);
     const listed = stored.mirrors.filter(isOwn);

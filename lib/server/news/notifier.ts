@@ -8,7 +8,7 @@
  * The events of mirrors are in the list of mirrors, which also notes that they were sent.
  * `courier.ts` delivers the messages.
  */
-import type { Backend } from "../../files/server_backend.ts";
+import type { Files } from "../../files/backend.ts";
 import { describeForWebhook } from "../../status/mirrors.ts";
 import { settleMsDefault } from "../../status/news.ts";
 import type { State } from "../../status/state.ts";
@@ -34,7 +34,7 @@ const eventMs = { ageMax: 24 * 3_600_000, turn: 60_000 };
 export interface NotifierOptions {
   readonly self: MemberId;
   readonly notes: AlarmsOptions["notes"];
-  readonly backend: Backend;
+  readonly backend: Files;
   readonly members: () => readonly Member[];
   readonly health: AlarmsOptions["health"] & Pick<HealthWatch, "ownVersion" | "alert">;
   /** Absent if the ring has no secret. */
@@ -94,8 +94,10 @@ export class Notifier implements Job {
   isDue(): boolean {
     const { backend, courier, health } = this.#options;
     // A server that stays behind, as with a full disk, has to send messages, too.
-    if (backend.isCurrent) this.#currentAt = this.#now();
-    if (backend.isStopping || (!backend.isCurrent && this.#now() - this.#currentAt < this.#settleMs)) return false;
+    if (backend.server.isCurrent) this.#currentAt = this.#now();
+    if (backend.server.isStopping || (!backend.server.isCurrent && this.#now() - this.#currentAt < this.#settleMs)) {
+      return false;
+    }
     return courier !== undefined || !this.#isListed || health.ownVersion !== this.#alertedAt;
   }
 

@@ -1,7 +1,7 @@
 /** A small JSON file that all servers share, and that one server can change even while the ring accepts no writes. */
-import { ResourceError } from "../../files/backend.ts";
 import { OwnFiles } from "../../files/own_files.ts";
-import type { Backend } from "../../files/server_backend.ts";
+import type { Files } from "../../files/backend.ts";
+import { ResourceError } from "../../files/problem.ts";
 import { logger } from "../../runtime/log.ts";
 import { isJsonObject, parseFields } from "../../protocol/wire/frame.ts";
 
@@ -31,7 +31,7 @@ export function textsIn(value: unknown): readonly string[] {
 
 /** One file, as one server sees it. */
 export class SharedNotes {
-  readonly #backend: Backend;
+  readonly #backend: Files;
   readonly #name: string;
   readonly #now: () => number;
   #read: { readonly version?: string; readonly stamp: string; readonly fields: Fields } = { stamp: "", fields: {} };
@@ -40,7 +40,7 @@ export class SharedNotes {
   /** The last write that has failed. Another list of members may let it succeed, as when this server has joined. */
   #failed: { readonly at: number; readonly listVersion: number } | undefined;
 
-  constructor(backend: Backend, { name, now }: { readonly name: string; readonly now: () => number }) {
+  constructor(backend: Files, { name, now }: { readonly name: string; readonly now: () => number }) {
     this.#backend = backend;
     this.#name = name;
     this.#now = now;
@@ -76,7 +76,9 @@ export class SharedNotes {
   get #version(): string {
     const backend = this.#backend;
     const stamp = backend.look(this.#name)?.stamp ?? "";
-    return backend.isCurrent ? stamp : `${stamp} ${backend.unstoredWrites} ${Math.floor(this.#now() / againMs)}`;
+    return backend.server.isCurrent
+      ? stamp
+      : `${stamp} ${backend.server.unstoredWrites} ${Math.floor(this.#now() / againMs)}`;
   }
 
   /** Changes a field, and perhaps others with it. `change` may be called several times. */
@@ -86,7 +88,7 @@ export class SharedNotes {
   }
 
   async #save(): Promise<void> {
-    const { listVersion } = this.#backend;
+    const { listVersion } = this.#backend.server;
     if (this.isSaved || (this.#failed?.listVersion === listVersion && this.#now() < this.#failed.at + againMs)) return;
     try {
       await new OwnFiles(this.#backend).change(

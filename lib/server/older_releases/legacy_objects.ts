@@ -56,13 +56,13 @@ export class LegacyObjectMigration implements Job {
   }
 
   isDue(): boolean {
-    const { activity, isReady } = this.#options.backend;
+    const { activity, isReady } = this.#options.backend.server;
     return isReady && (activity.ownFiles !== this.#version || performance.now() - this.#lookedAt > repeatMs);
   }
 
   async run(signal: AbortSignal): Promise<void> {
     const { backend } = this.#options;
-    [this.#version, this.#lookedAt] = [backend.activity.ownFiles, performance.now()];
+    [this.#version, this.#lookedAt] = [backend.server.activity.ownFiles, performance.now()];
     if (!this.#hasFolders) {
       for await (const record of this.#filesIn(ownNames.markers, signal)) await backend.objects.note(record);
       this.#hasFolders = true;

@@ -40,7 +40,7 @@ export class OlderGuestFiles implements Job {
   }
 
   isDue(): boolean {
-    return !this.#isDone && this.#backend.isReady && this.#backend.allServersKeepFacts;
+    return !this.#isDone && this.#backend.server.isReady && this.#backend.server.allServersKeepFacts;
   }
 
   async run(signal: AbortSignal): Promise<void> {

@@ -4,10 +4,10 @@
  * The stand-in gets the requests of a client with the ring's secret, which servers of older releases know, too. It also
  * carries out the changes: only a server that has the older versions knows who could read them.
  */
-import { StatusError } from "../../files/backend.ts";
 import type { Refused } from "../../files/change.ts";
-import type { StandIn } from "../../files/server_backend.ts";
+import type { StandIn } from "../../files/backend.ts";
 import { currentRequester } from "../../files/client_changes.ts";
+import { StatusError } from "../../files/problem.ts";
 import { encodeList } from "../../protocol/change_list.ts";
 import { shortenWhat } from "../../protocol/records/origin.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";

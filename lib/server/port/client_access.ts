@@ -5,10 +5,10 @@
  */
 import { chooseDeleted, chooseLog, chooseRecord } from "../../files/access/chosen_fields.ts";
 import type { Key } from "../../files/access/key.ts";
+import type { Files } from "../../files/backend.ts";
 import { endOf } from "../../files/folder.ts";
 import { keyFiles } from "../../files/access/key_files.ts";
 import type { Refused } from "../../files/change.ts";
-import type { Backend } from "../../files/server_backend.ts";
 import type { Computer } from "../../protocol/own_files/computer.ts";
 import { mountedFolderOf } from "../../protocol/own_files/mount.ts";
 import { kindOf, ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
@@ -26,7 +26,7 @@ export type RefusalToWrite = (name: string) => Refused | undefined;
 /** The access of one client. */
 export interface ClientAccess {
   /** The files as the client sees them. */
-  readonly files: Backend;
+  readonly files: Files;
   /** Its key; absent if it has the ring's secret, as are the next two. */
   readonly key?: Key;
   /**
@@ -40,7 +40,7 @@ export interface ClientAccess {
 }
 
 /** The access of a computer. */
-export function accessOfComputer(computer: Computer, backend: Backend): ClientAccess {
+export function accessOfComputer(computer: Computer, backend: Files): ClientAccess {
   return { files: backend, computer, refusalOf: refuseComputer };
 }
 
@@ -57,7 +57,7 @@ function refuseComputer(message: Incoming): ClientAnswer | undefined {
 }
 
 /** The access of clients with a key. */
-export function accessWith(key: Key, backend: Backend): ClientAccess {
+export function accessWith(key: Key, backend: Files): ClientAccess {
   return {
     files: keyFiles(backend, key),
     key,

@@ -149,7 +149,7 @@ export class PieceRequests {
   async #findSameSize({ item, length }: Request<"OFFER">): Promise<readonly Content[]> {
     const { files } = this.#options.access;
     const limit = Math.min(Math.ceil(length / bytesPerSearchedRecord), searchedRecordsMax);
-    if (!files.isCurrent || limit === 0) return [];
+    if (!files.server.isCurrent || limit === 0) return [];
     const found: Content[] = [];
     for (const prefix of new Set([item.slice(0, item.lastIndexOf("/") + 1), ""])) {
       for (const { name, sha256, size } of await listOrEmpty(files, { prefix, limit })) {

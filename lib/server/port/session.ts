@@ -7,9 +7,10 @@
  * A client with a key may only use the folders of the key (`client_access.ts`).
  */
 import type { Key } from "../../files/access/key.ts";
-import { MountError, type Refusal, ResourceError } from "../../files/backend.ts";
+import type { Refusal } from "../../files/backend.ts";
 import { bucketRefusal, stagingRequest } from "../../files/change.ts";
 import { FileRefusedError, receiveFile } from "../../files/file_request.ts";
+import { MountError, ResourceError } from "../../files/problem.ts";
 import { openVersion } from "../../files/version_requests.ts";
 import { type Computer, computerPassword } from "../../protocol/own_files/computer.ts";
 import { invitingForComputers } from "../../protocol/wire/invitation.ts";
@@ -272,7 +273,7 @@ export class Session {
       if (computer !== undefined) return invitingForComputers(secret);
       throw new ProtocolError(unprovenStatus, "This invitation has ended with the computer that made it");
     };
-    const delayClient = () => backend.isStopping ? letOthersAnswerFirst(connection) : undefined;
+    const delayClient = () => backend.server.isStopping ? letOthersAnswerFirst(connection) : undefined;
     const party = { secret, id: store.id, passwordOf, inviterOf, delayClient, ...encryption };
     const admitted = await welcome(connection, party);
     if (key !== undefined) this.#access = accessWith(key, backend);
@@ -357,7 +358,7 @@ export class Session {
     if (missed) {
       return await this.#answerUnread({ type: "ERROR", status: 503, error: missed.detail });
     }
-    const refusal = stoppingAnswer(message, backend) ?? refusalOf?.(message);
+    const refusal = stoppingAnswer(message, backend.server) ?? refusalOf?.(message);
     if (refusal !== undefined) return await this.#answerUnread(refusal);
     switch (message.type) {
       case "GET":
@@ -545,7 +546,7 @@ export class Session {
     const answer = open();
     if (answer.body !== undefined || !lost.isBusy) return answer;
     await lost.whenIdle();
-    return this.#options.backend.isStopping ? answer : open();
+    return this.#options.backend.server.isStopping ? answer : open();
   }
 
   /** Leaves out the content of a large file, if the client can READ it here. */
@@ -590,7 +591,7 @@ export class Session {
           return await this.#access.files.request({ ...ask, ...facts, ...condition }, limits);
         }
         const { answer } = await this.#access.files.request(
-          stagingRequest(ask, needAtOthers(backend, { size: ask.size, following })),
+          stagingRequest(ask, needAtOthers(backend.server, { size: ask.size, following })),
         );
         backend.siteChanges.staged.noteUploads([ask], this.#access.refusalToWrite);
         return { answer: { ...answer, item, isNew: backend.siteChanges.isNew(item) } };
@@ -671,7 +672,9 @@ export class Session {
     const missing = { type: "FETCH", status: 404, sha256, error } as const;
     try {
       const body = store.openBody(sha256);
-      if (body !== undefined) return fetchedReply(body, { sha256, offset, activity: this.#options.backend.activity });
+      if (body !== undefined) {
+        return fetchedReply(body, { sha256, offset, activity: this.#options.backend.server.activity });
+      }
       if (!store.mayRecover(sha256)) return { answer: missing };
     } catch (error) {
       if (!isTooManyOpenFiles(error)) throw error;

@@ -1,5 +1,5 @@
 /** The answers of a server that is leaving the ring. */
-import type { Backend } from "../../files/server_backend.ts";
+import type { Files } from "../../files/backend.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import type { Incoming } from "../../protocol/wire/messages.ts";
 import { type ClientAnswer, stoppingError } from "../../ring/request.ts";
@@ -25,7 +25,7 @@ export async function letOthersAnswerFirst(connection: FrameConnection): Promise
 /** The answer to a new request while the server stops; `undefined` for messages that are handled as usual. */
 export function stoppingAnswer(
   message: Incoming,
-  { isStopping, accepts }: Pick<Backend, "isStopping" | "accepts">,
+  { isStopping, accepts }: Files["server"],
 ): ClientAnswer | undefined {
   if (!isStopping || (accepts === "all" && !lasting.includes(message.type))) return undefined;
   switch (message.type) {

@@ -21,7 +21,7 @@ import {
   type OrderNote,
 } from "../../certificates/plan.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
-import type { Backend } from "../../files/server_backend.ts";
+import type { Backend, Files } from "../../files/backend.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { Credentials, CredentialsError } from "../../protocol/wire/credentials.ts";
 import { parseFields } from "../../protocol/wire/frame.ts";
@@ -29,7 +29,6 @@ import type { MemberId } from "../../ring/membership/member.ts";
 import type { Replaceable } from "../../ring/request.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
-import type { ServerBackend } from "../backend.ts";
 
 const failedFolder = "failed/";
 const claimName = "ordering";
@@ -55,7 +54,7 @@ const lifeUsed = 2 / 3;
 const log = logger("server");
 
 /** The server, as far as certificates need it. */
-export type CertificateBackend = Backend & Pick<ServerBackend, "namesHere">;
+export type CertificateBackend = Files & Pick<Backend, "namesHere">;
 
 /** A certificate with its chain. Its `id` is the SHA-256 of its text. */
 export interface Kept extends Certificate {
@@ -127,8 +126,8 @@ export class CertificateFiles {
   /** Reads the changed files from this server's disk, also while the server catches up. */
   read(): void {
     const backend = this.#backend;
-    if (this.#version === backend.activity.ownFiles) return;
-    this.#version = backend.activity.ownFiles;
+    if (this.#version === backend.server.activity.ownFiles) return;
+    this.#version = backend.server.activity.ownFiles;
     const before = this.#files;
     this.#files = new Map();
     for (const name of backend.namesHere(ownNames.certificates, filesMax)) {

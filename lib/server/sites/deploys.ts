@@ -10,7 +10,8 @@
  * 2. With the change it sends that stamp, and its folder.
  * 3. The server refuses the change if the folder, one in it, or one above it was deployed after that stamp.
  */
-import { type ChangingBackend, putStaged, type Refused } from "../../files/change.ts";
+import type { Files } from "../../files/backend.ts";
+import { putStaged, type Refused } from "../../files/change.ts";
 import { readWhole } from "../../files/file_cache.ts";
 import { emptyOr, listOf, objectOf, oneOf, readStamp, textUpTo } from "../../protocol/field.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
@@ -73,9 +74,9 @@ export function addDeploy(
 
 /** The file with the last deploys, at one server. */
 export class LastDeploys {
-  readonly #options: { readonly backend: ChangingBackend; readonly driver: Driver };
+  readonly #options: { readonly backend: Files; readonly driver: Driver };
 
-  constructor(options: { readonly backend: ChangingBackend; readonly driver: Driver }) {
+  constructor(options: { readonly backend: Files; readonly driver: Driver }) {
     this.#options = options;
   }
 

@@ -4,7 +4,6 @@
  * A due record replaces the stored one, which then counts as an older version. If its body is not here, readers treat it
  * as a file whose body is lost: they ask the core, which fetches it or answers 503.
  */
-import { withMembers } from "../../files/access/visible_files.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import type { Node } from "../../ring/node.ts";
@@ -128,4 +127,14 @@ export class KnownFiles {
     const mark = this.#withDue.look(purgedFolder + name);
     return mark !== undefined && !mark.deleted && purgedBefore(mark) > stamp;
   }
+}
+
+/** A store in which some members are replaced. */
+function withMembers(store: Store, members: Partial<Store>): Store {
+  return new Proxy(store, {
+    get(_, key) {
+      const value: unknown = Reflect.get(key in members ? members : store, key);
+      return typeof value === "function" ? value.bind(store) : value;
+    },
+  });
 }

@@ -6,7 +6,7 @@
  * other names than the page. `lib/server/web_front.ts` chooses the port, and says why; `lib/web/origins.ts` explains
  * how the page is protected there.
  */
-import type { Backend } from "../../files/server_backend.ts";
+import type { Files } from "../../files/backend.ts";
 import type { Activity } from "../../status/traffic/activity.ts";
 import { logger } from "../../runtime/log.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
@@ -27,7 +27,7 @@ export interface PageOriginOptions extends Pick<ServerOptions, "onPage" | "onSha
   readonly front: WebFront;
   readonly driver: Pick<Driver, "freshness" | "read">;
   readonly activity: Activity;
-  readonly backend: Pick<Backend, "privacy" | "request">;
+  readonly backend: Pick<Files, "privacy" | "request">;
 }
 
 /** Follows the choice of a ring with a secret. */

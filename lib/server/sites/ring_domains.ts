@@ -10,7 +10,7 @@
 import { hash } from "node:crypto";
 import { isIP } from "node:net";
 import { OwnFiles } from "../../files/own_files.ts";
-import type { Backend } from "../../files/server_backend.ts";
+import type { Files } from "../../files/backend.ts";
 import { listOf, objectOf, textUpTo } from "../../protocol/field.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
@@ -74,7 +74,7 @@ export interface RingDomainsOptions {
 export class RingDomains implements Job {
   readonly purpose = "tell the other servers about its domains";
   readonly retryMs = 5000;
-  readonly #backend: Backend;
+  readonly #backend: Files;
   readonly #options: RingDomainsOptions;
   readonly #own: Flags;
   /** The text that this server's file should have, and its hash. Absent without domains. */
@@ -83,7 +83,7 @@ export class RingDomains implements Job {
   /** `activity.ownFiles` when this server's file was last found to be right. */
   #checkedVersion = -1;
 
-  constructor(backend: Backend, options: RingDomainsOptions) {
+  constructor(backend: Files, options: RingDomainsOptions) {
     const { domains, authority } = options;
     this.#backend = backend;
     this.#options = options;
@@ -143,13 +143,13 @@ export class RingDomains implements Job {
 
   isDue(): boolean {
     const backend = this.#backend;
-    return this.#checkedVersion !== backend.activity.ownFiles && !backend.isStopping &&
+    return this.#checkedVersion !== backend.server.activity.ownFiles && !backend.server.isStopping &&
       (backend.knowsNewest(ownNames.domains) || this.#options.driver.freshness.isCurrentOrFull);
   }
 
   async run(): Promise<void> {
     const { self } = this.#options;
-    const { ownFiles } = this.#backend.activity;
+    const { ownFiles } = this.#backend.server.activity;
     if (this.#hashOf(self) !== this.#file?.sha256) {
       await new OwnFiles(this.#backend).change(ownNames.domains + self, () => this.#file?.text);
     }
@@ -166,7 +166,7 @@ export class RingDomains implements Job {
 
   get #view(): View {
     // The cache of replies has the same version, so it keeps no reply for a name that is now refused.
-    const version = this.#backend.filesVersion + this.#backend.listVersion;
+    const version = this.#backend.server.filesVersion + this.#backend.server.listVersion;
     if (version === this.#cache.version) return this.#cache;
     const others = this.#readOthers();
     return this.#cache = { version, others, missing: this.#findMissing(others) };

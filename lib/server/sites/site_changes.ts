@@ -9,7 +9,6 @@ import type { Key } from "../../files/access/key.ts";
 import { permittedFolder, withPrivate } from "../../files/access/private_folders.ts";
 import { findReaderEffects } from "../../files/access/reader_effects.ts";
 import { refuseHeaders } from "../../files/access/site_rules.ts";
-import { withMembers } from "../../files/access/visible_files.ts";
 import { sourcesOf } from "../../files/access/write_intent.ts";
 import {
   bucketRefusal,
@@ -29,9 +28,10 @@ import {
 import { isFile, receiveFile, sourceOf } from "../../files/file_request.ts";
 import { type ChangeCounter, currentRequester } from "../../files/client_changes.ts";
 import { findMovedFacts } from "../../files/moves/recorded_moves.ts";
-import type { Backend } from "../../files/server_backend.ts";
+import type { Files } from "../../files/backend.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { likeHeaders } from "../../files/site/site_headers.ts";
+import { overlay } from "../../files/view.ts";
 import { hasChanged, listedFilesMax, type PreviewFacts, previewIn } from "../../protocol/change_list.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { isPrivacyLine } from "../../protocol/own_files/privacy.ts";
@@ -95,7 +95,7 @@ const onlyOwner = {
 
 /** Dependencies of {@linkcode SiteChanges}. */
 export interface SiteChangesOptions {
-  readonly backend: Backend;
+  readonly backend: Files;
   readonly permissions: KeptPermissions;
   readonly driver: Driver;
   readonly lists: ChangeLists;
@@ -271,7 +271,7 @@ export class SiteChanges {
 
   async #findEffects(files: readonly FileChange[], { key, contents, isSingle }: JudgeOptions): Promise<Verdict> {
     const { backend: real, permissions } = this.#options;
-    const backend = withMembers(real, {
+    const backend = overlay(real, {
       openBody: (sha256 = "") => {
         const body = contents?.get(sha256);
         return body === undefined ? real.openBody(sha256) : new BytesReader(body);
@@ -293,7 +293,7 @@ export class SiteChanges {
   /** Checks the condition of a line, as the core does when it makes a change. */
   #refuseOutdated(file: ListedFile): Refused | undefined {
     const [{ backend }, { name, replaces }] = [this.#options, file];
-    if (!backend.isCurrent || bucketRefusal(backend, name) || !hasChanged(this.#names.look(name), { file })) {
+    if (!backend.server.isCurrent || bucketRefusal(backend, name) || !hasChanged(this.#names.look(name), { file })) {
       return undefined;
     }
     const reason = replaces === "" ? "There is another file" : "Somebody else has changed";
@@ -498,7 +498,7 @@ export class SiteChanges {
     const body = encodePack(packed);
     const [sha256, size] = [sha256Of(body), body.length];
     const put = { type: "PUT", item: "", sha256, size, contentType: packType, body } as const;
-    const need = needAtOthers(backend, { size, following });
+    const need = needAtOthers(backend.server, { size, following });
     const { answer: { status, error } } = await backend.request(stagingRequest(put, need));
     if (status >= 300) return { type, status, ...(error !== undefined && { error }) };
     this.staged.noteUploads(packed, refusalToWrite);
@@ -572,7 +572,7 @@ export class SiteChanges {
   }
 }
 
-async function findUnusableHeaders(backend: Backend, files: readonly ListedFile[]): Promise<FileAnswer | undefined> {
+async function findUnusableHeaders(backend: Files, files: readonly ListedFile[]): Promise<FileAnswer | undefined> {
   const turns = new Turns();
   for (const file of files) {
     if (turns.isOver) await turns.share();

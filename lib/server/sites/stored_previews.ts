@@ -5,15 +5,8 @@
  * knows the hash of the list can look at the preview, until it is published or expires. `site_changes.ts` makes and
  * publishes it.
  */
-import {
-  type ChangingBackend,
-  findRefused,
-  putStaged,
-  readList,
-  type Refused,
-  type StoredNames,
-} from "../../files/change.ts";
-import type { Preview } from "../../files/server_backend.ts";
+import { findRefused, putStaged, readList, type Refused, type StoredNames } from "../../files/change.ts";
+import type { Files, Preview } from "../../files/backend.ts";
 import { isPurgedSince } from "../../files/version_requests.ts";
 import type { ListedPreview } from "../../protocol/http_replies.ts";
 import { logger } from "../../runtime/log.ts";
@@ -72,7 +65,7 @@ interface ReadPreview extends FoundPreview {
 
 /** Dependencies of {@linkcode StoredPreviews}. */
 export interface StoredPreviewsOptions {
-  readonly backend: ChangingBackend;
+  readonly backend: Files;
   readonly driver: Driver;
   readonly lists: ChangeLists;
   readonly dialler: Dialler;

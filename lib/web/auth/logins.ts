@@ -20,13 +20,12 @@
  * releases are treated like those of links. So are those that begin while the ring cannot store files: the owner has to
  * be able to log in to a full ring, to delete something. These last only for an hour.
  */
-import { StatusError } from "../../files/backend.ts";
 import { listOrEmpty } from "../../files/walk.ts";
 import { isActive } from "../../protocol/own_files/computer.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
-import type { Problem } from "../../files/problem.ts";
-import type { Backend } from "../../files/server_backend.ts";
+import { type Problem, StatusError } from "../../files/problem.ts";
+import type { Backend } from "../../files/backend.ts";
 import { logger } from "../../runtime/log.ts";
 import {
   currentLogins,
@@ -207,7 +206,7 @@ export class Logins {
 
   /** Refuses a request if its key, its session or its ticket may have ended while this server was away. */
   findMissedEnd(request: WebRequest): Promise<Problem | undefined> | undefined {
-    if (this.#backend.isCurrent) return undefined;
+    if (this.#backend.server.isCurrent) return undefined;
     const texts = [new URLSearchParams(queryOf(request.url)).get("ticket"), request.headers["ring-ticket"]];
     const tickets = texts.flatMap((text) => decodeToken(`${text}`) ?? []);
     const files = [...tickets, this.sessionOf(request) ?? []].flat().flatMap((token) => {
@@ -297,7 +296,7 @@ export class Logins {
       return { status: 401, detail: "This login has ended" };
     }
     if ("detail" in reply || typeof reply.body !== "function" || tokens.length === 0) return reply;
-    const [write, { activity }] = [reply.body, this.#backend];
+    const [write, { activity }] = [reply.body, this.#backend.server];
     return {
       ...reply,
       body(output) {
@@ -316,7 +315,7 @@ export class Logins {
   whileAdmitted(request: WebRequest, reply: Reply): Reply {
     const { body } = "detail" in reply ? {} : reply;
     if (typeof body !== "object" || body instanceof Uint8Array) return reply;
-    const [session, key, { activity }] = [this.sessionOf(request), this.#keys.of(request), this.#backend];
+    const [session, key, { activity }] = [this.sessionOf(request), this.#keys.of(request), this.#backend.server];
     if (session === undefined && key === undefined) return reply;
     const hasEnded = () =>
       (session !== undefined && this.#hasEnded(session)) ||
@@ -335,7 +334,7 @@ export class Logins {
   /** Whether a session is made for the origin of this side. */
   #isFor({ origin, user }: Session, side: Side): boolean {
     if (side === "site") return origin === "site" && user !== undefined;
-    if (side === "ring" && this.#backend.page !== undefined) return origin === "page";
+    if (side === "ring" && this.#backend.server.page !== undefined) return origin === "page";
     return origin === "site";
   }
 

@@ -5,9 +5,10 @@
  *
  * The change is no command in the log. Otherwise `ring undo` would take back such a save.
  */
-import { type ClientFile, ResourceError } from "../../files/backend.ts";
+import type { ClientFile } from "../../files/client_file.ts";
 import type { FileChange } from "../../files/change.ts";
 import { triesMax } from "../../files/conditional_write.ts";
+import { ResourceError } from "../../files/problem.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";

@@ -1,5 +1,5 @@
 /** The body cache: keeps bodies of medium size in memory, and limits how many are on their way to clients. */
-import type { ClientFile } from "../../files/backend.ts";
+import type { ClientFile } from "../../files/client_file.ts";
 import { ByteCache } from "../../files/byte_cache.ts";
 import { readWhole } from "../../files/file_cache.ts";
 import type { FileRecord } from "../../ring/file_record.ts";

@@ -1,5 +1,5 @@
 /** Object attributes: the size, the checksum and the parts of an object, in XML. */
-import type { ClientFile } from "../../files/backend.ts";
+import type { ClientFile } from "../../files/client_file.ts";
 import { type Facts, factsOf } from "../../protocol/records/facts.ts";
 import { formatHttpDate } from "../files/conditional.ts";
 import { type Reply, withFields } from "../http/reply.ts";

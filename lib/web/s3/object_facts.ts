@@ -5,7 +5,7 @@
  * A file that came over HTTP or from `ring sync` has none of these. Its ETag is the beginning of its SHA-256 with `-1`:
  * clients do not treat a tag with a dash as an MD5.
  */
-import { type ClientFile, tagOf } from "../../files/backend.ts";
+import { type ClientFile, tagOf } from "../../files/client_file.ts";
 import type { IncomingHttpHeaders } from "node:http";
 import type { ReplyFields } from "../../files/problem.ts";
 import { type Facts, factsBytesMax, factsOf, storedFieldNames, withFacts } from "../../protocol/records/facts.ts";

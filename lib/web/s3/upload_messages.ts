@@ -2,7 +2,7 @@
  * Messages of multipart uploads: reads those of clients, and writes the answers. They are the same for uploads to the
  * ring (`uploads.ts`) and to a mounted folder (`mounted_uploads.ts`).
  */
-import type { ClientFile } from "../../files/backend.ts";
+import type { ClientFile } from "../../files/client_file.ts";
 import { logger } from "../../runtime/log.ts";
 import type { Facts } from "../../protocol/records/facts.ts";
 import { childElements, readXml, textIn } from "../../protocol/xml.ts";

@@ -5,7 +5,7 @@
  * S3 then shows that version in place of the new record, and leaves out those in between. They stay in the ring, so
  * `ring undo` brings them back.
  */
-import type { ClientFile } from "../../files/backend.ts";
+import type { ClientFile } from "../../files/client_file.ts";
 import { factsToRestore } from "../../files/history/past_steps.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import type { FileRecord } from "../../ring/file_record.ts";

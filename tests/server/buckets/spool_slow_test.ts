@@ -2,7 +2,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { randomBytes } from "node:crypto";
 import { RingClient } from "../../../lib/client/client.ts";
-import { MountError } from "../../../lib/files/backend.ts";
+import { MountError } from "../../../lib/files/problem.ts";
 import { Spool, SpoolSpace } from "../../../lib/server/buckets/spool.ts";
 import { UploadSlots } from "../../../lib/server/buckets/upload_slots.ts";
 import { startServer } from "../../../lib/server/server.ts";

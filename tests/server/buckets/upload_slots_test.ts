@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { MountError } from "../../../lib/files/backend.ts";
+import { MountError } from "../../../lib/files/problem.ts";
 import { UploadSlots } from "../../../lib/server/buckets/upload_slots.ts";
 
 const mebibyte = 1024 ** 2;

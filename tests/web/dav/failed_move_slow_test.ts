@@ -1,6 +1,6 @@
 /** A MOVE of a folder copies and deletes files. This test interrupts it by letting requests fail. */
 import { assert, assertEquals } from "@std/assert";
-import { ResourceError } from "../../../lib/files/backend.ts";
+import { ResourceError } from "../../../lib/files/problem.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { FolderCopy } from "../../../lib/web/dav/folder_copy.ts";

@@ -1,7 +1,7 @@
 /** Multipart uploads to a ring of real servers. */
 import { assertEquals } from "@std/assert";
 import { createHash } from "node:crypto";
-import { ResourceError } from "../../../lib/files/backend.ts";
+import { ResourceError } from "../../../lib/files/problem.ts";
 import { spaced } from "../../../lib/web/s3/upload_messages.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { md5, partList } from "./multipart.ts";
