@@ -233,6 +233,7 @@ await loadPart({
   "tests/server/stranger_test.ts": () => import("../server/stranger_test.ts"),
   "tests/server/supervisor_test.ts": () => import("../server/supervisor_test.ts"),
   "tests/server/web_front_test.ts": () => import("../server/web_front_test.ts"),
+  "tests/server/write_order_test.ts": () => import("../server/write_order_test.ts"),
   "tests/simulator/event_queue_test.ts": () => import("../simulator/event_queue_test.ts"),
   "tests/simulator/mutants/mutant_test.ts": () => import("../simulator/mutants/mutant_test.ts"),
   "tests/simulator/network/links_test.ts": () => import("../simulator/network/links_test.ts"),

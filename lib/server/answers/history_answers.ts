@@ -9,7 +9,7 @@ import { releasesWithout } from "../../ring/abilities.ts";
 import type { ClientAnswer, FileAnswer, HistoryRequest, LogAnswer, PlanAnswer } from "../../ring/request.ts";
 import type { Store } from "../../storage/store.ts";
 import type { ServerBackend, ServerBackendOptions } from "../backend.ts";
-import type { Folders } from "../buckets/folders.ts";
+import type { Folders } from "../folders.ts";
 import type { Driver } from "../driver.ts";
 import { machineOf } from "../own_address.ts";
 import { incomplete, waitUntil } from "./readiness.ts";

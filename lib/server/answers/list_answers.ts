@@ -16,7 +16,7 @@ import type { ClientAnswer, ClientRequest } from "../../ring/request.ts";
 import { MarkedFiles } from "../access/marked_files.ts";
 import type { ServerBackend } from "../backend.ts";
 import { listedRecord } from "../buckets/bucket_file.ts";
-import type { Folders } from "../buckets/folders.ts";
+import type { Folders } from "../folders.ts";
 import type { Driver } from "../driver.ts";
 import { incomplete, readyLookMs, readyWaitMs } from "./readiness.ts";
 

@@ -8,7 +8,7 @@ import type { SiteAddress, StatusAnswer } from "../../ring/request.ts";
 import type { Store, StoreSummary } from "../../storage/store.ts";
 import { type Amount, digestWithout } from "../../storage/store_rules.ts";
 import type { ServerBackend, ServerBackendOptions } from "../backend.ts";
-import type { Folders } from "../buckets/folders.ts";
+import type { Folders } from "../folders.ts";
 import type { Driver } from "../driver.ts";
 import { droppedEarlyIn } from "../news/dropped_versions.ts";
 import type { Digests } from "../port/change_feed.ts";

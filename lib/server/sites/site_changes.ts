@@ -379,10 +379,11 @@ export class SiteChanges {
    * Changes files at one moment, or none. With a `deploy`, also replaces the record of the last ones, so that of two
    * deploys at the same moment one is refused.
    */
-  #changeTogether(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
+  async #changeTogether(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
+    const nameUnreached = this.#options.revocations.prepare(changes);
+    const linked = await this.#options.links.prepare(changes);
     // The links wait until the store has trimmed its versions, which it cannot while these are held.
-    const send = () => this.#options.links.handleWrite(changes, (lines) => this.#holdAndChange(lines, deploy));
-    return this.#options.revocations.handleWrite(changes, send);
+    return nameUnreached(await linked.finish(await this.#holdAndChange(linked.lines, deploy)));
   }
 
   async #holdAndChange(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
