@@ -9,6 +9,7 @@ import { randomBytes } from "node:crypto";
 import { Computers } from "../../files/access/computers.ts";
 import { listKeys } from "../../files/access/links.ts";
 import { findPasswordFiles } from "../../files/access/listed_readers.ts";
+import type { Backend } from "../../files/backend.ts";
 import { OwnFiles } from "../../files/own_files.ts";
 import { ResourceError } from "../../files/problem.ts";
 import { UnlistedError } from "../../files/walk.ts";
@@ -44,9 +45,9 @@ import { stampMillis } from "../../ring/stamp.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
 import { randomId, type Store } from "../../storage/store.ts";
-import type { ServerBackend } from "../backend.ts";
 import type { Driver } from "../driver.ts";
 import type { Job, Jobs } from "../jobs.ts";
+import type { MirrorKeeper } from "../news/mirror_keeper.ts";
 import type { ServerNames } from "../peers/server_names.ts";
 import type { RingSecrets } from "../ring_secrets.ts";
 import { type AccessFacts, type Asker, listAccess } from "./access_list.ts";
@@ -62,6 +63,9 @@ const handOverMs = 3000;
 const endedText = "This computer was forgotten, or has a newer key: type `ring join` with a new invitation";
 
 const log = logger("server");
+
+/** The server, with the mirrors of its computers. */
+type KeeperBackend = Backend & { readonly mirrors: MirrorKeeper };
 
 /** A machine that has proven an invitation. */
 export interface Guest {
@@ -80,7 +84,7 @@ export class ComputerKeeper implements Job {
   readonly computers: Computers;
   readonly disclosures: Disclosures;
   readonly secretUses: SecretUses;
-  readonly #backend: ServerBackend;
+  readonly #backend: KeeperBackend;
   readonly #files: OwnFiles;
   readonly #secrets: RingSecrets;
   readonly #jobs: Jobs;
@@ -92,7 +96,7 @@ export class ComputerKeeper implements Job {
   #joining: Promise<unknown> = Promise.resolve();
 
   constructor(
-    backend: ServerBackend,
+    backend: KeeperBackend,
     options: Omit<DisclosuresOptions, "backend"> & {
       readonly jobs: Jobs;
       readonly driver: Driver;

@@ -15,22 +15,8 @@ import { logger } from "../../runtime/log.ts";
 import { describeTest, settleMsDefault } from "../../status/news.ts";
 import { nameOf } from "../../status/problem_words.ts";
 import type { State } from "../../status/state.ts";
+import type { NotifyOptions } from "../options.ts";
 import { NoAnswerError, postMessage } from "./webhook.ts";
-
-/** The webhook, and when to send news to it. */
-export interface NotifyOptions {
-  readonly url: string;
-  /** The certificate of the webhook's authority, in PEM, if that is no public one. */
-  readonly authority?: string;
-  /** How often the server looks at its jobs, and so for news, in milliseconds; a second if absent. */
-  readonly lookMs?: number;
-  /** How long a change must last to be news, in milliseconds; 30 s if absent. */
-  readonly settleMs?: number;
-  /** The pauses between the attempts to send a message, in milliseconds. */
-  readonly pausesMs?: readonly number[];
-  /** The clock for these times, in milliseconds; `performance.now()` if absent. */
-  readonly now?: () => number;
-}
 
 /** A message has `failed` after its last attempt. */
 export type Outcome = "sent" | "later" | "failed";

@@ -5,6 +5,7 @@
  * restart, and after servers were apart.
  */
 import { hash } from "node:crypto";
+import type { Backend } from "../../files/backend.ts";
 import { isDismissedAt } from "../../files/own_files.ts";
 import { logger } from "../../runtime/log.ts";
 import { optional } from "../../protocol/field.ts";
@@ -34,7 +35,6 @@ import { isLive, type MemberId } from "../../ring/membership/member.ts";
 import type { BackupReport, InstalledBackup, MirrorReport, MissingFolder } from "../../ring/request.ts";
 import { type Circumstances, isBackupDismissed, withoutDismissed } from "../../status/folder_problems.ts";
 import { MirrorFile } from "../../web/api/mirror_file.ts";
-import type { ServerBackend } from "../backend.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import type { RingSecrets } from "../ring_secrets.ts";
 
@@ -64,7 +64,7 @@ export class MirrorKeeper implements Job {
   readonly purpose = "store the list of mirrors";
   /** A full disk would refuse every attempt. */
   readonly retryMs = 30_000;
-  readonly #backend: ServerBackend;
+  readonly #backend: Backend;
   readonly #jobs: Jobs;
   readonly #self: MemberId;
   readonly #file: MirrorFile;
@@ -83,7 +83,7 @@ export class MirrorKeeper implements Job {
   #cleanAt: number | undefined;
 
   constructor(
-    backend: ServerBackend,
+    backend: Backend,
     { self, jobs, secrets }: {
       readonly self: MemberId;
       readonly jobs: Jobs;

@@ -13,33 +13,12 @@
 import type { Files } from "../../files/backend.ts";
 import { putStaged, type Refused } from "../../files/change.ts";
 import { readWhole } from "../../files/file_cache.ts";
-import { emptyOr, listOf, objectOf, oneOf, readStamp, textUpTo } from "../../protocol/field.ts";
+import { decodeDeploys, foldersMax } from "../../protocol/own_files/last_deploys.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";
-import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
-import { nameBytesMax } from "../../ring/file_record.ts";
 import type { Deploy, ListedFile, Replaceable } from "../../ring/request.ts";
 import type { Driver } from "../driver.ts";
 import { readBody } from "./change_lists.ts";
-
-/** How many folders the file has at most. */
-export const foldersMax = 200;
-
-/** Reads the file. In each entry, `since` is the stamp of the file that the deploy has replaced. */
-const readDeploys = objectOf({
-  version: oneOf([1]),
-  deploys: listOf(objectOf({ folder: textUpTo(nameBytesMax), since: emptyOr(readStamp) }), foldersMax),
-});
-
-/** The deploys in the text of the file, the last one first. A damaged file, or one of a later release, has none. */
-export function decodeDeploys(text: string): readonly Required<Deploy>[] {
-  try {
-    return readDeploys(JSON.parse(text), "the last deploys").deploys;
-  } catch (error) {
-    if (error instanceof SyntaxError || error instanceof ProtocolError) return [];
-    throw error;
-  }
-}
 
 /** Finds a deploy of a folder, of one in it, or of one above it, that was made after the stamp `since`. */
 export function deployAfter(

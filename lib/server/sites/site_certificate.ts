@@ -43,6 +43,7 @@ import type { Driver } from "../driver.ts";
 import type { Freshness } from "../freshness.ts";
 import type { NameState } from "../health/certificate_problems.ts";
 import type { Job } from "../jobs.ts";
+import type { AuthorityOptions } from "../options.ts";
 import { type CertificateBackend, CertificateFiles, type Kept, withNote, type Write } from "./certificate_files.ts";
 import type { RingDomains } from "./ring_domains.ts";
 
@@ -74,20 +75,6 @@ const askMsMax = 30_000;
 const keyName = "https.key";
 
 const log = logger("server");
-
-/** Where certificates come from. */
-export interface AuthorityOptions {
-  /** The URL of its directory. */
-  readonly directory: string;
-  /** The root certificate for this URL, if it is not one that browsers trust. */
-  readonly authority?: string;
-  /** The contact of the account, as `mailto:…`. */
-  readonly contact?: string;
-  readonly lookMs?: number;
-  readonly patienceMs?: number;
-  /** The pause between two polls of an order, in milliseconds. */
-  readonly pollMs?: number;
-}
 
 /** Dependencies and settings of {@linkcode SiteCertificate}. */
 export interface SiteCertificateOptions extends AuthorityOptions {

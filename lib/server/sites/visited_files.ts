@@ -6,6 +6,7 @@
 import { privacyQuery } from "../../files/access/ring_privacy.ts";
 import { nameForms } from "../../files/file_request.ts";
 import { endOf } from "../../files/folder.ts";
+import { decodeDeploys } from "../../protocol/own_files/last_deploys.ts";
 import { markerNameOf } from "../../protocol/own_files/marker.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { privacyOf, privateRingName } from "../../protocol/own_files/privacy.ts";
@@ -20,7 +21,6 @@ import type { FileCounts, RecordWrite, StoredRing } from "../../ring/step.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Driver } from "../driver.ts";
 import type { Job } from "../jobs.ts";
-import { decodeDeploys } from "./deploys.ts";
 
 /** The ring's own files that let visitors and guests in, or that end their access. */
 const permissionPlaces = [
