@@ -1,5 +1,5 @@
 /**
- * Jobs: runs the background work of a server. `parts.ts` has the list of all jobs.
+ * Jobs: runs the background work of a server. `start/parts.ts` has the list of all jobs.
  *
  * A job says whether it is due, and does its work. The runner does the rest:
  *

@@ -1,7 +1,7 @@
 /** Runs `ring mirror` for a step that has a ring of its own. */
 import { hash } from "node:crypto";
 import type { FileRecord } from "../../lib/ring/file_record.ts";
-import { ifFound } from "../../lib/storage/disk/data_directory.ts";
+import { ifFound } from "../../lib/storage/system/data_directory.ts";
 import { compareStamps } from "../../lib/storage/versions/version_rules.ts";
 import type { Actor } from "./actor.ts";
 import { hurry, waitUntil } from "./clock.ts";

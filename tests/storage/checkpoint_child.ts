@@ -1,6 +1,6 @@
 /**
  * Writes small files into the store in the given directory until a write fails, and prints the error.
- * `disk_error_slow_test.ts` runs this program so that every sync of the database file fails.
+ * `system/disk_error_slow_test.ts` runs this program so that every sync of the database file fails.
  */
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";

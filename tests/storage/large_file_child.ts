@@ -1,6 +1,6 @@
 /**
  * Fills a store in a process whose files cannot grow above 12 MiB, and throws if the store does not handle this limit
- * correctly. `disk_error_slow_test.ts` runs this program.
+ * correctly. `system/disk_error_slow_test.ts` runs this program.
  */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";

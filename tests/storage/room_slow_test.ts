@@ -5,7 +5,7 @@ import { DatabaseSync } from "node:sqlite";
 import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
 import { stagingFolder } from "../../lib/ring/file_record.ts";
 import { RecordWriter } from "../../lib/storage/database/record_writer.ts";
-import { fullError } from "../../lib/storage/disk/disk_error.ts";
+import { fullError } from "../../lib/storage/system/disk_error.ts";
 import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { type NewBody, StoreFullError } from "../../lib/storage/store.ts";

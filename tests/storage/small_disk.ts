@@ -1,5 +1,5 @@
 /** Lets the disk of a store seem to be almost full, in this process. Only large bodies take its room. */
-import { namesIn } from "../../lib/storage/disk/data_directory.ts";
+import { namesIn } from "../../lib/storage/system/data_directory.ts";
 import { DiskSpace } from "../../lib/storage/space/disk_space.ts";
 import { replaceMethod } from "../server/double.ts";
 

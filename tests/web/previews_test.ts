@@ -1,4 +1,7 @@
-/** Previews at public host names, and with a port for `/_ring/`. `tests/server/preview_test.ts` has real ones. */
+/**
+ * Previews at public host names, and with a port for `/_ring/`. `tests/server/backend/changes/preview_test.ts` has real
+ * ones.
+ */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { contentTypeOf } from "../../lib/protocol/records/content_type.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";

@@ -19,7 +19,7 @@ import { messageOf } from "../../runtime/errors.ts";
 import { isGranted, refuseWithoutPrompt } from "../../runtime/permissions.ts";
 import { askLine, mayAsk } from "../../runtime/question.ts";
 import { realPath } from "../../runtime/system/files.ts";
-import { isDataDirectory } from "../../storage/disk/data_directory.ts";
+import { isDataDirectory } from "../../storage/system/data_directory.ts";
 import type { WatchFs } from "../../sync/folder/folder_events.ts";
 import { watchInThread } from "../../sync/folder/watcher_thread.ts";
 import { exists } from "../../sync/folder/write_file.ts";

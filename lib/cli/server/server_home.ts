@@ -12,7 +12,7 @@ import { quotePath } from "../../protocol/records/name.ts";
 import { logger } from "../../runtime/log.ts";
 import { system } from "../../runtime/system/system.ts";
 import { ServerError } from "../../server/options.ts";
-import { isInUse, lockDirectory } from "../../storage/disk/data_directory.ts";
+import { isInUse, lockDirectory } from "../../storage/system/data_directory.ts";
 import { StoreInUseError } from "../../storage/store.ts";
 import { assertDiskMounted } from "../../sync/folder/known_disks.ts";
 import { exists } from "../../sync/folder/write_file.ts";

@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { quotePath } from "../../protocol/records/name.ts";
 import { runningFile, serviceFolder } from "../../runtime/system/service_files.ts";
-import { isInUse } from "../../storage/disk/data_directory.ts";
+import { isInUse } from "../../storage/system/data_directory.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { shellWord } from "../../sync/words.ts";
 import { isNewcomer, type ServeCommand } from "./server_flags.ts";

@@ -6,7 +6,7 @@
  */
 import { ignoring } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
-import { isInUse } from "../../storage/disk/data_directory.ts";
+import { isInUse } from "../../storage/system/data_directory.ts";
 
 /**
  * How long a stop may take, in milliseconds. Downloads have 30 s, and the other steps of `lib/server/server.ts` have

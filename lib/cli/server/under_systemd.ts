@@ -6,8 +6,8 @@ import { logger } from "../../runtime/log.ts";
 import { readVariable } from "../../runtime/permissions.ts";
 import { leftFile, ownSocket, runningFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { ServerError } from "../../server/options.ts";
-import { ifFound } from "../../storage/disk/data_directory.ts";
-import { codeOf } from "../../storage/disk/disk_error.ts";
+import { ifFound } from "../../storage/system/data_directory.ts";
+import { codeOf } from "../../storage/system/disk_error.ts";
 import { LocalError } from "../../sync/local_error.ts";
 
 /** How often systemd is told that the server runs, in milliseconds, unless its watchdog needs that more often. */

@@ -13,7 +13,7 @@ import { readVariable } from "../../runtime/permissions.ts";
 import { mayAsk } from "../../runtime/question.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { describeFlags, findMissingFlags, findNotedTexts, flagsPathIn } from "../../server/health/lasting_flags.ts";
-import { ifFound } from "../../storage/disk/data_directory.ts";
+import { ifFound } from "../../storage/system/data_directory.ts";
 import { exists, readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { CommandContext } from "../context.ts";

@@ -12,7 +12,7 @@ import { escapeXml } from "../../protocol/xml.ts";
 import { fullBuildText, isPlainBuild, readVariable } from "../../runtime/permissions.ts";
 import { userFolder } from "../../runtime/system/files.ts";
 import { systemOf } from "../../runtime/system/system.ts";
-import { assertSystemStores } from "../../storage/disk/data_directory.ts";
+import { assertSystemStores } from "../../storage/system/data_directory.ts";
 import { writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { type Command, parseCall } from "../command.ts";

@@ -2,7 +2,7 @@
 import { dirname, resolve } from "node:path";
 import { quotePath } from "../../protocol/records/name.ts";
 import { ignoring } from "../../runtime/errors.ts";
-import { isDataDirectory } from "../../storage/disk/data_directory.ts";
+import { isDataDirectory } from "../../storage/system/data_directory.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Report } from "../../sync/report.ts";
 import { isStandardOutput } from "../../web/http/access_log.ts";

@@ -1,7 +1,7 @@
 /** Writes the files of a service, for `ring service --install`. */
 import { dirname } from "node:path";
 import { quotePath } from "../../protocol/records/name.ts";
-import { ifFound } from "../../storage/disk/data_directory.ts";
+import { ifFound } from "../../storage/system/data_directory.ts";
 import { exists, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { execute, systemctl } from "./systemctl.ts";

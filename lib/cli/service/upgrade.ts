@@ -20,7 +20,7 @@ import { localAddressOf } from "../../ring/address.ts";
 import { countText } from "../../runtime/counts.ts";
 import { fullBuildText, isPlainBuild } from "../../runtime/permissions.ts";
 import { system } from "../../runtime/system/system.ts";
-import { isInUse, readLock } from "../../storage/disk/data_directory.ts";
+import { isInUse, readLock } from "../../storage/system/data_directory.ts";
 import {
   copyDatabase,
   expandData,

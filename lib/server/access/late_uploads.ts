@@ -2,8 +2,8 @@
  * Late uploads: files that guests add to a folder while it is being renamed. The client that renames it has listed the
  * folder before, so its change leaves them behind. They follow with the link (`link_ends.ts`), in the same command.
  */
-import { type ClientFile, isInRing } from "../../files/client_file.ts";
 import type { Files } from "../../files/backend.ts";
+import { type ClientFile, isInRing } from "../../files/client_file.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";

@@ -1,7 +1,7 @@
 /** Finds the keys whose folders a change has moved away. Unlike a link, a key belongs to the name of its folder. */
 import { listKeys } from "../../files/access/links.ts";
-import { currentRequester } from "../../files/client_changes.ts";
 import type { Files } from "../../files/backend.ts";
+import { currentRequester } from "../../files/client_changes.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";

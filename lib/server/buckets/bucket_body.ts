@@ -1,8 +1,8 @@
 /** The content of an object in a bucket, as the body of a file. */
 import { MountError } from "../../files/problem.ts";
+import { rangeWithin } from "../../storage/body.ts";
 import { BucketError } from "../../storage/bucket/bucket_error.ts";
 import type { Download } from "../../storage/bucket/bucket_types.ts";
-import { rangeWithin } from "../../storage/body.ts";
 import type { BodyRange, BodyReader } from "../../storage/store.ts";
 
 /** The largest object that is kept in memory after it was read, in bytes. */

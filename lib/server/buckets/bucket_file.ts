@@ -1,6 +1,5 @@
 /** Converts between the objects of a bucket and the records of files. */
 import { hash } from "node:crypto";
-import type { BucketObject, ObjectFields } from "../../storage/bucket/bucket_types.ts";
 import { type BucketFile, type ClientFile, isInRing } from "../../files/client_file.ts";
 import type { NewFile } from "../../files/file_request.ts";
 import { contentTypeOf } from "../../protocol/records/content_type.ts";
@@ -8,6 +7,7 @@ import { factsOf, withFacts } from "../../protocol/records/facts.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { FileAnswer } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
+import type { BucketObject, ObjectFields } from "../../storage/bucket/bucket_types.ts";
 
 /** Generic content types: stores use them if a client has not sent one. */
 const unknownType = /^(?:application|binary)\/octet-stream$/i;

@@ -14,9 +14,9 @@
  * MinIO has the right order. But if a list continues within a folder, it counts the keys of the folder's neighbours for
  * the page, and then leaves out others. {@linkcode listLevelByLevel} never asks for such a page.
  */
-import type { BucketObject, ListOptions, ListPage } from "../../storage/bucket/bucket_types.ts";
 import { endOf } from "../../files/folder.ts";
 import type { StoreHabits } from "../../ring/request.ts";
+import type { BucketObject, ListOptions, ListPage } from "../../storage/bucket/bucket_types.ts";
 import { compareName } from "../../storage/store_rules.ts";
 
 /** Reads one page of a store. */

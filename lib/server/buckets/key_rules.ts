@@ -2,8 +2,8 @@
  * The keys that would harm other objects in a store with real folders, such as MinIO or SeaweedFS. There, a file hides
  * the folder of the same name, and `a//b` or `a/../b` is the key of another object.
  */
-import type { Bucket } from "../../storage/bucket/bucket.ts";
 import { foldersOf, quoteText } from "../../protocol/records/name.ts";
+import type { Bucket } from "../../storage/bucket/bucket.ts";
 
 /** Whether a key has an empty segment, `.` or `..`. A slash at its end marks a folder. */
 export function isAmbiguous(key: string): boolean {

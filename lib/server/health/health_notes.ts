@@ -4,7 +4,6 @@
  * They are not in the database, which may be what is damaged, nor in the ring, which a server with a wrong clock cannot
  * write to. On a full disk they stay in memory until there is room.
  */
-import { logger } from "../../runtime/log.ts";
 import {
   listOf,
   objectOf,
@@ -18,7 +17,8 @@ import {
 import { readDroppedFiles, readSentLog } from "../../protocol/wire/health_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type DroppedFiles, lostFilesMax, type SentLog, type SiteLook } from "../../ring/health_answer.ts";
-import { ifFound, replaceFile } from "../../storage/disk/data_directory.ts";
+import { logger } from "../../runtime/log.ts";
+import { ifFound, replaceFile } from "../../storage/system/data_directory.ts";
 import type { Job } from "../jobs.ts";
 
 /** The most dates, and the most ports: a list has 512 members. */

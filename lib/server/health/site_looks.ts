@@ -6,8 +6,8 @@
  * has it: it ends its side of the connection, and waits for the server to end the other. A frozen process does not.
  */
 import { addAbortListener } from "node:events";
-import { isDismissedAt } from "../../files/own_files.ts";
 import type { Files } from "../../files/backend.ts";
+import { isDismissedAt } from "../../files/own_files.ts";
 import { optional } from "../../protocol/field.ts";
 import { connectTcp } from "../../protocol/wire/opening.ts";
 import { type HostAndPort, isHidden, parseAddress } from "../../ring/address.ts";

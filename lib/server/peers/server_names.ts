@@ -17,7 +17,7 @@ import { isHidden } from "../../ring/address.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { ListedMember } from "../../ring/request.ts";
 import { logger } from "../../runtime/log.ts";
-import { ifFound, replaceFile } from "../../storage/disk/data_directory.ts";
+import { ifFound, replaceFile } from "../../storage/system/data_directory.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import type { Dialler } from "./dialler.ts";
 

@@ -15,8 +15,8 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { isSha256 } from "../body.ts";
-import { ifFound, namesIn } from "../disk/data_directory.ts";
-import { ifRoom, isTooManyOpenFiles, isUnreadable } from "../disk/disk_error.ts";
+import { ifFound, namesIn } from "../system/data_directory.ts";
+import { ifRoom, isTooManyOpenFiles, isUnreadable } from "../system/disk_error.ts";
 
 /** The size of a block, in bytes. The last block of a body may be shorter. Part of the format. */
 export const blockBytes = 16 * 1024;

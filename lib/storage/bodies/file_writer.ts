@@ -5,8 +5,8 @@ import { createHash } from "node:crypto";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { BlockSummer } from "./block_checksums.ts";
 import { chunkBytesMax, type SpareChunks } from "../body.ts";
-import { ifFound } from "../disk/data_directory.ts";
-import { diskError, fullError, isFull } from "../disk/disk_error.ts";
+import { ifFound } from "../system/data_directory.ts";
+import { diskError, fullError, isFull } from "../system/disk_error.ts";
 import type { BodyWriter, NewBody, WrittenBody } from "../store.ts";
 import { giveWay } from "../../runtime/turn.ts";
 

@@ -16,8 +16,8 @@ import { Turns } from "../../runtime/turn.ts";
 import type { BlockSummer } from "./block_checksums.ts";
 import { isSha256, SpareChunks } from "../body.ts";
 import type { UncheckedBody } from "./checked_reader.ts";
-import { changeMark, directoryMode, ifFound, makeDirectory, namesIn, syncDirectory } from "../disk/data_directory.ts";
-import { attempt, isUnreadable } from "../disk/disk_error.ts";
+import { changeMark, directoryMode, ifFound, makeDirectory, namesIn, syncDirectory } from "../system/data_directory.ts";
+import { attempt, isUnreadable } from "../system/disk_error.ts";
 import { FileWriter, type FileWriterOptions, GrowingFile } from "./file_writer.ts";
 import { BodyDamagedError, type BodyWriter, type NewBody, randomId, type WrittenBody } from "../store.ts";
 

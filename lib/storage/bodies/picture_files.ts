@@ -7,8 +7,8 @@
  */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { ifFound, makeDirectory, namesIn } from "../disk/data_directory.ts";
-import { ifRoom } from "../disk/disk_error.ts";
+import { ifFound, makeDirectory, namesIn } from "../system/data_directory.ts";
+import { ifRoom } from "../system/disk_error.ts";
 import { type PictureSize, pictureSizes, type PictureStore } from "../store.ts";
 
 /** Pictures are stored only while the disk has this much room for files, in bytes. */

@@ -11,8 +11,8 @@
  *
  * Source: SQLite, "Database File Format".
  */
-import { ifFound } from "../disk/data_directory.ts";
-import { isUnreadable } from "../disk/disk_error.ts";
+import { ifFound } from "../system/data_directory.ts";
+import { isUnreadable } from "../system/disk_error.ts";
 import { pageBytes } from "../database/schema.ts";
 
 /** The value of a column. Integers are `bigint`. */

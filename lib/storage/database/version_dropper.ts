@@ -5,7 +5,7 @@
 import { Turns } from "../../runtime/turn.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { BodyCleaner } from "../body.ts";
-import { attempt, ifRoom } from "../disk/disk_error.ts";
+import { attempt, ifRoom } from "../system/disk_error.ts";
 import type { DiskSpace } from "../space/disk_space.ts";
 import { sizeWith } from "./log_table.ts";
 import type { RecordWriter } from "./record_writer.ts";

@@ -21,9 +21,9 @@
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { messageOf } from "../../runtime/errors.ts";
 import { hasVisitors } from "../../runtime/turn.ts";
-import { timeAction } from "../disk/action_times.ts";
-import { changeMark, ifFound } from "../disk/data_directory.ts";
-import { ifRoom } from "../disk/disk_error.ts";
+import { timeAction } from "../system/action_times.ts";
+import { changeMark, ifFound } from "../system/data_directory.ts";
+import { ifRoom } from "../system/disk_error.ts";
 import { StoreFailedError } from "../store.ts";
 
 /** The log is copied in the background when it has this many bytes. */

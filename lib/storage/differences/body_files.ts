@@ -19,7 +19,7 @@ import { Turns } from "../../runtime/turn.ts";
 import { BlockSummer, ChecksumFiles } from "../bodies/block_checksums.ts";
 import { isSha256 } from "../body.ts";
 import { CheckedReader, isDamaged, type UncheckedBody } from "../bodies/checked_reader.ts";
-import { changeMark, ifFound, makeDirectory, namesIn, syncDirectory } from "../disk/data_directory.ts";
+import { changeMark, ifFound, makeDirectory, namesIn, syncDirectory } from "../system/data_directory.ts";
 import type { FileWriter } from "../bodies/file_writer.ts";
 import { type CreateOptions, LargeBodies } from "../bodies/large_bodies.ts";
 import { BodyDamagedError, type BodyReader, type BodyWriter, randomId } from "../store.ts";

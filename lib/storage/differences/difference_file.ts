@@ -12,7 +12,7 @@ import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
 import { gapsOf, type ReadRange, readRanges } from "../../protocol/pieces.ts";
 import type { Copy } from "../../ring/request.ts";
-import { isUnreadable } from "../disk/disk_error.ts";
+import { isUnreadable } from "../system/disk_error.ts";
 import { BodyDamagedError } from "../store.ts";
 
 const lengthBytes = 4;

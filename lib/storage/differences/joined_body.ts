@@ -1,7 +1,7 @@
 /** Reads a body that is stored as a difference, by joining its gaps with the ranges of its bases. */
 import { BodyUnavailableError, type UncheckedBody } from "../bodies/checked_reader.ts";
-import { ifFound } from "../disk/data_directory.ts";
-import { isTooManyOpenFiles } from "../disk/disk_error.ts";
+import { ifFound } from "../system/data_directory.ts";
+import { isTooManyOpenFiles } from "../system/disk_error.ts";
 import { OpenFile } from "../bodies/large_bodies.ts";
 import { BodyDamagedError } from "../store.ts";
 import { readTable, type Segment, segmentsOf } from "./difference_file.ts";

@@ -5,7 +5,7 @@
 import { inlineBytesMax } from "../../ring/file_record.ts";
 import type { Lack, LackOptions, NewBody } from "../store.ts";
 import { type Amount, growthOf, isContent, isOutsideQuota, isPart } from "../store_rules.ts";
-import { attempt } from "./disk_error.ts";
+import { attempt } from "../system/disk_error.ts";
 import type { StoreParts } from "./store_parts.ts";
 
 /** The public members are those of {@linkcode Store} with the same names. */

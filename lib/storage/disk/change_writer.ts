@@ -10,7 +10,7 @@ import type { WriteOutcome } from "../../ring/step.ts";
 import type { PendingRecords } from "../pending_records.ts";
 import { StoreDamagedError } from "../store.ts";
 import { StepSize } from "../../runtime/turn.ts";
-import { attempt, ifRoom } from "./disk_error.ts";
+import { attempt, ifRoom } from "../system/disk_error.ts";
 import type { StoreParts } from "./store_parts.ts";
 
 /**

@@ -6,7 +6,7 @@
  * page was written to the database file, and SQLite did not restart the log.
  */
 import { DatabaseSync } from "node:sqlite";
-import { ifFound, isDataDirectory } from "./data_directory.ts";
+import { ifFound, isDataDirectory } from "../system/data_directory.ts";
 import { freeBytes, reserveBytes } from "../space/disk_space.ts";
 import { openDiskStore } from "./open_disk_store.ts";
 import { integerOf } from "../database/record_table.ts";

@@ -47,7 +47,7 @@ import { type Amount, higherStamp, isPart, readDifferingBuckets } from "../store
 import type { Removals } from "../versions/removals.ts";
 import { Gaps } from "../versions/version_gaps.ts";
 import { dropStep, isStaged, purgedBy, versionRoom } from "../versions/version_rules.ts";
-import { attempt, diskError, fullError, ifRoom } from "./disk_error.ts";
+import { attempt, diskError, fullError, ifRoom } from "../system/disk_error.ts";
 import { DueSpace } from "./due_space.ts";
 import { type OpenDatabase, StoreParts } from "./store_parts.ts";
 

@@ -20,8 +20,8 @@ import { type DueEntry, mergeDue, type SavedDue } from "../../ring/repair/due_re
 import { isPermission } from "../../ring/repair/urgency.ts";
 import type { SavedRing } from "../../ring/step.ts";
 import type { DueStore } from "../store.ts";
-import { ifFound, syncDirectory } from "./data_directory.ts";
-import { attempt, ifRoom } from "./disk_error.ts";
+import { ifFound, syncDirectory } from "../system/data_directory.ts";
+import { attempt, ifRoom } from "../system/disk_error.ts";
 
 /** The space of each log, in bytes: about 20,000 records. */
 export const logBytes = 1280 * 1024;

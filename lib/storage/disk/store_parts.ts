@@ -29,8 +29,8 @@ import { logRoom, type VersionOptions } from "../versions/version_rules.ts";
 import { VersionTrimmer } from "../versions/version_trimmer.ts";
 import { Capacity } from "./capacity.ts";
 import { ChangeWriter, parseChange } from "./change_writer.ts";
-import { ifFound } from "./data_directory.ts";
-import { attempt, ifRoom } from "./disk_error.ts";
+import { ifFound } from "../system/data_directory.ts";
+import { attempt, ifRoom } from "../system/disk_error.ts";
 import { Trimming } from "./trimming.ts";
 
 /** Settings of a store on disk. */

@@ -4,7 +4,7 @@
  */
 import { nextTurn } from "../../runtime/turn.ts";
 import { rowsBytes } from "../space/batch_writer.ts";
-import { attempt } from "./disk_error.ts";
+import { attempt } from "../system/disk_error.ts";
 import type { StoreParts } from "./store_parts.ts";
 
 /** Runs the trimming of one store. */

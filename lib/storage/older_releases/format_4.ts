@@ -11,7 +11,7 @@
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isSha256 } from "../body.ts";
-import { ifRoom } from "../disk/disk_error.ts";
+import { ifRoom } from "../system/disk_error.ts";
 import { decodeRecord, hashColumn, readSound, RecordQuery } from "../database/record_row.ts";
 import { type FoundRow, RecordTable, storedIn } from "../database/record_table.ts";
 import { type ScanOptions, StoreDamagedError } from "../store.ts";

@@ -7,7 +7,7 @@ import { BoundedMap } from "../../runtime/bounded_map.ts";
 import type { StagedCursor } from "../database/staged_files.ts";
 import type { VersionDropper } from "../database/version_dropper.ts";
 import type { VersionTable } from "../database/version_table.ts";
-import { ifRoom } from "../disk/disk_error.ts";
+import { ifRoom } from "../system/disk_error.ts";
 import { bytesOfVersion } from "../versions/version_rules.ts";
 import { commandsOf, mayBePreview, type StagedFile, type StagingNeeds } from "./staging_needs.ts";
 

@@ -8,7 +8,7 @@ import type { MemberId } from "../../ring/membership/member.ts";
 import { stampOwner } from "../../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import type { BodyCleaner } from "../body.ts";
-import { ifRoom } from "../disk/disk_error.ts";
+import { ifRoom } from "../system/disk_error.ts";
 import type { DiskSpace } from "./disk_space.ts";
 import type { RecordWriter, WriteOptions, Written } from "../database/record_writer.ts";
 import type { Need, Room } from "./room.ts";

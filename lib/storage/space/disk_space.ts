@@ -25,8 +25,8 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { isGranted } from "../../runtime/permissions.ts";
-import { ifFound, syncDirectory } from "../disk/data_directory.ts";
-import { attempt, ifRoom, isTooManyOpenFiles } from "../disk/disk_error.ts";
+import { ifFound, syncDirectory } from "../system/data_directory.ts";
+import { attempt, ifRoom, isTooManyOpenFiles } from "../system/disk_error.ts";
 import { logBytesMax, pageBytes } from "../database/schema.ts";
 import type { WriteAheadLog } from "../database/write_ahead_log.ts";
 

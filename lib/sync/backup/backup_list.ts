@@ -38,7 +38,7 @@ import { quotePath } from "../../protocol/records/name.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type Stamp, stampAt } from "../../ring/stamp.ts";
-import { ifFound } from "../../storage/disk/data_directory.ts";
+import { ifFound } from "../../storage/system/data_directory.ts";
 import { readLines } from "../folder/read_file.ts";
 import { partPathBeside, placePart, removeAtInterrupt, writePart } from "../folder/part_files.ts";
 import { exists, removeIfExists } from "../folder/write_file.ts";

@@ -4,7 +4,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quotePath, quoteText } from "../../protocol/records/name.ts";
-import { diskError } from "../../storage/disk/disk_error.ts";
+import { diskError } from "../../storage/system/disk_error.ts";
 import { StoreFullError } from "../../storage/store.ts";
 import { keptPathIn, removeAtInterrupt } from "../folder/part_files.ts";
 import { removeIfExists } from "../folder/write_file.ts";

@@ -5,7 +5,7 @@ import { usersOf } from "../../files/access/site_rules.ts";
 import { rulePathOf } from "../../files/site/path_table.ts";
 import { likeHeaders, type SiteHeaders } from "../../files/site/site_headers.ts";
 import { folderAbove, foldersAbove, headersName, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
-import { ifFound } from "../../storage/disk/data_directory.ts";
+import { ifFound } from "../../storage/system/data_directory.ts";
 import { findMeantAmong } from "../access/meant_place.ts";
 import { PasswordRules } from "../access/password_rules.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";

@@ -14,7 +14,7 @@
 import { hash } from "node:crypto";
 import { join } from "node:path";
 import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
-import { ifFound } from "../../storage/disk/data_directory.ts";
+import { ifFound } from "../../storage/system/data_directory.ts";
 import { system } from "../../runtime/system/system.ts";
 import { withoutReserved } from "../../runtime/system/windows.ts";
 import { localFailure } from "../local_error.ts";

@@ -5,7 +5,7 @@ import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
 import { type ExclusionReason, exclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { foldersAbove, isHeadersFile, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { compareText } from "../../ring/membership/member.ts";
-import { ifFound } from "../../storage/disk/data_directory.ts";
+import { ifFound } from "../../storage/system/data_directory.ts";
 import { ArgumentError, LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
 import { type ExcludedFile, readConfidential } from "./excluded_files.ts";
 import type { KnownHashes } from "./known_hashes.ts";

@@ -10,7 +10,7 @@ import { dirname, join } from "node:path";
 import { RingError } from "../../client/ring_error.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quotePath } from "../../protocol/records/name.ts";
-import { ifFound } from "../../storage/disk/data_directory.ts";
+import { ifFound } from "../../storage/system/data_directory.ts";
 import { assertSyncUnsupported } from "../../runtime/system/files.ts";
 import { interruptedExitCode, LocalError, localFailure } from "../local_error.ts";
 import { writeAll } from "./read_file.ts";

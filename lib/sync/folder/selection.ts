@@ -20,7 +20,7 @@ import {
 import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
 import { containsSecret, type Fingerprint } from "../../protocol/wire/fingerprint.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
-import { ifFound, isDataDirectory } from "../../storage/disk/data_directory.ts";
+import { ifFound, isDataDirectory } from "../../storage/system/data_directory.ts";
 import { backupListName } from "../backup/backup_list.ts";
 import { LocalError } from "../local_error.ts";
 import { ignoreFileName } from "./excluded_files.ts";

@@ -18,7 +18,7 @@ import { logger } from "../../runtime/log.ts";
 import { connectTcp } from "../../protocol/wire/opening.ts";
 import { refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import { every } from "../../runtime/shared_timer.ts";
-import { isTooManyOpenFiles } from "../../storage/disk/disk_error.ts";
+import { isTooManyOpenFiles } from "../../storage/system/disk_error.ts";
 
 /** How often to check, and how long a connection may take to be accepted, in milliseconds. */
 const checkIntervalMs = 1000;

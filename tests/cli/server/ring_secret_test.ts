@@ -4,7 +4,7 @@ import { findRingSecret, type RingSecret } from "../../../lib/cli/server/ring_se
 import { readSettings } from "../../../lib/cli/server/server_folder.ts";
 import { SettingsOnTrial } from "../../../lib/cli/server/settings_on_trial.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { makeDirectory } from "../../../lib/storage/disk/data_directory.ts";
+import { makeDirectory } from "../../../lib/storage/system/data_directory.ts";
 import { ServerError } from "../../../lib/server/options.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 

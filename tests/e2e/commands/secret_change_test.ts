@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { ask, Homes, secret, untilWhole } from "../../server/hidden/homes.ts";
+import { ask, Homes, secret, untilWhole } from "../../server/peers/nat/homes.ts";
 import { MirroredFolder } from "../mirror/mirrored_folder.ts";
 import { waitForRing } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";

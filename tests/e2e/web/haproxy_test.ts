@@ -5,7 +5,7 @@ import { Control } from "../../../lib/web/api/control.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ip, untilAlive } from "../../server/ring.ts";
-import { checkIntervalMs, openClub, split, startSecond, untilStatus, withoutBodies } from "../../server/sites/club.ts";
+import { checkIntervalMs, openClub, split, startSecond, untilStatus, withoutBodies } from "../../server/club.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_port.ts";
 import { ask } from "../../web/exchange.ts";

@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { userFolder } from "../../../lib/runtime/system/files.ts";
-import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
+import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 
 const script = fileURLToPath(new URL("wine.sh", import.meta.url));
 

@@ -9,7 +9,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { fileURLToPath } from "node:url";
 import { makeRelease } from "../../../lib/build/release.ts";
 import { windowsRuntime } from "../../../lib/build/windows_package.ts";
-import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
+import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 import metadata from "../../../package.json" with { type: "json" };
 import { type Machine, waitForRing } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";

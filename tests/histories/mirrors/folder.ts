@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
+import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 import { type Content, contentOf, foldersOf, isWithin, textOf } from "../names.ts";
 
 /** A file with all that `cp -a` keeps. */

@@ -3,7 +3,7 @@
  * are those of Linux. But the history decides when they arrive.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
+import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 import type { FolderEvent, FolderEvents, WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 
 /**

@@ -6,7 +6,7 @@ import { DatabaseSync } from "node:sqlite";
 import type { RingClient } from "../../../lib/client/client.ts";
 import { PatchError } from "../../../lib/protocol/pieces.ts";
 import { chunkBytesMax } from "../../../lib/storage/body.ts";
-import { namesIn } from "../../../lib/storage/disk/data_directory.ts";
+import { namesIn } from "../../../lib/storage/system/data_directory.ts";
 import { flipBit, sha256Of } from "../../storage/sample.ts";
 import { SmallDisk } from "../../storage/small_disk.ts";
 import type { Result } from "../actor.ts";

@@ -1,6 +1,6 @@
 /** A step in which a mirrored database comes back from a backup, in a new ring. It has to get the log of the backup. */
 import { Buffer } from "node:buffer";
-import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
+import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 import { mirrorFiles } from "../mirror_run.ts";
 import { Ring } from "../servers.ts";
 import type { StepKind } from "./step.ts";

@@ -1,6 +1,6 @@
 /** A ring in trouble: what has happened to it, and the truth that follows from that and from its stores. */
 import { hash } from "node:crypto";
-import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
+import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 import { type Content, hashOf, isLarge } from "../names.ts";
 import type { Setup } from "../script.ts";
 import type { Ring, Server } from "../servers.ts";

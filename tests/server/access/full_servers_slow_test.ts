@@ -1,11 +1,13 @@
-/** Two full servers that each lack a file of the other, so that none can list all files. The ring has no site folder. */
+/**
+ * Two full servers that each lack a file of the other, so that none can list all files. The ring has no site folder.
+ */
 import { assertEquals } from "@std/assert";
 import { startServer } from "../../../lib/server/server.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ask, type HttpRequest } from "../../web/exchange.ts";
 import { ip, untilAlive } from "../ring.ts";
-import { checkIntervalMs, startSecond } from "../sites/club.ts";
+import { checkIntervalMs, startSecond } from "../club.ts";
 import { visit } from "./site_ring.ts";
 
 const bytesMax = 1_000_000;

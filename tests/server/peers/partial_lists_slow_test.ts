@@ -6,7 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import { s3Client } from "../../web/s3/s3_client.ts";
 import { atPage, fill, visit } from "../access/site_ring.ts";
 import { ip, untilAlive } from "../ring.ts";
-import { checkIntervalMs, openClub, pictureOf, startSecond } from "../sites/club.ts";
+import { checkIntervalMs, openClub, pictureOf, startSecond } from "../club.ts";
 
 const options = { server: { checkIntervalMs } };
 

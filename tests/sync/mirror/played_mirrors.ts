@@ -1,6 +1,6 @@
 /** Two mirrors of a ring in virtual time, with the machines of the histories: a test never waits for them. */
 import { assertEquals } from "@std/assert";
-import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
+import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 import { type Owner } from "../../cli/owner.ts";
 import { Machine, type MirroredRing, type RingFiles } from "../../histories/mirrors/machine.ts";
 import { MirrorProcess } from "../../histories/mirrors/mirror_process.ts";

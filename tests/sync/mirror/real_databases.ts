@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { cpSync } from "node:fs";
 import { basename } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { ifFound } from "../../../lib/storage/disk/data_directory.ts";
+import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 import type { Owner } from "../../cli/owner.ts";
 
 /** Opens the database of a folder, and adds a row. */

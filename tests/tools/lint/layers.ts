@@ -53,6 +53,25 @@ const importableInWeb: ReadonlyMap<string, readonly string[]> = new Map([
   ["api", ["http", "files", "auth", "dav"]],
 ]);
 
+/**
+ * The floors inside a layer, from the top down. Each names folders, or files of the layer itself. A module imports only
+ * its own folder, and lower floors. `*` stands for all other names, as if they were one folder.
+ */
+const floors: ReadonlyMap<string, readonly string[]> = new Map([
+  ["server", [
+    "server.ts",
+    "start",
+    "ports",
+    "backend health",
+    "access domains repair",
+    "driver",
+    "peers buckets",
+    "jobs.ts",
+    "options.ts",
+  ]],
+  ["storage", ["disk", "*"]],
+]);
+
 /** The directory of the project, as linters name files in full. */
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 
@@ -85,7 +104,7 @@ export function findImportFault(file: string, specifier: string): string | undef
   const fenceFault = target && findFenceFault(path.join("/"), target.join("/"));
   if (fenceFault !== undefined) return fenceFault;
   const targetLayer = target && layerOf(target);
-  if (targetLayer === layer) return layer === "web" ? findWebFault(path, target ?? []) : undefined;
+  if (targetLayer === layer) return (layer === "web" ? findWebFault : findFloorFault)(path, target ?? []);
   if (layer === "ring") return "lib/ring imports nothing from outside itself";
   if (target === undefined) {
     return isData(specifier) ? undefined : "lib imports nothing above itself";
@@ -106,7 +125,26 @@ function layerOf([folder = "", part]: readonly string[]): string {
   return importable.has(`${folder}/${part}`) ? `${folder}/${part}` : folder;
 }
 
-/** The same for two modules of `lib/web/`, as segments of their paths. */
+/** Why a module may not import another one of its layer, by the segments of their paths. */
+function findFloorFault(
+  [layer = "", folder = ""]: readonly string[],
+  [, target = ""]: readonly string[],
+): string | undefined {
+  const rows = floors.get(layer)?.map((floor) => floor.split(" "));
+  if (rows === undefined || folder === target) return undefined;
+  const rest = rows.findIndex((names) => names.includes("*"));
+  const [from = -1, to = -1] = [folder, target].map((name) => {
+    const floor = rows.findIndex((names) => names.includes(name));
+    return floor === -1 ? rest : floor;
+  });
+  if (from === -1 || to === -1) {
+    return `lib/${layer}/${from === -1 ? folder : target} is on no floor; name it in tests/tools/lint/layers.ts`;
+  }
+  if (from < to || (from === rest && to === rest)) return undefined;
+  return `lib/${layer}/${folder} may not import lib/${layer}/${target}, which is on no lower floor`;
+}
+
+/** The same for two modules of `lib/web/`. */
 function findWebFault(
   [, folder = ""]: readonly string[],
   [, targetFolder = ""]: readonly string[],

@@ -170,6 +170,27 @@ const cases: readonly Case[] = [
   },
   {
     rule: "import-direction",
+    file: "lib/server/access/computers/verdict.ts",
+    refused: [
+      'import type { X } from "../../backend/backend.ts";',
+      'import { x } from "../../repair/scrub.ts";',
+      'import { x } from "../../server.ts";',
+      'import { x } from "../../new_folder/x.ts";',
+    ],
+    allowed: [
+      'import { x } from "../gains.ts";',
+      'import { x } from "../../driver/driver.ts";',
+      'import { x } from "../../options.ts";',
+    ],
+  },
+  {
+    rule: "import-direction",
+    file: "lib/storage/database/schema.ts",
+    refused: ['import { x } from "../disk/disk_store.ts";'],
+    allowed: ['import { x } from "../system/disk_error.ts";', 'import { x } from "../store.ts";'],
+  },
+  {
+    rule: "import-direction",
     file: "lib/client/client.ts",
     refused: ['import { x } from "../server/options.ts";', 'import { x } from "../storage/store.ts";'],
     allowed: ['import { log } from "../runtime/client_log.ts";', 'import { x } from "../protocol/frame.ts";'],

@@ -1,6 +1,6 @@
 /** Lets only those downloads begin that fit on the disk. The others would fill it at each try. */
 import { piecedBytesMin } from "../../../protocol/pieces.ts";
-import { ifFound } from "../../../storage/disk/data_directory.ts";
+import { ifFound } from "../../../storage/system/data_directory.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import type { FolderStep } from "../plan.ts";
 import { batchBytesMax, type Group, groupSteps } from "./transfers.ts";

@@ -14,7 +14,7 @@ import { dirname } from "node:path";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { syncPath } from "../../../runtime/system/files.ts";
 import { system } from "../../../runtime/system/system.ts";
-import { syncDirectory } from "../../../storage/disk/data_directory.ts";
+import { syncDirectory } from "../../../storage/system/data_directory.ts";
 import { randomId } from "../../../storage/store.ts";
 import { hashFile } from "../../folder/read_file.ts";
 import { exists } from "../../folder/write_file.ts";

@@ -8,7 +8,7 @@
  */
 import { existsSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { ifFound } from "../../../storage/disk/data_directory.ts";
+import { ifFound } from "../../../storage/system/data_directory.ts";
 import type { FileFacts } from "../note/state.ts";
 import { type DiskTraits, factsOf, type LocalTree, ownFolder, withExecutableBits } from "../notice/local_tree.ts";
 

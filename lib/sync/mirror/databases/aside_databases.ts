@@ -14,7 +14,7 @@
 import { nameError } from "../../../protocol/records/name.ts";
 import { databaseEndings } from "../../../protocol/records/sqlite_files.ts";
 import { readableNames, syncPath } from "../../../runtime/system/files.ts";
-import { ifFound } from "../../../storage/disk/data_directory.ts";
+import { ifFound } from "../../../storage/system/data_directory.ts";
 import { isMissing } from "../../local_error.ts";
 import { type FileFacts, sizeAndDate } from "../note/state.ts";
 import { factsOf, ownFolder } from "../notice/local_tree.ts";

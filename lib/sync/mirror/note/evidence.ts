@@ -15,7 +15,7 @@
 import { quotePath } from "../../../protocol/records/name.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
-import { ifFound } from "../../../storage/disk/data_directory.ts";
+import { ifFound } from "../../../storage/system/data_directory.ts";
 import { ignoreFileName } from "../../folder/excluded_files.ts";
 import { LocalError } from "../../local_error.ts";
 import { namesText } from "../../words.ts";

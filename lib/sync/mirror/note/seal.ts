@@ -10,7 +10,7 @@
  * to the restored state, and the restored files would count as saves.
  */
 import { randomInt } from "node:crypto";
-import { ifFound } from "../../../storage/disk/data_directory.ts";
+import { ifFound } from "../../../storage/system/data_directory.ts";
 import { exists } from "../../folder/write_file.ts";
 import { ownFolder } from "../notice/local_tree.ts";
 

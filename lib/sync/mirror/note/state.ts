@@ -11,7 +11,7 @@ import { DatabaseSync, type SQLOutputValue, type StatementSync } from "node:sqli
 import { foldersOf } from "../../../protocol/records/name.ts";
 import type { Series } from "../../../ring/request.ts";
 import type { Stamp } from "../../../ring/stamp.ts";
-import { ifFound } from "../../../storage/disk/data_directory.ts";
+import { ifFound } from "../../../storage/system/data_directory.ts";
 
 /** How many names are read from the database at a time. */
 const pageNames = 1000;

@@ -7,7 +7,7 @@ import { type ExclusionReason, isForNewFiles } from "../../../protocol/records/e
 import { foldersAbove, foldersOf, foldersOfAll, isWithin, parentOf } from "../../../protocol/records/name.ts";
 import { databaseOf, isLog } from "../../../protocol/records/sqlite_files.ts";
 import { Turns } from "../../../runtime/turn.ts";
-import { ifFound } from "../../../storage/disk/data_directory.ts";
+import { ifFound } from "../../../storage/system/data_directory.ts";
 import { confidentialIn, ignoreFileName, readConfidential } from "../../folder/excluded_files.ts";
 import { ListedPlaces, privateListName } from "../../folder/private_list.ts";
 import { readIgnoreFile, type Reason, Selection, type SelectionOptions } from "../../folder/selection.ts";

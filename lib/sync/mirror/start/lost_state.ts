@@ -8,7 +8,7 @@
  */
 import { DatabaseSync } from "node:sqlite";
 import { realPath } from "../../../runtime/system/files.ts";
-import { ifFound } from "../../../storage/disk/data_directory.ts";
+import { ifFound } from "../../../storage/system/data_directory.ts";
 import { WatchedTree } from "../../folder/watched_tree.ts";
 import { exists } from "../../folder/write_file.ts";
 import { LocalError } from "../../local_error.ts";

@@ -1,7 +1,7 @@
 /** The measurements of `changes.ts`, in a network namespace of their own. Prints {@linkcode ChangeFigures} as JSON. */
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
-import { ifFound } from "../../../../lib/storage/disk/data_directory.ts";
+import { ifFound } from "../../../../lib/storage/system/data_directory.ts";
 import { MirroredFolder } from "../../../e2e/mirror/mirrored_folder.ts";
 import { programIn, unpackProgram } from "../../../e2e/older_releases/release.ts";
 import { Machine } from "../../../e2e/ring_process.ts";

@@ -1,6 +1,6 @@
 /** Three servers that speak S3 and keep three copies: of ring, of Garage, or of SeaweedFS. */
 import { randomBytes, randomInt } from "node:crypto";
-import { ifFound } from "../../../../lib/storage/disk/data_directory.ts";
+import { ifFound } from "../../../../lib/storage/system/data_directory.ts";
 import type { Machine } from "../../../e2e/ring_process.ts";
 import { webOrigin } from "../../../e2e/web_front.ts";
 import { eventually } from "../../../support/eventually.ts";

@@ -1,0 +1,134 @@
+/** The state of this server, as its front ends ask for it. The driver and the core have the facts. */
+import type { LinkState, ServerState, Serving } from "../../files/backend.ts";
+import { lookForms } from "../../files/file_request.ts";
+import { isDismissedAt } from "../../files/own_files.ts";
+import { redirectsName } from "../../files/site/redirects.ts";
+import { headersName, indexName, isOwnFile } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { Member } from "../../ring/membership/member.ts";
+import { isListed, type SiteState } from "../../ring/repair/first_files.ts";
+import { isLackAccepted } from "../../status/missing_files.ts";
+import type { Activity } from "../../status/traffic/activity.ts";
+import type { Driver } from "../driver/driver.ts";
+import { waitUntil } from "../driver/readiness.ts";
+import type { ServerBackend, ServerBackendOptions } from "./backend.ts";
+
+/** The state and the addresses of one server. */
+export class OwnState implements ServerState, Serving {
+  readonly web: string;
+  readonly files: string;
+  readonly activity: Activity;
+  isStopping = false;
+  accepts: Serving["accepts"] = "all";
+  readonly #backend: ServerBackend;
+  readonly #options: ServerBackendOptions;
+  readonly #driver: Driver;
+
+  constructor(backend: ServerBackend, options: ServerBackendOptions) {
+    this.#backend = backend;
+    this.#options = options;
+    this.#driver = options.driver;
+    this.web = options.web;
+    this.files = options.files;
+    this.activity = options.activity;
+  }
+
+  get domains(): Serving["domains"] {
+    return this.#backend.domains;
+  }
+
+  get page(): string | undefined {
+    return this.#options.page();
+  }
+
+  get isCurrent(): boolean {
+    return this.#driver.freshness.isCurrent;
+  }
+
+  get isReady(): boolean {
+    return this.isCurrent && !this.isStopping;
+  }
+
+  knowsAbsence(name: string): boolean {
+    return this.#driver.freshness.knowsAbsence(name);
+  }
+
+  get siteState(): SiteState {
+    if (this.#backend.privacy.now.site === undefined) return this.isCurrent ? "whole" : "unlisted";
+    return this.#driver.freshness.siteState;
+  }
+
+  mayLack(name: string): boolean {
+    const { freshness, freshness: { completeness }, node } = this.#driver;
+    if (completeness.onlyAt === undefined || !this.#backend.folderOf(name).hasRecords) return false;
+    if (node.isFirstFile(name) && isListed(freshness.siteState)) return false;
+    return !isLackAccepted(completeness, {
+      members: node.members,
+      isDismissed: (id) => isDismissedAt(this.#backend, id),
+    });
+  }
+
+  get dueRecords(): readonly FileRecord[] {
+    return this.#driver.node.due.records;
+  }
+
+  get othersWithSite(): readonly Member[] {
+    const { node } = this.#driver;
+    return node.circle.slice(1).filter((member) => node.hasSiteAt(member) && this.#options.isForVisitors(member));
+  }
+
+  get lackingBodies(): Serving["lackingBodies"] {
+    const { node, known } = this.#driver;
+    if (!node.due.names.some((name) => !isOwnFile(name) && known.lacksBody(name))) return "none";
+    const { site = "", published = [] } = this.#backend.privacy.now;
+    const isDown = (folder: string) =>
+      [folder + indexName, folder + redirectsName, folder + headersName, site + headersName, headersName]
+        .some((name) => known.isUnserved(name));
+    const sites = published.filter((folder) => {
+      const start = this.#backend.look(folder + indexName);
+      return start !== undefined && !start.deleted;
+    });
+    return sites.length > 0 && sites.every(isDown) ? "startPages" : "some";
+  }
+
+  get due(): ServerState["due"] {
+    return this.#driver.node.due;
+  }
+
+  lookConfirmed(name: string): FileRecord | undefined {
+    return lookForms(name, (form) => this.#driver.lookConfirmed(form));
+  }
+
+  waitForSite(): Promise<unknown> | undefined {
+    const isOver = () => this.#driver.freshness.siteState !== "comparing";
+    return isOver() ? undefined : waitUntil(isOver);
+  }
+
+  get filesVersion(): number {
+    return this.#driver.filesVersion;
+  }
+
+  get listVersion(): number {
+    return this.#driver.node.listVersion;
+  }
+
+  get unstoredWrites(): number {
+    return this.#driver.unstoredWrites;
+  }
+
+  get allServersKeepFacts(): boolean {
+    return this.#driver.node.allServersKeepFacts;
+  }
+
+  get bytesLeft(): number | undefined {
+    return this.#driver.read((store) => store.bytesLeft);
+  }
+
+  isDamaged(name: string): boolean {
+    return this.#driver.read((store) => store.isDamaged?.(name) ?? false);
+  }
+
+  linkStateOf(key: FileRecord): LinkState {
+    return this.#backend.links.stateOf(key);
+  }
+}
